@@ -36,11 +36,10 @@ LIBS_STORAGED := -lmicrohttpd -lgnutls -loath -lz -lsystemd $(LIBS_COROSYNC) $(L
 LIBS_WORKER := -lsystemd -ldl $(LIBS_COMMON)
 LIBS_PVESM := $(LIBS_COMMON)
 
-CORE_ROOMS := $(patsubst storaged/core/%/,%,$(wildcard storaged/core/*/ storaged/core/*/*/))
-ROOMS := base wire wire/config wire/image wire/protocol host host/worker cluster core $(CORE_ROOMS:%=core/%) access access/login api api/http api/routes
+LIB_DIRS := $(filter-out %/verifier,$(sort $(shell find $(addprefix storaged/,base wire host cluster core access api modules) -type d)))
 MAINS := storaged/main.c storaged/host/worker/worker-main.c
 NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-pulse.c)
-LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(foreach r,$(ROOMS),$(wildcard storaged/$(r)/*.c)))
+LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(wildcard $(LIB_DIRS:%=%/*.c)))
 LIB_OBJ := $(LIB_SRC:%.c=$(B)/obj/%.o)
 CLI_SRC := $(wildcard cli/*.c cli/commands/*.c)
 CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
@@ -86,7 +85,7 @@ deps: ## install what building and testing needs (Debian 12 or 13, root)
 	$(Q)./tools/deps
 
 # Jobs run on small stacks: core/job/job.h.
-$(B)/obj/storaged/core/%.o $(B)/obj/storaged/access/%.o: CFLAGS_OURS += $(if $(SAN),,-Wframe-larger-than=8192)
+$(B)/obj/storaged/core/%.o $(B)/obj/storaged/modules/%.o $(B)/obj/storaged/access/%.o: CFLAGS_OURS += $(if $(SAN),,-Wframe-larger-than=8192)
 # tools/gdb-fibers.py needs the types of jobs.
 $(B)/obj/storaged/core/job/%.o: CFLAGS_OURS += $(if $(SAN),,$(filter-out $(DEBUG_INFO),-g))
 $(B)/obj/storaged/%.o: storaged/%.c

@@ -1,9 +1,9 @@
 # The OpenAPI document, and the reference in docs/api.md (decision 0050).
 all: $(B)/openapi.json
 
-$(B)/openapi.json: $(B)/storaged $(wildcard storaged/api/routes/*.answers tools/openapi/*.py)
+$(B)/openapi.json: $(B)/storaged $(wildcard storaged/api/routes/*.answers storaged/modules/*/*.answers tools/openapi/*.py)
 	$(if $(Q),@echo "  GEN     $@")
-	$(Q)python3 -B tools/openapi/document.py $< storaged/api/routes $(VERSION) > $@
+	$(Q)python3 -B tools/openapi/document.py $< storaged $(VERSION) > $@
 
 .PHONY: api-docs
 api-docs: $(B)/openapi.json ## regenerate the reference in docs/api.md

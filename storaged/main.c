@@ -17,9 +17,9 @@
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 
+#include "api/http/server.h"
 #include "api/http/shutdown.h"
 #include "api/route.h"
-#include "api/http/server.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
@@ -28,9 +28,9 @@
 #include "core/daemon.h"
 #include "wire/json.h"
 
-#include "core/config/foreign.h"
 #include "core/config/config.h"
-#include "core/pve/claim-idle.h"
+#include "core/config/foreign.h"
+#include "modules/proxmox/claim-idle.h"
 
 #ifndef STORAGED_LIBDIR
 #define STORAGED_LIBDIR "/usr/lib/storaged"

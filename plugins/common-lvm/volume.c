@@ -328,7 +328,7 @@ uint64_t lvm_qcow2_bytes(uint64_t bytes)
         return lvm_qcow2_image_bytes(bytes) + (bytes < 1024 * MIB ? 0 : BITMAPS_ROOM * clusters * QCOW2_CLUSTER);
 }
 
-/* Whether the daemon has asked for the activation-skip flag on this storage's new disks (core/san/vg-protect.c). */
+/* Whether the daemon has asked for the activation-skip flag on this storage's new disks (modules/san/vg-protect.c). */
 static bool wants_skip_flag(const Lvm *l, const char *name)
 {
         AUTO(strlist_deinit) StrList sources = STRLIST_INIT;

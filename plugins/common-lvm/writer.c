@@ -6,10 +6,10 @@
  *
  * A node creates its mark, and goes on only if it then sees no other. The cluster orders all changes of the directory,
  * so of two nodes at least one sees the other. On the node, a flock() stands for the mark. The kernel holds that until
- * the process's last write has ended, even if it was killed. core/san/vg-writers.c removes marks that are left over.
+ * the process's last write has ended, even if it was killed. modules/san/vg-writers.c removes marks that are left over.
  *
  * Both sides of a split may have a writable directory. So the daemon must also confirm, after the mark was created,
- * that the other side can't write (core/san/vg-majority.c).
+ * that the other side can't write (modules/san/vg-majority.c).
  */
 #include "common-lvm/writer.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The actions with which the daemon watches and grows thin disks (core/thin). */
+/* The actions with which the daemon watches and grows thin disks (modules/thin). */
 #include "lvm/lvm.h"
 
 extern const struct storaged_property grow_params[], grow_measure_params[];

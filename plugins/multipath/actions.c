@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The table of actions. Each is a short, idempotent step on one node. The core decides which steps to run on which
- * nodes, and what must be true before the next one (core/san/lun-*.c).
+ * nodes, and what must be true before the next one (modules/san/lun-*.c).
  */
 #include "multipath/actions.h"
 

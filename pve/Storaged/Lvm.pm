@@ -50,7 +50,7 @@ sub activate_volume {
     return $result;
 }
 
-# Also takes the second lock, under which thin disks grow while the storage's lock is busy (core/thin/extend.c).
+# Also takes the second lock, under which thin disks grow while the storage's lock is busy (modules/thin/extend.c).
 sub cluster_lock_storage {
     my ($class, $storeid, $shared, $timeout, @work) = @_;
     my $bypass  = sub { $class->SUPER::cluster_lock_storage("$storeid:bypass", $shared, $timeout, @work) };

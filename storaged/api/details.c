@@ -5,10 +5,10 @@
 #include <errno.h>
 
 #include "access/access.h"
-#include "api/visible.h"
 #include "api/routes/volume-api.h"
-#include "core/doctor/affects.h"
-#include "core/guest/volume-details.h"
+#include "api/visible.h"
+#include "modules/guest/volume-details.h"
+#include "modules/health/doctor/affects.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 

@@ -6,7 +6,7 @@
 #include "access/access.h"
 #include "api/hidden.h"
 #include "base/macro.h"
-#include "core/guest/definitions.h"
+#include "modules/guest/domain/definitions.h"
 #include "wire/volname.h"
 
 static enum disk_right judge_owner(const Request *r, const Guest *g)

@@ -91,38 +91,38 @@ struct Core {
         Watch *watch;               /* cluster/watch.h: reports changes that other nodes make */
         Links *links;               /* core/nodes/links.h; NULL: passive */
         HttpsCert *https_cert;      /* core/nodes/https-cert.h; NULL: no HTTPS port */
-        MultipathConfig *multipath; /* core/san/multipath-config.h; NULL: passive */
-        Luns *luns;                 /* core/san/lun.h; NULL: passive */
+        MultipathConfig *multipath; /* modules/san/multipath-config.h; NULL: passive */
+        Luns *luns;                 /* modules/san/lun.h; NULL: passive */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
         const struct Duty *const *duties;           /* core/job/duty.h; NULL ends; NULL: passive */
         LIST_HEAD(, DutyState) duty_states;         /* core/job/duty.c */
         Streams *streams;                           /* core/nodes/stream.h */
         Proofs *proofs;                             /* core/storage/proof.h */
-        struct Monitor *monitor;                    /* core/monitor/monitor.h; NULL: passive */
-        struct GuestAgents *agents;                 /* core/guest/agent.h; NULL until the first call */
-        struct GuestCache *guests;                  /* core/guest/inventory.h; NULL until the first call */
-        sd_event_source *definitions_watch;         /* core/guest/definitions.c */
-        json_object *published_domains;             /* core/guest/published-domain.c */
-        struct Follower *follower;                  /* core/guest/follow.h; NULL without libvirt */
-        struct Incident *incidents;                 /* core/guest/incidents.h; the newest first */
-        struct RunningPublisher *running_publisher; /* core/guest/publish-running.h */
-        uint64_t resume_looked_usec;                /* core/guest/resume.h */
-        struct Pauses *pauses;                      /* core/guest/pauses.h; NULL until the first look */
-        struct ThinWatch *thin;                     /* core/thin/watch.h; NULL until a thin disk may be active */
-        struct Fencing *fencing;                    /* core/fencing/upkeep.h; NULL: passive */
-        struct HaPresence *ha;                      /* core/ha/failover/presence.h; NULL: passive */
-        struct HaAgent *ha_agent;                   /* core/ha/failover/agent.h */
-        bool is_ha_used;                            /* core/ha/store/store.h */
+        struct Monitor *monitor;                    /* modules/health/monitor/monitor.h; NULL: passive */
+        struct GuestAgents *agents;                 /* modules/guest/agent.h; NULL until the first call */
+        struct GuestCache *guests;                  /* modules/guest/inventory.h; NULL until the first call */
+        sd_event_source *definitions_watch;         /* modules/guest/domain/definitions.c */
+        json_object *published_domains;             /* modules/guest/domain/published-domain.c */
+        struct Follower *follower;                  /* modules/guest/follow.h; NULL without libvirt */
+        struct Incident *incidents;                 /* modules/guest/incidents.h; the newest first */
+        struct RunningPublisher *running_publisher; /* modules/guest/publish-running.h */
+        uint64_t resume_looked_usec;                /* modules/guest/resume.h */
+        struct Pauses *pauses;                      /* modules/guest/pauses.h; NULL until the first look */
+        struct ThinWatch *thin;                     /* modules/thin/watch.h; NULL until a thin disk may be active */
+        struct Fencing *fencing;                    /* modules/fencing/upkeep.h; NULL: passive */
+        struct HaPresence *ha;                      /* modules/ha/presence.h; NULL: passive */
+        struct HaAgent *ha_agent;                   /* modules/ha/agent.h */
+        bool is_ha_used;                            /* modules/ha-state/store.h */
         Gather *gather;                             /* core/nodes/gather.h */
         json_object *first_seen;                    /* wire/first-seen.h */
-        json_object *pve_state;                     /* core/pve/host.c */
-        json_object *pve_findings;                  /* core/pve/plugin-watch.c */
-        json_object *pve_lost_settings;             /* core/pve/settings.c */
-        bool has_renewal_failed;                    /* core/members/renewal.c: the last attempt left work to do */
+        json_object *pve_state;                     /* modules/proxmox/host.c */
+        json_object *pve_findings;                  /* modules/proxmox/plugin-watch.c */
+        json_object *pve_lost_settings;             /* modules/proxmox/settings.c */
+        bool has_renewal_failed;                    /* modules/members/renewal.c: the last attempt left work to do */
         VolumeHold *holds;                          /* core/volume/hold.c */
-        json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as core/fencing read it last */
-        json_object *announced;                     /* core/hook/hook.c: when libvirt has announced a guest, by UUID */
+        json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as modules/fencing read it last */
+        json_object *announced;                     /* modules/libvirt/hook/hook.c: when libvirt has announced a guest, by UUID */
         void (*on_ticket)(Core *c, const struct VolumeRecords *v); /* with `recovery`: one was read or written */
         Recovery *recovery;                                        /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s;                       /* DaemonOptions */

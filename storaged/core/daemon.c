@@ -12,9 +12,6 @@
 #include <sys/stat.h>
 
 #include "access/access.h"
-#include "cluster/file-cache.h"
-#include "core/ceph/keyrings.h"
-#include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -23,99 +20,102 @@
 #include "base/log.h"
 #include "base/mounts.h"
 #include "base/proc.h"
+#include "cluster/file-cache.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
-#include "core/ceph/ceph.h"
+#include "core/config/cluster-file.h"
 #include "core/config/config-file.h"
 #include "core/config/foreign.h"
 #include "core/config/options.h"
 #include "core/config/traits.h"
-#include "core/doctor/affects.h"
-#include "core/doctor/problem-checks.h"
-#include "core/guest/checkpoints.h"
-#include "core/guest/export.h"
-#include "core/guest/incidents.h"
-#include "core/guest/publish-running.h"
-#include "core/guest/published-domain.h"
-#include "core/guest/superseded.h"
-#include "core/ha/failover/agent.h"
-#include "core/ha/failover/can-fence.h"
-#include "core/ha/failover/disks.h"
-#include "core/guest/agent.h"
-#include "core/ha/failover/fitness.h"
-#include "core/ha/failover/manager.h"
-#include "core/ha/failover/presence.h"
-#include "core/ha/failover/setup.h"
-#include "core/fencing/power.h"
-#include "core/fencing/auto-fence.h"
-#include "core/fencing/roster.h"
-#include "core/guest/arrival.h"
-#include "core/fencing/upkeep.h"
-#include "core/drain/drain.h"
-#include "core/guest/bind-rights.h"
-#include "core/guest/in-use.h"
-#include "core/guest/ceph-login.h"
-#include "core/guest/definitions.h"
-#include "core/guest/follow.h"
-#include "core/guest/pauses.h"
-#include "core/guest/renamed.h"
-#include "core/guest/resume.h"
-#include "core/ha/failover/suspend.h"
-#include "core/hook/event.h"
 #include "core/job/aside.h"
-#include "core/ha/store/store.h"
 #include "core/job/duty.h"
-#include "core/migration/autostart.h"
-#include "core/migration/migration.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
-#include "core/members/renewal.h"
-#include "core/members/bootstrap.h"
-#include "core/monitor/monitor.h"
-#include "core/move/move.h"
-#include "core/nodes/https-cert.h"
 #include "core/nodes/gather.h"
+#include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 #include "core/nodes/releases.h"
 #include "core/nodes/running.h"
 #include "core/nodes/stream.h"
-#include "core/pve/claim-idle.h"
-#include "core/pve/claim.h"
-#include "core/pve/double-use.h"
-#include "core/thin/loan.h"
-#include "core/pve/emergency.h"
-#include "core/pve/manage.h"
-#include "core/pve/plugin-watch.h"
-#include "core/pve/settings.h"
-#include "core/pve/thin-nodes.h"
-#include "core/san/lun-job.h"
-#include "core/san/lun-dependents.h"
-#include "core/san/lun-parked.h"
-#include "core/san/lun.h"
-#include "core/san/multipath-config.h"
-#include "core/san/multipath-recheck.h"
-#include "core/san/vg-majority.h"
-#include "core/san/vg-protect.h"
-#include "core/san/vg-writers.h"
-#include "core/separate/separate.h"
-#include "core/pve/host.h"
-#include "core/snapshot/snapshot.h"
-#include "core/storage/proof.h"
 #include "core/storage/group.h"
+#include "core/storage/proof.h"
 #include "core/storage/storage.h"
 #include "core/storage/twins.h"
 #include "core/volume/held.h"
 #include "core/volume/hold.h"
 #include "core/volume/lock.h"
 #include "core/volume/managed.h"
-#include "core/thin/thin.h"
 #include "core/volume/migrate.h"
 #include "core/volume/removal.h"
 #include "core/volume/renamed-node.h"
 #include "core/volume/unleased.h"
 #include "core/volume/wipe-leftovers.h"
 #include "host/worker.h"
+#include "modules/ceph/ceph.h"
+#include "modules/ceph/keyrings.h"
+#include "modules/drain/drain.h"
+#include "modules/fencing/auto-fence.h"
+#include "modules/fencing/power.h"
+#include "modules/fencing/roster.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/guest/claim/double-use.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/guest/domain/superseded.h"
+#include "modules/guest/follow.h"
+#include "modules/guest/in-use.h"
+#include "modules/guest/incidents.h"
+#include "modules/guest/pauses.h"
+#include "modules/guest/publish-running.h"
+#include "modules/guest/renamed.h"
+#include "modules/guest/resume.h"
+#include "modules/ha-state/store.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/can-fence.h"
+#include "modules/ha/disks.h"
+#include "modules/ha/fitness.h"
+#include "modules/ha/manager.h"
+#include "modules/ha/presence.h"
+#include "modules/ha/setup.h"
+#include "modules/ha/suspend.h"
+#include "modules/health/doctor/affects.h"
+#include "modules/health/doctor/problem-checks.h"
+#include "modules/health/monitor/monitor.h"
+#include "modules/libvirt/arrival.h"
+#include "modules/libvirt/bind-rights.h"
+#include "modules/libvirt/checkpoints.h"
+#include "modules/libvirt/export.h"
+#include "modules/libvirt/hook/event.h"
+#include "modules/members/bootstrap.h"
+#include "modules/members/renewal.h"
+#include "modules/migration/autostart.h"
+#include "modules/migration/migration.h"
+#include "modules/move/move.h"
+#include "modules/proxmox/claim-idle.h"
+#include "modules/proxmox/emergency.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/manage.h"
+#include "modules/proxmox/plugin-watch.h"
+#include "modules/proxmox/settings.h"
+#include "modules/proxmox/thin-nodes.h"
+#include "modules/san/lun-dependents.h"
+#include "modules/san/lun-job.h"
+#include "modules/san/lun-parked.h"
+#include "modules/san/lun.h"
+#include "modules/san/multipath-config.h"
+#include "modules/san/multipath-recheck.h"
+#include "modules/san/vg-majority.h"
+#include "modules/san/vg-protect.h"
+#include "modules/san/vg-writers.h"
+#include "modules/separate/separate.h"
+#include "modules/snapshot/snapshot.h"
+#include "modules/thin/loan.h"
+#include "modules/thin/thin.h"
 #include "wire/json.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
@@ -130,7 +130,7 @@ static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct 
 
 /* Every duty that an event wakes (core/job/duty.h). They get each event in this order. */
 static const Duty *const duties[] = {
-        &multipath_config_duty, /* core/san/multipath-config.c */
+        &multipath_config_duty, /* modules/san/multipath-config.c */
         &cluster_files_duty,    /* core/config/cluster-file.c */
         &options_duty,          /* core/config/options.c */
         &links_duty,            /* core/nodes/links.c */
@@ -138,61 +138,61 @@ static const Duty *const duties[] = {
         &twins_duty,            /* core/storage/twins.c */
         &hold_duty,             /* core/volume/hold.c */
         &proof_duty,            /* core/storage/proof.c */
-        &monitor_duty,          /* core/monitor/monitor.c */
-        &fencing_duty,          /* core/fencing/upkeep.c */
-        &auto_fence_duty,       /* core/fencing/auto-fence.c */
-        &power_duty,            /* core/fencing/power.c */
-        &fencing_options_duty,  /* core/fencing/roster.c */
-        &ha_use_duty,           /* core/ha/store/store.c */
-        &ha_presence_duty,      /* core/ha/failover/presence.c */
-        &ha_manager_duty,       /* core/ha/failover/manager.c */
-        &claim_ha_duty,         /* core/pve/claim-ha.c */
-        &claim_idle_duty,       /* core/pve/claim-idle.c */
-        &double_use_duty,       /* core/pve/double-use.c */
-        &pve_emergency_duty,    /* core/pve/emergency.c */
-        &pve_plugin_duty,       /* core/pve/plugin-watch.c */
-        &pve_settings_duty,     /* core/pve/settings.c */
-        &loan_duty,             /* core/thin/loan.c */
-        &move_settle_duty,      /* core/move/settle.c */
-        &move_lost_duty,        /* core/move/lost.c */
-        &snapshot_duty,         /* core/snapshot/settle.c */
-        &checkpoints_duty,      /* core/guest/checkpoints.c */
+        &monitor_duty,          /* modules/health/monitor/monitor.c */
+        &fencing_duty,          /* modules/fencing/upkeep.c */
+        &auto_fence_duty,       /* modules/fencing/auto-fence.c */
+        &power_duty,            /* modules/fencing/power.c */
+        &fencing_options_duty,  /* modules/fencing/roster.c */
+        &ha_use_duty,           /* modules/ha-state/store.c */
+        &ha_presence_duty,      /* modules/ha/presence.c */
+        &ha_manager_duty,       /* modules/ha/manager.c */
+        &claim_ha_duty,         /* modules/guest/claim/claim-ha.c */
+        &claim_idle_duty,       /* modules/proxmox/claim-idle.c */
+        &double_use_duty,       /* modules/guest/claim/double-use.c */
+        &pve_emergency_duty,    /* modules/proxmox/emergency.c */
+        &pve_plugin_duty,       /* modules/proxmox/plugin-watch.c */
+        &pve_settings_duty,     /* modules/proxmox/settings.c */
+        &loan_duty,             /* modules/thin/loan.c */
+        &move_settle_duty,      /* modules/move/settle.c */
+        &move_lost_duty,        /* modules/move/lost.c */
+        &snapshot_duty,         /* modules/snapshot/settle.c */
+        &checkpoints_duty,      /* modules/libvirt/checkpoints.c */
         &removal_duty,          /* core/volume/removal.c */
         &wipe_leftovers_duty,   /* core/volume/wipe-leftovers.c */
-        &rename_duty,           /* core/guest/renamed.c */
-        &rollback_duty,         /* core/snapshot/rollback.c */
-        &hook_events_duty,      /* core/hook/event.c */
-        &migration_duty,        /* core/migration/migration.c */
-        &autostart_duty,        /* core/migration/autostart.c */
+        &rename_duty,           /* modules/guest/renamed.c */
+        &rollback_duty,         /* modules/snapshot/rollback.c */
+        &hook_events_duty,      /* modules/libvirt/hook/event.c */
+        &migration_duty,        /* modules/migration/migration.c */
+        &autostart_duty,        /* modules/migration/autostart.c */
         &recovery_duty,         /* core/volume/migrate.c */
         &login_key_duty,        /* access/login/state.c */
-        &separate_duty,         /* core/separate/leave.c */
-        &bootstrap_duty,        /* core/members/bootstrap.c */
-        &renewal_duty,          /* core/members/renewal.c */
-        &recheck_duty,          /* core/san/multipath-recheck.c */
-        &lun_parked_duty,       /* core/san/lun-parked.c */
-        &lun_remove_duty,       /* core/san/lun-remove.c */
-        &vg_majority_duty,      /* core/san/vg-majority.c */
-        &vg_writers_duty,       /* core/san/vg-writers.c */
-        &drain_resume_duty,     /* core/drain/drain.c */
-        &resume_duty,           /* core/guest/resume.c */
-        &ceph_keyrings_duty,    /* core/ceph/keyrings.c */
-        &ceph_login_duty,       /* core/guest/ceph-login.c */
+        &separate_duty,         /* modules/separate/leave.c */
+        &bootstrap_duty,        /* modules/members/bootstrap.c */
+        &renewal_duty,          /* modules/members/renewal.c */
+        &recheck_duty,          /* modules/san/multipath-recheck.c */
+        &lun_parked_duty,       /* modules/san/lun-parked.c */
+        &lun_remove_duty,       /* modules/san/lun-remove.c */
+        &vg_majority_duty,      /* modules/san/vg-majority.c */
+        &vg_writers_duty,       /* modules/san/vg-writers.c */
+        &drain_resume_duty,     /* modules/drain/drain.c */
+        &resume_duty,           /* modules/guest/resume.c */
+        &ceph_keyrings_duty,    /* modules/ceph/keyrings.c */
+        &ceph_login_duty,       /* modules/guest/domain/ceph-login.c */
         &releases_duty,         /* core/nodes/releases.c */
         &running_records_duty,  /* core/nodes/running.c */
-        &configs_duty,          /* core/guest/configs.c */
+        &configs_duty,          /* modules/guest/configs.c */
         &definitions_duty,
         &superseded_duty,
         &bind_rights_duty,
-        &export_duty,          /* core/guest/definitions.c */
-        &publish_running_duty, /* core/guest/publish-running.c */
-        &follow_duty,          /* core/guest/follow.c */
-        &thin_duty,            /* core/thin/watch.c */
-        &ha_agent_duty,        /* core/ha/failover/agent.c */
-        &ha_can_fence_duty,    /* core/ha/failover/can-fence.c */
-        &ha_suspend_duty,      /* core/ha/failover/suspend.c */
-        &ha_fitness_duty,      /* core/ha/failover/fitness.c */
-        &ha_tickets_duty,      /* core/ha/failover/disks.c */
+        &export_duty,          /* modules/guest/domain/definitions.c */
+        &publish_running_duty, /* modules/guest/publish-running.c */
+        &follow_duty,          /* modules/guest/follow.c */
+        &thin_duty,            /* modules/thin/watch.c */
+        &ha_agent_duty,        /* modules/ha/agent.c */
+        &ha_can_fence_duty,    /* modules/ha/can-fence.c */
+        &ha_suspend_duty,      /* modules/ha/suspend.c */
+        &ha_fitness_duty,      /* modules/ha/fitness.c */
+        &ha_tickets_duty,      /* modules/ha/disks.c */
         NULL,
 };
 

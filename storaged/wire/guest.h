@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A guest and everything that it needs from a storage, with their JSON form (api/routes/guests.answers). Pure. */
+/* A guest and everything that it needs from a storage, with their JSON form (modules/guest/guests.answers). Pure. */
 #include <stdint.h>
 
 #include "base/vec.h"

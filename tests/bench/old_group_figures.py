@@ -18,7 +18,7 @@ from lockd import Worker
 DISKS, DATA, EXTENT = 300, 80 * GiB, 4 * MiB
 GROUP, SAMPLES = 36 << 40, 30  # it ends up 92% full
 WITH_OWN_RUN = ("unshare", "-m", "sh", "-c", 'mount -t tmpfs none /run && exec "$@"', "sh")  # away from this machine's lvmlockd
-RULE = """#include "core/thin/rules.c"
+RULE = """#include "modules/thin/rules.c"
 uint64_t next_size(uint64_t size)
 {
         const ThinPace pace = { .step = 1 << 30 };

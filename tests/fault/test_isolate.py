@@ -14,7 +14,7 @@ from leaving import KEYS, OURS, LeavingTest, kill_at
 from separating import PATIENCE, SeparateTest
 
 CEPH_ADMIN = "etc/pve/priv/ceph.client.admin.keyring"
-WAY_OUT = re.findall(r'{ "(isolate\.[a-z-]+)"', pathlib.Path(REPO, "storaged/core/isolate/leave.c").read_text())
+WAY_OUT = re.findall(r'{ "(isolate\.[a-z-]+)"', pathlib.Path(REPO, "storaged/modules/separate/isolate/leave.c").read_text())
 ON_NODE = ["isolate.kept", *WAY_OUT, "isolate.node-cleaned", "isolate.identity", "rotate.node-key.announced", "rotate.node-key.switched"]
 
 

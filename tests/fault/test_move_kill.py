@@ -104,7 +104,7 @@ class Kills(Moving, DaemonTest):
         self.clear()
 
     def test_all_steps_are_known(self):
-        text = "".join(f.read_text() for f in pathlib.Path(REPO, "storaged/core/move").glob("*.c"))
+        text = "".join(f.read_text() for f in pathlib.Path(REPO, "storaged/modules/move").glob("*.c"))
         self.assertEqual(set(re.findall(r'fault_point\("move\.([a-z]+)"', text)), {*LIVE, *STOPPED, "extending", "cloned"})  # thin targets, clones
 
     def test_around_the_switch(self):

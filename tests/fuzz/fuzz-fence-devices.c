@@ -2,7 +2,7 @@
 /* Any bytes as fence-devices.cfg: an agent gets one action, no secret is shown, and an edit changes only its device. */
 #include <assert.h>
 
-#include "core/fencing/device.h"
+#include "modules/fencing/device.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,7 +5,7 @@
  */
 #include <assert.h>
 
-#include "core/ha/rules/plan.h"
+#include "modules/ha-state/rules/plan.h"
 
 #define NODES 4
 

@@ -3,12 +3,12 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "core/monitor/event-log.h"
+#include "modules/health/monitor/event-log.h"
 #include "core/job/record.h"
-#include "core/monitor/ledger.h"
-#include "core/monitor/notify-edit.h"
-#include "core/monitor/reason.h"
-#include "core/monitor/series.h"
+#include "modules/health/monitor/ledger.h"
+#include "modules/health/monitor/notify-edit.h"
+#include "modules/health/monitor/reason.h"
+#include "modules/health/monitor/series.h"
 #include "wire/json.h"
 
 #define NOW 1800000000

@@ -2,7 +2,7 @@
 /* Any bytes as a backup: no name that passes leaves the directory, and what is packed again has the same files. */
 #include <assert.h>
 
-#include "core/backup/rules.h"
+#include "modules/backup/rules.h"
 
 #define MAX (4u << 20)
 

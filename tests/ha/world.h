@@ -2,12 +2,12 @@
 #pragma once
 /*
  * A cluster on a virtual clock, for the scenarios and the simulator. It has Corosync, watchdogs, storages, power agents
- * and guests. Every decision in it is made by storaged/core/ha/rules, from configuration files that the real parser
+ * and guests. Every decision in it is made by storaged/modules/ha-state/rules, from configuration files that the real parser
  * reads. The invariants are checked against what truly runs and writes, not against the records.
  */
-#include "core/ha/rules/agent.h"
-#include "core/ha/rules/command.h"
-#include "core/ha/rules/guard.h"
+#include "modules/ha-state/rules/agent.h"
+#include "modules/ha-state/rules/command.h"
+#include "modules/ha-state/rules/guard.h"
 
 #define WORLD_NODES 16
 #define WORLD_STORAGES 8

@@ -43,7 +43,7 @@ def validate(what, schema, value):
     validator = jsonschema.Draft202012Validator({**schema, "components": document()["components"]})
     errors = {f"{re.sub(r'[0-9]+', 'N', e.json_path)}: {e.message[-200:]}" for top in validator.iter_errors(value) for e in top.context or [top]}
     if errors:
-        raise AssertionError(f"{what} differs from storaged/api/routes/:\n" + "\n".join(sorted(errors)))
+        raise AssertionError(f"{what} differs from the *.answers files:\n" + "\n".join(sorted(errors)))
 
 
 def check_type(name, value):
@@ -55,7 +55,7 @@ def check(method, path, body):
     route = find_route(method, path)
     content = routes()[method, route]["responses"]["200"].get("content")
     if not content:
-        raise AssertionError(f"{method} {route} is not described in storaged/api/routes/")
+        raise AssertionError(f"{method} {route} is not described in the *.answers files")
     validate(f"{method} {route}", content.get("application/json", {}).get("schema", {}), body)
     checked.add((method, route))
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Reads storaged/api/routes/*.answers, a short notation for the JSON Schema of each answer.
+"""Reads the *.answers files below storaged/, a short notation for the JSON Schema of each answer.
 
     # A comment directly above a type describes it.
     Token = {
@@ -189,7 +189,7 @@ def expand(node: Any, answers: Answers, parents: tuple[str, ...] = ()) -> None:
 
 def read(directory: Path) -> Answers:
     answers = Answers()
-    for path in sorted(directory.glob("*.answers")):
+    for path in sorted(directory.rglob("*.answers"), key=lambda file: file.name):
         Parser(path, answers).parse()
     for name, place in answers.uses.items():
         if name not in answers.types:

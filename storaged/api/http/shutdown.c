@@ -12,9 +12,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/job/task.h"
-#include "core/monitor/monitor.h"
 #include "core/nodes/stream.h"
-#include "core/thin/thin.h"
+#include "modules/health/monitor/monitor.h"
+#include "modules/thin/thin.h"
 #include "wire/json.h"
 
 #define RECHECK_USEC (250 * USEC_PER_MSEC) /* a silent connection stops counting without an event */

@@ -3,7 +3,7 @@
 #include "access/names.h"
 #include "access/rights.h"
 #include "api/routes/access-api.h"
-#include "core/guest/bind-rights.h"
+#include "modules/libvirt/bind-rights.h"
 #include "wire/json.h"
 
 static int get_path(const Request *r, char ret[ACL_PATH_MAX], struct storaged_error *err)

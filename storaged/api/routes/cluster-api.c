@@ -2,17 +2,17 @@
 /* Questions about all nodes: their storages, whether they reach the same ones, the doctor. */
 #include <errno.h>
 
-#include "core/config/cluster-file.h"
 #include "access/access.h"
 #include "api/details.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "api/visible.h"
-#include "core/doctor/doctor.h"
-#include "core/doctor/problem-views.h"
+#include "core/config/cluster-file.h"
+#include "core/problem/doctor.h"
+#include "core/storage/dry-run.h"
 #include "core/storage/identity.h"
 #include "core/storage/overview.h"
-#include "core/storage/dry-run.h"
+#include "modules/health/doctor/problem-views.h"
 #include "wire/json.h"
 
 static void on_storages(void *request, const Reply *reply, const struct storaged_error *err)

@@ -7,9 +7,9 @@
 #include "api/routes/access-api.h"
 #include "base/parse.h"
 #include "core/config/config.h"
-#include "core/job/job.h"
 #include "core/config/guest-files.h"
-#include "core/guest/bind-rights.h"
+#include "core/job/job.h"
+#include "modules/libvirt/bind-rights.h"
 #include "wire/json.h"
 
 enum { POOL_ADD, POOL_MODIFY, POOL_DELETE, POOL_LIST, POOL_GET };

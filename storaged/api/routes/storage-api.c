@@ -11,9 +11,9 @@
 #include "core/config/config.h"
 #include "core/config/pairs.h"
 #include "core/storage/definition.h"
-#include "core/storage/revision.h"
 #include "core/storage/dry-run.h"
-#include "core/guest/removal-preview.h"
+#include "core/storage/revision.h"
+#include "modules/guest/removal-preview.h"
 #include "wire/json.h"
 
 /* Forms of Proxmox VE's clients send an empty list when no node is selected. */

@@ -11,13 +11,13 @@
 #include "api/volume-permission.h"
 #include "base/parse.h"
 #include "core/config/foreign.h"
-#include "core/doctor/problem-views.h"
-#include "core/pve/claim.h"
-#include "wire/message-codes.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/health/doctor/problem-views.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
+#include "wire/message-codes.h"
 
-/* For core/guest/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size itself.
+/* For modules/guest/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size itself.
  */
 static const char *get_size_rule(Request *r, enum volume_op op)
 {

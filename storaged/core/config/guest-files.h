@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Where the <vmid>.conf files are in the cluster directory. What they say is in core/guest/inventory.h. */
+/* Where the <vmid>.conf files are in the cluster directory. What they say is in modules/guest/inventory.h. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -24,7 +24,7 @@ const char *storage_get_volume_group(const StorageConfig *s);
 const char *storage_get_server(const StorageConfig *s);
 /* Whether the kernel maps its images, which QEMU would otherwise open itself. */
 bool storage_maps_images(const StorageConfig *s);
-/* Whether its new qcow2 volumes are thin disks (core/thin/thin.h). */
+/* Whether its new qcow2 volumes are thin disks (modules/thin/thin.h). */
 bool storage_is_thin(const StorageConfig *s);
 /* The least by which they grow, in bytes. */
 uint64_t storage_get_thin_step(const StorageConfig *s);

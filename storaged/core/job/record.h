@@ -141,14 +141,14 @@ enum record_leave {
         LEAVE_DROPPED,      /* the node drops them, with their directory */
         LEAVE_WITH_NODE,    /* the same, and the cluster drops those that have the node as their name or "node" */
         LEAVE_WITH_STORAGE, /* named after a storage or its volume: only the side with that storage keeps it */
-        LEAVE_RENEWED,      /* an identity, key or lock: core/isolate replaces it */
+        LEAVE_RENEWED,      /* an identity, key or lock: modules/separate/isolate replaces it */
 };
 
 /* The same when the node joins a cluster. */
 enum record_join {
         JOIN_REPLACED = 1, /* by the cluster's, with the cluster directory */
         JOIN_KEPT,
-        JOIN_RENEWED, /* a key or certificate: core/members replaces it */
+        JOIN_RENEWED, /* a key or certificate: modules/members replaces it */
         JOIN_DROPPED, /* with their directory */
 };
 

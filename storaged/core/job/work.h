@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Unfinished work, as its records describe it. A kind that stands for work has `work` and `describe` in its row
- * (record-kinds.c). core/doctor/work-list.c puts the rows of all nodes together.
+ * (record-kinds.c). modules/health/doctor/work-list.c puts the rows of all nodes together.
  */
 #include "core/job/record.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The record of fenced nodes, which core/fencing writes:
+ * The record of fenced nodes, which modules/fencing writes:
  *   {"version": 1, "nodes": {NODE: {"state", "boot", "addresses", "by"?, "alone"?, "automatic"?,
  *                                   "storages": {ID: ROW}}}}
  * `state` is fencing, incomplete, fenced or unfencing; or separated, if it was cut off single storages.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Calls to this node's storaged-guard, whose rules are in core/ha/rules/guard.h. Each may be repeated. -ENOTCONN: the
+ * Calls to this node's storaged-guard, whose rules are in modules/ha-state/rules/guard.h. Each may be repeated. -ENOTCONN: the
  * guard does not run; -ETIMEDOUT: it hangs, and may still carry the call out. After a call, guard_state_read() shows
  * its effect. `asked_usec` is now_usec() from before the records were read.
  */
@@ -10,7 +10,7 @@
 
 /* Runs the duty whenever the guard's state changes, as when it pauses the guests. The caller frees *ret. */
 int guard_watch(Core *c, const Duty *d, sd_event_source **ret, struct storaged_error *err);
-/* `fd` is borrowed, or -EBADF; `ret` may be NULL. To arm the watchdog, use core/fencing/guard-watchdog.h. */
+/* `fd` is borrowed, or -EBADF; `ret` may be NULL. To arm the watchdog, use modules/fencing/guard-watchdog.h. */
 int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, struct storaged_error *err);
 
 /* HaGuardFacts.can_be_fenced; false after a boot. Clear it before a volume on another storage is activated. */

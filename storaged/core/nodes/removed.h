@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Former members. core/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a
+ * Former members. modules/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a
  * RECORD_LEAVING, while the node may still be a member, and then to RECORD_REMOVED_NODES.
  */
 #include <stdbool.h>

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * What a node has last published: the volumes that its running guests use without a lease
- * (core/guest/publish-running.c). While the node is a member and its storaged is silent, that record answers for it.
+ * (modules/guest/publish-running.c). While the node is a member and its storaged is silent, that record answers for it.
  */
 #include "core/job/duty.h"
 

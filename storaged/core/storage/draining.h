@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A storage takes no new volumes while the record of a drain (core/drain) exists. */
+/* A storage takes no new volumes while the record of a drain (modules/drain) exists. */
 #include "core/core.h"
 
 /* -EBUSY if the storage is being drained. */

@@ -14,7 +14,6 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
-#include "core/ha/store/fenceable.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
@@ -22,6 +21,7 @@
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
+#include "modules/ha-state/fenceable.h"
 #include "wire/json-build.h"
 #include "wire/wwid.h"
 

@@ -12,7 +12,7 @@ enum hold_kind {
         HOLD_READ,          /* a copy or an export */
         HOLD_READ_CONSTANT, /* the same of data that no guest writes: a snapshot, a template, an ISO image */
         HOLD_REWRITE,       /* a merge, or the import of a difference */
-        HOLD_SNAPSHOTS,     /* core/snapshot, for all steps of a change */
+        HOLD_SNAPSHOTS,     /* modules/snapshot, for all steps of a change */
         HOLD_KIND_MAX,
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where marks are kept. core/move writes them, and access.c says what they forbid. */
+/* Where marks are kept. modules/move writes them, and access.c says what they forbid. */
 #include "core/volume/mark.h"
 
 #include <assert.h>

@@ -14,7 +14,7 @@ enum mark_state {
         MARK_INCOMPLETE,   /* the target */
         MARK_SWITCHING,    /* the source, which may be outdated */
         MARK_MOVED,        /* the source, outdated */
-        MARK_ROLLING_BACK, /* no move: core/snapshot/rollback.c; `id` is the snapshot */
+        MARK_ROLLING_BACK, /* no move: modules/snapshot/rollback.c; `id` is the snapshot */
         MARK_UNKNOWN,      /* of a later release; it counts as unfinished */
 };
 

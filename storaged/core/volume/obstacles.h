@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What is in the way of a volume for a guest of Proxmox VE, and how core/pve/claim.h clears that. Pure. */
+/* What is in the way of a volume for a guest of Proxmox VE, and how modules/guest/claim/claim.h clears that. Pure. */
 #include "core/volume/state.h"
 
 typedef struct ClaimFacts {

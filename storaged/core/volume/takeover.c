@@ -20,9 +20,9 @@
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
-#include "core/ha/store/survivor.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+#include "modules/ha-state/survivor.h"
 #include "wire/command-name.h"
 #include "wire/json-build.h"
 
@@ -84,7 +84,7 @@ static json_object *find_fence(const Takeover *t, const char *node)
 }
 
 /*
- * Proxmox VE's HA (core/pve/claim-ha.c) or ours has shown that it was reset or is off, or `guest recover --force` says
+ * Proxmox VE's HA (modules/guest/claim/claim-ha.c) or ours has shown that it was reset or is off, or `guest recover --force` says
  * so. No parameter of a volume's routes sets this.
  */
 static bool was_reset(const Takeover *t, const char *node)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Carries out the rules of core/ha/rules/guard.h. The time of the last pulse is kept in a file, so a guard that
+ * Carries out the rules of modules/ha-state/rules/guard.h. The time of the last pulse is kept in a file, so a guard that
  * restarts goes on counting from there. Its files are in memory, and are not synced.
  */
 #include "helpers/guard/guard.h"

@@ -2,7 +2,7 @@
 #pragma once
 /* The state of storaged-guard. */
 #include "cluster/pulse.h"
-#include "core/ha/rules/guard.h"
+#include "modules/ha-state/rules/guard.h"
 #include "wire/protocol/guard-protocol.h"
 
 typedef struct Guard {

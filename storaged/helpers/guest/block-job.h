@@ -2,7 +2,7 @@
 #pragma once
 /*
  * QEMU's block jobs. storaged-guest and storaged-libvirt have the same operations: job (it only reads), speed, pivot
- * and abort. Each answers with the BlockJobStatus of core/guest/block-job.h, which also explains them.
+ * and abort. Each answers with the BlockJobStatus of modules/guest/block-job.h, which also explains them.
  */
 #include "helpers/guest/qmp.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* How far guests have filled their block devices, for core/thin. A DEVICE is its number (dev_t), in decimal. */
+/* How far guests have filled their block devices, for modules/thin. A DEVICE is its number (dev_t), in decimal. */
 #include <storaged/error.h>
 
 #include "wire/json.h"

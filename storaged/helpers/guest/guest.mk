@@ -18,4 +18,4 @@ install: install-guest
 install-guest: $(B)/storaged-relay $(B)/storaged-guest $(B)/storaged-libvirt
 	install -D -m 0755 -t $(DESTDIR)$(libdir)/storaged $^
 
-$(B)/tests/unit/core/test-resume-saved: $(B)/obj/storaged/helpers/guest/control.o
+$(B)/tests/unit/guest/test-resume-saved: $(B)/obj/storaged/helpers/guest/control.o

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* An image or a device that is no volume, as the source of a move (core/move/file.h). */
+/* An image or a device that is no volume, as the source of a move (modules/move/file.h). */
 #include <storaged/error.h>
 
 #include "wire/json.h"

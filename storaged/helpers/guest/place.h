@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Which volume a guest's file is. `places` says where the storages keep their volumes: an array of the Place of
- * core/guest/places.h, as [{"storage", "dir", "prefix"?, "hints"?, "flat"?, "strict"?, "remote"?}].
+ * modules/guest/places.h, as [{"storage", "dir", "prefix"?, "hints"?, "flat"?, "strict"?, "remote"?}].
  */
 #include "wire/json.h"
 

@@ -2,7 +2,7 @@
 /*
  * storaged-relay: carries one migration between two nodes, in TLS: libvirt's calls, the guest's memory and its
  * disks. It is called like storaged-guest, once, and continues in the background, so that it outlives storaged. It
- * ends when its directory is emptied (core/migration/relay.h).
+ * ends when its directory is emptied (modules/migration/relay.h).
  */
 #include <fcntl.h>
 #include <netdb.h>

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * The configuration of high availability, in the files of Proxmox VE 8 and 9: ha/resources.cfg, ha/groups.cfg,
- * ha/rules.cfg, and the option `ha` of datacenter.cfg. This checks each section by itself; core/ha/rules/policy.h
+ * ha/rules.cfg, and the option `ha` of datacenter.cfg. This checks each section by itself; modules/ha-state/rules/policy.h
  * checks how they fit together. Pure; fuzzed.
  */
 #include "base/ignored.h"

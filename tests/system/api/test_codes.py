@@ -43,9 +43,9 @@ ASSEMBLED = {
 UNSEEN = re.compile("|".join((
     r"plugins/example/|host/worker/plugin\.c",  # for the authors of plugins
     r"storaged/(main\.c|core/daemon\.c|helpers/guard/)",  # the start of a daemon
-    r"storaged/api/(http/|[\w-]+\.c)",  # malformed requests
+    r"storaged/api/(http/|[\w-]+\.c)|guest-permission\.c",  # malformed requests
     r"access/login/(attempt|auth\w*)\.c",  # why a login was refused is only logged
-    r"core/(backup/|hook/|members/qdevice|pve/claim|thin/loan)",  # routes without a page
+    r"modules/(backup/|libvirt/hook/|members/qdevice|guest/claim/claim|proxmox/claim|thin/loan)",  # routes without a page
 )))
 
 

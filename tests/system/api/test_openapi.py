@@ -17,7 +17,7 @@ from accounts import account
 from harness import BUILD, REPO, DaemonTest, main, run
 from https import HTTPS_ARGS
 
-ANSWERS = pathlib.Path(REPO, "storaged/api/routes")
+ANSWERS = pathlib.Path(REPO, "storaged")
 VALIDATOR = os.path.join(REPO, "tests/clients/node_modules/.bin/validate-api")
 
 
@@ -32,7 +32,7 @@ class Document(DaemonTest):
         self.assertEqual(len({op["operationId"] for op in openapi.routes().values()}), len(openapi.routes()))
 
     def test_every_route_has_a_described_answer(self):
-        self.assertEqual(set(openapi.routes()), set(notation.read(ANSWERS).routes), "the route tables, and storaged/api/routes/")
+        self.assertEqual(set(openapi.routes()), set(notation.read(ANSWERS).routes), "the route tables, and the *.answers files")
 
     def test_reference_is_up_to_date(self):
         page = pathlib.Path(REPO, "docs/api.md")

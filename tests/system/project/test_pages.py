@@ -30,7 +30,7 @@ def read(path):
 def codes_in_code():
     """{code: files}"""
     found = {}
-    for tree in ("storaged/core", "plugins"):
+    for tree in ("storaged/core", "storaged/modules", "plugins"):
         for path in sorted(glob.glob(f"{tree}/**/*.[ch]", root_dir=REPO, recursive=True)):
             for text in TOKEN.findall(read(path)):
                 if re.fullmatch(r"[A-Z][A-Z0-9_]{2,}", text) and not text.startswith("CAP_") and text not in NOT_CODES:

@@ -25,12 +25,12 @@ class TypeNames(DaemonTest):
         return run(tree / "tools/check-layers", check=False)
 
     def test_names_and_properties_are_refused(self):
-        for file, line in [("core/move/plan.c", 'return is(s, "zfspool");'),
-                           ("core/move/plan.h", '#define MINE "mine"'),
+        for file, line in [("modules/move/plan.c", 'return is(s, "zfspool");'),
+                           ("modules/move/plan.h", '#define MINE "mine"'),
                            ("api/routes/x-api.c", 'if (str_skip(path, "rbd:"))'),
                            ("host/x.c", 'schema_find(schema, "dir");'),
-                           ("core/drain/x.c", "str_eq(s->type_name, LUN_PLUGIN)"),
-                           ("core/drain/x.c", 'vg = storage_config_get(s, "vgname");'),
+                           ("modules/drain/x.c", "str_eq(s->type_name, LUN_PLUGIN)"),
+                           ("modules/drain/x.c", 'vg = storage_config_get(s, "vgname");'),
                            ("wire/qemu-args.c", 'is(driver, "rbd") || is(type, "nfs")')]:
             with self.subTest(line):
                 result = self.check(file, line)
@@ -38,10 +38,10 @@ class TypeNames(DaemonTest):
                 self.assertIn(f"storaged/{file}:1: {line}", result.out)
 
     def test_the_rooms_of_types_and_the_exceptions_pass(self):
-        for file, line in [("core/san/vg.c", 'type = "lvm";'),
+        for file, line in [("modules/san/vg.c", 'type = "lvm";'),
                            ("wire/qemu-args.c", 'is(driver, "rbd")'),
-                           ("core/move/x.c", '/* such as "nfs" */'),
-                           ("core/guest/x.c", 'json_add_string(args, "dir", dir);')]:
+                           ("modules/move/x.c", '/* such as "nfs" */'),
+                           ("modules/guest/x.c", 'json_add_string(args, "dir", dir);')]:
             with self.subTest(line):
                 self.assertEqual(self.check(file, line).rc, 0)
 

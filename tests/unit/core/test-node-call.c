@@ -7,10 +7,10 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "core/drain/parts.h"
+#include "modules/drain/parts.h"
 #include "core/nodes/links.h"
 #include "core/nodes/node-call.h"
-#include "core/separate/parts.h"
+#include "modules/separate/parts.h"
 #include "tests/unit/core/play.h"
 #include "wire/json-rows.h"
 

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "core/san/lun-cluster.h"
+#include "modules/san/lun-cluster.h"
 #include "core/storage/dry-run.h"
-#include "core/guest/removal-preview.h"
+#include "modules/guest/removal-preview.h"
 #include "core/volume/volume.h"
 #include "tests/unit/core/two-nodes.h"
 

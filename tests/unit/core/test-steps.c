@@ -11,13 +11,13 @@
 #include <cmocka.h>
 
 #include "base/fault.h"
-#include "core/isolate/isolate.h"
-#include "core/members/bootstrap.h"
-#include "core/members/command.h"
-#include "core/members/renewal.h"
-#include "core/san/lun-job.h"
-#include "core/san/setup.h"
-#include "core/separate/separate.h"
+#include "modules/separate/isolate/isolate.h"
+#include "modules/members/bootstrap.h"
+#include "modules/members/command.h"
+#include "modules/members/renewal.h"
+#include "modules/san/lun-job.h"
+#include "modules/san/setup.h"
+#include "modules/separate/separate.h"
 #include "tests/unit/core/play.h"
 
 #define STEPS_MAX 32

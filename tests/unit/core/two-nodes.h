@@ -8,9 +8,9 @@
  * The test includes cmocka before this.
  */
 #include "api/http/server.h"
-#include "core/guest/inventory.h"
+#include "modules/guest/inventory.h"
 #include "core/nodes/links.h"
-#include "core/san/lun.h"
+#include "modules/san/lun.h"
 #include "core/storage/storage.h"
 #include "tests/unit/core/play.h"
 

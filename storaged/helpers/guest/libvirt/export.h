@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The steps of core/guest/export.c, "export-NAME". Those with * use the argument "directory", and may hang with it.
+ * The steps of modules/libvirt/export.c, "export-NAME". Those with * use the argument "directory", and may hang with it.
  *
  *   prepare*  creates the files, each named NAME.partial → {"disks": their targets, "tpm"?: where its state was}
  *   begin     starts a backup of those "disks" in pull mode → {"socket", "frozen"}

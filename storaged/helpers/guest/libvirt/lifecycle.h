@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Defines, starts and stops domains. They are named by args["name"]; core/guest/domain.h has the meaning of it all. */
+/* Defines, starts and stops domains. They are named by args["name"]; modules/guest/domain/domain.h has the meaning of it all. */
 #include "helpers/guest/libvirt/domain.h"
 
 /* -ESRCH: there is none of that name. */

@@ -2,7 +2,7 @@
 #pragma once
 #include "helpers/guest/libvirt/domain.h"
 
-/* The operations whose names begin with "migrate-", without that prefix. core/migration calls them. */
+/* The operations whose names begin with "migrate-", without that prefix. modules/migration calls them. */
 int migrate_run(virConnect *connection, const char *op, json_object *args, json_object **ret,
                 struct storaged_error *err);
 /* For {"path", "whole"?}: {"fingerprint"}, which tells two files apart. */

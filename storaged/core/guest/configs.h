@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: GPL-2.0-or-later */
-#pragma once
-/* The guests as their <vmid>.conf files describe them. For this room only; others include inventory.h. */
-#include "core/guest/inventory.h"
-
-/* As job_read_configs(). With a `volid`, guests whose configuration can't name that volume are left out. */
-int job_read_configs_naming(Job *j, const char *node, const char *volid, Inventory *ret, struct storaged_error *err);
-/* local.c: reads the layers of other nodes' guests, as far as their disks are on shared storages. */
-int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);

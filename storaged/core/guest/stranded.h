@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: GPL-2.0-or-later */
-#pragma once
-/* The libvirt guests of offline nodes that are not under HA, and that no other node has taken over. */
-#include "core/guest/inventory.h"
-
-/* Appends them. */
-int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err);
-/* Replies with rows like those of guests_list_here(). */
-void stranded_list(Core *c, reply_fn fn, void *userdata);

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The doctor of one node: a job that runs the checks one after the other, then takes the answers to what they asked. A
+ * check that finds nothing wrong says so, too: without its row nobody would know that it was made.
+ */
+#include "core/problem/doctor.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdarg.h>
+
+#include "base/clock.h"
+#include "base/macro.h"
+#include "wire/json-rows.h"
+
+struct DoctorQuestion {
+        JobCall *call;
+        char object[256];
+        doctor_take take;
+};
+
+const char *doctor_action(Doctor *d, const char *fmt, ...)
+{
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(d->action, sizeof(d->action), fmt, ap);
+        va_end(ap);
+        return d->action;
+}
+
+void doctor_row(Doctor *d, const char *severity, const char *code, const char *object, const char *action,
+                const char *fmt, ...)
+{
+        char text[STORAGED_ERROR_TEXT];
+        const char *const pairs[][2] = { { "node", d->node }, { "check", d->check }, { "severity", severity },
+                                         { "code", code },    { "object", object },  { "summary", text },
+                                         { "action", action } };
+        AUTO_JSON *row = json_object_new_object();
+        int r = row ? 0 : -ENOMEM;
+        va_list ap;
+
+        assert(fmt);
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]) && r >= 0; i++)
+                r = json_add_string(row, pairs[i][0], pairs[i][1]);
+        if (r < 0 || json_object_array_add(d->rows, TAKE(row)) < 0)
+                (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+}
+
+bool doctor_has_row(const Doctor *d, const char *code, const char *object)
+{
+        json_object *row;
+
+        for (size_t i = 0; (row = json_get_row(d->rows, i)); i++)
+                if (str_eq(json_get_string(row, "code"), code) &&
+                    (!object || str_eq(json_get_string(row, "object"), object)))
+                        return true;
+        return false;
+}
+
+JobCall *doctor_ask(Doctor *d, const char *object, doctor_take take)
+{
+        DoctorQuestion q = { .take = take };
+
+        (void) snprintf(q.object, sizeof(q.object), "%s", object);
+        if (VEC_PUSH(&d->questions, q) < 0) {
+                (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+                return NULL;
+        }
+        d->questions.items[d->questions.n - 1].call = job_call_new(d->job, &d->err, "asking '%s'", object);
+        return d->questions.items[d->questions.n - 1].call;
+}
+
+/* When storaged stops, each call still has to be waited for: that returns at once, and lets go of it. */
+void doctor_take_answers(Doctor *d)
+{
+        for (size_t i = 0; i < d->questions.n; i++) {
+                struct storaged_error err = STORAGED_ERROR_INIT;
+                const DoctorQuestion *q = &d->questions.items[i];
+                AUTO_JSON *data = NULL;
+                int r = q->call ? job_call_wait(q->call, NULL, NULL, &data, &err) : 0;
+
+                if (q->call && !d->core->is_stopping)
+                        q->take(d, q->object, data, r < 0 ? &err : NULL);
+        }
+        d->questions.n = 0;
+}
+
+static int doctor_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Doctor *d = data;
+
+        d->job = j;
+        d->run(d);
+        doctor_take_answers(d);
+        if (d->core->is_stopping)
+                return error_set(err, -ECANCELED, "doctor: storaged is stopping");
+        doctor_annotate(d);
+        *err = d->err;
+        *ret = json_object_get(d->rows);
+        return err->code;
+}
+
+static void doctor_free(void *data)
+{
+        Doctor *d = data;
+
+        VEC_DEINIT(&d->questions);
+        json_object_put(d->rows);
+        free(d);
+}
+
+void doctor_begin(Core *c, void (*run)(Doctor *d), reply_fn fn, void *userdata)
+{
+        JobSpec spec = { .name = "doctor", .id = c->node, .run = doctor_job, .free_data = doctor_free };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Doctor *d = calloc(1, sizeof(*d));
+
+        if (d)
+                *d = (Doctor) { .core = c, .run = run, .node = c->node, .rows = json_object_new_array() };
+        if (d && d->rows) {
+                d->err = err;
+                spec.data = d;
+                job_begin(c, &spec, fn, userdata);
+                return;
+        }
+        free(d);
+        (void) error_set(&err, -ENOMEM, "doctor: out of memory");
+        fn(userdata, NULL, &err);
+}
+
+/* --- many callers share a run. It begins after they have asked, so that it shows what they have just repaired. */
+
+#define RUNS_MAX 2 /* so that one slow run delays nobody */
+
+typedef struct Caller {
+        struct Caller *next;
+        Core *core;
+        reply_fn fn;
+        void *userdata;
+} Caller;
+
+static Caller *waiting, *waiting_for_own;
+static unsigned n_runs;
+
+static void run_for_waiting(void);
+
+/* Each caller gets a copy, which it may change. */
+static void on_examined(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        n_runs--;
+        for (Caller *next = userdata; next;) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO(freep) Caller *caller = next;
+                AUTO_JSON *rows = NULL;
+
+                next = caller->next;
+                if (!err && json_object_deep_copy(reply->data, &rows, NULL) < 0)
+                        (void) error_oom(&why);
+                caller->fn(caller->userdata, rows ? &(Reply) { .data = rows } : NULL, why.code ? &why : err);
+        }
+        run_for_waiting();
+}
+
+static void run_for_waiting(void)
+{
+        static bool is_own; /* the two kinds take turns */
+        Caller *callers;
+
+        if (n_runs == RUNS_MAX || (!waiting && !waiting_for_own))
+                return;
+        is_own = !waiting || (waiting_for_own && !is_own);
+        callers = is_own ? TAKE(waiting_for_own) : TAKE(waiting);
+        n_runs++;
+        doctor_begin(callers->core, is_own ? doctor_examine_own : doctor_examine, on_examined, callers);
+}
+
+static void add_caller(Caller **list, Core *c, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Caller *caller = malloc(sizeof(*caller));
+
+        if (!caller) {
+                (void) error_oom(&err);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *caller = (Caller) { *list, c, fn, userdata };
+        *list = caller;
+        run_for_waiting();
+}
+
+void doctor_run(Core *c, reply_fn fn, void *userdata)
+{
+        add_caller(&waiting, c, fn, userdata);
+}
+
+void doctor_run_own(Core *c, reply_fn fn, void *userdata)
+{
+        add_caller(&waiting_for_own, c, fn, userdata);
+}
+
+json_object *doctor_clock_to_json(void)
+{
+        AUTO_JSON *o = json_object_new_object();
+        double now = (double) clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
+
+        if (!o || json_add(o, "time", json_object_new_double(now)) < 0 ||
+            json_add_string(o, "version", STORAGED_VERSION) < 0)
+                return NULL;
+        return TAKE(o);
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The evidence is what runs, what other guests have, and the marks of moves, both present and in the backup. */
+#include "modules/backup/guests.h"
+
+#include "cluster/membership.h"
+#include "wire/config/guestconf.h"
+#include "wire/volname.h"
+
+void present_guests_deinit(PresentGuests *now)
+{
+        inventory_deinit(&now->inventory);
+        places_deinit(&now->places);
+        answers_deinit(&now->marks);
+        *now = (PresentGuests) { 0 };
+}
+
+/* Without storage.cfg, the nodes know only the paths of what runs. The backup's storages tell which volumes they are.
+ */
+static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct storaged_error *err)
+{
+        const TarMember *storages = backup_find(backup, BACKUP_STORAGES);
+        AUTO(locations_deinit) Locations found = { 0 };
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        AUTO(config_freep) Config *config = NULL;
+        const Core *c = job_get_core(j);
+        Inventory *v = &now->inventory;
+        size_t next = 0;
+        int r;
+
+        if (!storages)
+                return 0;
+        r = config_parse(c->schema, storages->data, storages->len, &config)
+                    ?: places_collect_all(c, config, &now->places);
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && !n->volid && n->path)
+                                r = strlist_adds(&paths, n->path);
+        r = r < 0 ? error_oom(err) : job_guest_locate_all(j, &(LocateQuery) { &now->places, &paths }, &found, err);
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g) {
+                        if (r < 0 || n->volid || !n->path)
+                                continue;
+                        strlist_deinit(&n->aliases);
+                        n->aliases = found.items[next].aliases;
+                        found.items[next].aliases = STRLIST_INIT;
+                        n->volid = TAKE(found.items[next].volid);
+                        next++;
+                }
+        return r;
+}
+
+/* A node that does not answer must not hide what the others know. */
+static int read_present(Job *j, const Tar *backup, PresentGuests *now, struct storaged_error *err)
+{
+        const InventoryQuery all = { INVENTORY_VISIBLE }, some = { INVENTORY_VISIBLE, .trusts_configs = true };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/moves" }, &now->marks, &why);
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (!members[i].is_online && !members[i].is_local)
+                        r = error_set(&why, -EHOSTDOWN, "node '%s' is offline", members[i].name);
+        if (r >= 0)
+                r = job_inventory(j, &all, &now->inventory, &why);
+        if (r < 0) {
+                (void) snprintf(now->unknown, sizeof(now->unknown), "%s", why.text);
+                inventory_deinit(&now->inventory);
+                (void) job_inventory(j, &some, &now->inventory, &why);
+        }
+        if (locate_disks(j, backup, now, &why) < 0)
+                (void) snprintf(now->unknown, sizeof(now->unknown), "%s", why.text);
+        now->is_read = true;
+        return job_check_stop(j, err);
+}
+
+typedef struct Search {
+        const Tar *backup;
+        const PresentGuests *now;
+        Guest *guest;
+        StrBuf *ret;
+} Search;
+
+/* 1 if the volume has such a record, in the backup or now. */
+static int has_record(const Core *c, const Tar *backup, enum record_kind kind, const char *volid)
+{
+        AUTO(freep) char *path = NULL;
+        int r = record_path(&c->paths, kind, volid, &path);
+
+        if (r < 0)
+                return r;
+        return backup_find(backup, path + strlen(c->paths.cluster) + 1) ? 1 : record_exists(&c->paths, kind, volid);
+}
+
+/* That another guest has a shared disk proves nothing. */
+static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
+{
+        const Search *s = data;
+
+        (void) err;
+        GUEST_EACH_NEED (n, s->guest)
+                n->is_shareable |= n->volid && has_record(c, s->backup, RECORD_SHARED_DISK, n->volid) > 0;
+        return 0;
+}
+
+/* The id of a local volume means another volume on each node. */
+static int has_local_mark(const Core *c, const Search *s, const char *volid)
+{
+        if (str_eq(s->guest->node, c->node))
+                return record_exists(&c->paths, RECORD_LOCAL_MARK, volid);
+        for (size_t i = 0; i < s->now->marks.n; i++) {
+                const NodeAnswer *answer = &s->now->marks.items[i];
+
+                JSON_EACH (mark, answer->data)
+                        if (str_eq(answer->node, s->guest->node) &&
+                            volid_is_same(json_get_string(mark, "volume"), volid))
+                                return 1;
+        }
+        return 0;
+}
+
+static int find_mark(Core *c, void *data, struct storaged_error *err)
+{
+        const Search *s = data;
+
+        GUEST_EACH_NEED (n, s->guest) {
+                int r;
+
+                if (!n->volid || n->role == NEED_BACKING) /* a template never changes, so it is never outdated */
+                        continue;
+                r = has_record(c, s->backup, RECORD_MARK, n->volid) ?: has_local_mark(c, s, n->volid);
+                if (r < 0)
+                        return error_set(err, r, "can't read the mark of volume '%s': %s", n->volid, fs_strerror(r));
+                if (r > 0) {
+                        strbuf_addf(s->ret, "its volume '%s' has moved, or was being moved", n->volid);
+                        break;
+                }
+        }
+        return 0;
+}
+
+int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMember *m, GuestDoubts *ret,
+                      struct storaged_error *err)
+{
+        const char *node = strchr(m->name, '/') + 1;
+        AUTO(guest_deinit) Guest then = { 0 };
+        Search search = { backup, now, &then, &ret->evidence };
+        int r = now->is_read ? 0 : read_present(j, backup, now, err);
+
+        if (r < 0)
+                return r;
+        r = guestconf_read(m->data, m->len, &then) ?: str_printf(&then.node, "%.*s", (int) strcspn(node, "/"), node);
+        then.vmid = strtoull(strrchr(m->name, '/') + 1, NULL, 10);
+        if (r == -ENOMEM)
+                return error_oom(err);
+        if (r < 0) {
+                strbuf_adds(&ret->evidence, "its disks can't be read from the backup");
+                return 0;
+        }
+        if (*now->unknown)
+                strbuf_addf(&ret->unknown, "it may be running elsewhere (%s): repeat the restore, or use --only nodes",
+                            now->unknown);
+        r = job_aside(j, flag_shared_disks, &search, err);
+        if (r < 0 || restore_find_conflict(&then, &now->inventory, &now->places, ret))
+                return r;
+        return job_aside(j, find_mark, &search, err);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Whether a guest's configuration in a backup is outdated, so that it would start the guest twice or harm its data. */
+#include "core/nodes/everywhere.h"
+#include "modules/backup/rules.h"
+
+/* The guests as they are now. Zeroed: they are read when they are first needed. */
+typedef struct PresentGuests {
+        Inventory inventory;
+        Places places; /* of the backup's storages */
+        Answers marks; /* of each node */
+        bool is_read;
+        char unknown[STORAGED_ERROR_TEXT]; /* why some may be missing; or "" */
+} PresentGuests;
+
+void present_guests_deinit(PresentGuests *now);
+/* Appends to *ret what speaks against bringing back the guest's file `m` of the backup. */
+int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMember *m, GuestDoubts *ret,
+                      struct storaged_error *err);

@@ -1,0 +1,651 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A restore first decides about every file without changing one; that is all a dry run does. Then it decides again for
+ * each file under its lock, and replaces it atomically. It removes nothing. storage.cfg comes last, so that a storage
+ * appears with its secrets and records, and a restore that has failed half-way can be repeated.
+ */
+#include "modules/backup/backup.h"
+
+#include <time.h>
+
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/job/thread.h"
+#include "core/nodes/removed.h"
+#include "core/volume/held.h"
+#include "core/volume/ticket.h"
+#include "modules/backup/guests.h"
+#include "modules/backup/rules.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/guest/inventory.h"
+
+#define FILE_WAIT_USEC UINT64_C(20000000)
+#define GUESTS_WARNING                                                                                            \
+        "guests come back as they were during the backup. If one has migrated or its disks have moved since, "    \
+        "storaged can't always tell: check each guest's node and disks before it starts, or it may run twice or " \
+        "from an outdated copy"
+
+static const char *const actions[] = {
+        [RESTORE_ADD] = "add", [RESTORE_REPLACE] = "replace", [RESTORE_KEEP] = "keep", [RESTORE_SKIP] = "skip"
+};
+
+typedef struct Restore {
+        RestoreSpec spec;
+        Tar tar;
+        StrList only;
+        RemovedNodes removed;
+        json_object *guests; /* the configurations that exist: {"/100.conf": 1} */
+        bool has_storages;   /* storage.cfg exists */
+        PresentGuests present;
+        char separating[NODE_NAME_MAX]; /* a node that is being separated; or "" */
+        char separated[NODE_NAME_MAX];  /* one that was separated since the backup; or "" */
+        json_object *rows;
+        bool adds_guests;
+        StrList redefined;            /* storages that come back, or get another definition */
+        StrList pruned;               /* others that get another rule for deleting backups */
+        unsigned n[RESTORE_SKIP + 1]; /* files by their action */
+} Restore;
+
+static void restore_free(void *data)
+{
+        Restore *x = data;
+
+        tar_deinit(&x->tar);
+        strlist_deinit(&x->only);
+        strlist_deinit(&x->redefined);
+        strlist_deinit(&x->pruned);
+        removed_deinit(&x->removed);
+        present_guests_deinit(&x->present);
+        json_object_put(x->guests);
+        json_object_put(x->rows);
+        free(x);
+}
+
+/* --- facts */
+
+static bool is_below(const char *file, const char *path)
+{
+        const char *rest = str_skip(file, path);
+
+        return rest && (!*rest || *rest == '/' || str_ends_with(path, "/"));
+}
+
+static bool is_named(const Restore *x, const char *file)
+{
+        for (size_t i = 0; i < x->only.n; i++)
+                if (is_below(file, x->only.items[i]))
+                        return true;
+        return false;
+}
+
+static bool is_of_removed_node(const Core *c, const Restore *x, const char *file)
+{
+        const char *rest = str_skip(file, "nodes/");
+        char node[256];
+
+        (void) snprintf(node, sizeof(node), "%.*s", rest ? (int) strcspn(rest, "/") : 0, rest ?: "");
+        return removed_find(&x->removed, node) && !membership_find(c->members, node) && !str_eq(node, c->node);
+}
+
+/* Such a record is named after its storage, or after a volume of it. */
+static bool has_storage(const Core *c, const Restore *x, const BackupRule *rule, const char *file)
+{
+        char id[STORAGE_ID_MAX];
+        const char *name;
+
+        if (rule->restore != RESTORE_WITH_STORAGE || !x->has_storages)
+                return false;
+        name = strrchr(file, '/') + 1;
+        (void) snprintf(id, sizeof(id), "%.*s",
+                        (int) (strchr(name, '%')
+                                       ? strcspn(name, "%")
+                                       : strlen(name) - strlen(strchr(record_kinds[rule->kind].path, '*') + 1)),
+                        name);
+        return config_find(c->config, id);
+}
+
+static bool is_damaged(const BackupRule *rule, const TarMember *m)
+{
+        AUTO_JSON *record = NULL;
+
+        return m->len > BACKUP_FILE_MAX ||
+               (rule->kind < RECORD_KIND_MAX && !(record_kinds[rule->kind].flags & RECORD_OPAQUE) &&
+                record_parse(rule->kind, NULL, m->data, m->len, &record) < 0);
+}
+
+/* The id of a removed node may be a member's by now, and the record would shut that one out. */
+static void drop_members(const Core *c, const TarMember *m, StrBuf *ret)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        AUTO(freep) char *text = strndup(m->data, m->len);
+
+        if (!text)
+                ret->error = -ENOMEM;
+        for (char *rest = text; rest && *rest;) {
+                const char *line = strsep(&rest, "\n");
+                bool is_member = false;
+
+                for (size_t i = 0; i < n; i++)
+                        is_member |= members[i].id == strtoul(line, NULL, 10);
+                if (!is_member)
+                        strbuf_addf(ret, "%s\n", line);
+        }
+}
+
+static int get_content(const Core *c, const BackupRule *rule, const TarMember *m, StrBuf *ret)
+{
+        strbuf_adds(ret, "");
+        if (rule->is_guest)
+                restore_unlock_guest(m->data, m->len, ret);
+        else if (rule->kind == RECORD_REMOVED_NODES)
+                drop_members(c, m, ret);
+        else
+                strbuf_add(ret, m->data, m->len);
+        return strbuf_error(ret);
+}
+
+static int load_removed(Core *c, void *removed, struct storaged_error *err)
+{
+        return removed_load(&c->paths, removed, err);
+}
+
+/* Once the node has left, it has only its own journal. A backup is at least as new as its newest file. */
+static int find_separations(Job *j, Restore *x, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+        uint64_t made = 0;
+        int r = job_record_list(j, RECORD_SEPARATION, &journals, err)
+                        ?: job_record_list(j, RECORD_SEPARATION_COPY, &journals, err);
+
+        x->separating[0] = x->separated[0] = '\0';
+        VEC_EACH (m, &x->tar.members)
+                made = m->mtime > made ? m->mtime : made;
+        VEC_EACH (journal, &journals) {
+                const char *node = journal->name ?: job_get_core(j)->node;
+                json_object *leave = json_get(json_get(journal->data, "steps"), "leave");
+
+                if (!str_eq(json_get_string(journal->data, "state"), "done"))
+                        (void) snprintf(x->separating, sizeof(x->separating), "%s", node);
+                else if (made < json_get_uint(leave, "time", json_get_uint(journal->data, "time", UINT64_MAX)))
+                        (void) snprintf(x->separated, sizeof(x->separated), "%s", node);
+        }
+        return r;
+}
+
+static int survey(Job *j, Restore *x, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        int r = job_backup_list(j, &files, err) ?: job_read_config(j, err);
+
+        present_guests_deinit(&x->present);
+        json_object_put(x->guests);
+        json_object_put(x->rows);
+        removed_deinit(&x->removed);
+        (void) memset(x->n, 0, sizeof(x->n));
+        x->adds_guests = false;
+        strlist_deinit(&x->redefined);
+        strlist_deinit(&x->pruned);
+        x->guests = json_object_new_object();
+        x->rows = json_object_new_array();
+        x->has_storages = strlist_has(&files, BACKUP_STORAGES);
+        for (size_t i = 0; r >= 0 && i < files.n; i++)
+                if (backup_get_rule(files.items[i]).is_guest &&
+                    json_add_int(x->guests, strrchr(files.items[i], '/'), 1) < 0)
+                        r = error_oom(err);
+        return r < 0 ? r : job_aside(j, load_removed, &x->removed, err);
+}
+
+/* --- storage.cfg */
+
+/* What the backup would take from a storage's users. */
+typedef struct Loss {
+        char id[STORAGE_ID_MAX];
+        char what[128];    /* continues "the backup ..." */
+        uint32_t contents; /* whose users it harms */
+} Loss;
+
+typedef VEC(Loss) Losses;
+
+static void losses_deinit(Losses *lost)
+{
+        VEC_DEINIT(lost);
+}
+
+static bool has_other_base(const Config *present, const Config *old, const StorageConfig *s)
+{
+        const char *base = storage_config_get(s, "base");
+
+        for (size_t i = 0; base && i < present->n_storages; i++) {
+                const StorageConfig *now = present->storages[i], *then = config_find(old, now->id);
+
+                if (volid_is_on(base, now->id))
+                        return !then || restore_find_difference(now, then);
+        }
+        return false;
+}
+
+static Loss find_loss(const Config *present, const Config *old, const StorageConfig *now)
+{
+        const StorageConfig *then = config_find(old, now->id);
+        Loss loss = { .what = "lacks it", .contents = UINT32_MAX };
+        const char *key;
+
+        (void) snprintf(loss.id, sizeof(loss.id), "%s", now->id);
+        if (!then)
+                return loss;
+        key = restore_find_difference(now, then);
+        if (!key && has_other_base(present, old, now)) {
+                (void) snprintf(loss.what, sizeof(loss.what), "lacks or changes the storage of its 'base'");
+                return loss;
+        }
+        if (!key)
+                loss.contents = now->contents & ~then->contents;
+        (void) snprintf(loss.what, sizeof(loss.what), "gives it another value of '%.80s'", key ?: "content");
+        return loss;
+}
+
+static int refuse_loss(const Loss *loss, const char *guest, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY,
+                         "storage '%s' is in use%s%s, but the backup %s: leave storage.cfg out with --only, or "
+                         "first change or remove the storage yourself",
+                         loss->id, guest ? " by guest " : "", guest ?: "", loss->what);
+}
+
+static int stop_at_lease(void *userdata, const char *node, const char *volume)
+{
+        (void) userdata, (void) node, (void) volume;
+        return -EEXIST;
+}
+
+static int check_unused(Core *c, void *data, struct storaged_error *err)
+{
+        const Losses *lost = data;
+
+        VEC_EACH (loss, lost) {
+                int r;
+
+                if (!(loss->contents & STORAGED_CONTENT_IMAGES))
+                        continue;
+                r = held_each_on(&c->paths, loss->id, false, stop_at_lease, NULL, err)
+                            ?: held_each_on(&c->paths, loss->id, true, stop_at_lease, NULL, err);
+                if (r < 0 && r != -EEXIST && r != -EBADMSG)
+                        return r;
+                if (r < 0 || record_exists(&c->paths, RECORD_DRAIN, loss->id) != 0)
+                        return refuse_loss(loss, NULL, err);
+        }
+        return 0;
+}
+
+/* A guest has no lease while it is stopped, or on a storage that Proxmox VE activates by itself. */
+static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *err)
+{
+        const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .trusts_configs = true };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = lost->n > 0 ? job_inventory(j, &query, &guests, err) : 0;
+
+        if (r < 0)
+                return r;
+        VEC_EACH (loss, lost)
+                INVENTORY_EACH (g, &guests)
+                        GUEST_EACH_NEED (n, g)
+                                if (volid_is_on(n->volid, loss->id) &&
+                                    (loss->contents & restore_get_needed_content(g, n)))
+                                        return refuse_loss(loss, g->id, err);
+        return 0;
+}
+
+/* The inventory lacks a stopped unit, and a domain whose node is down. */
+static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error *err)
+{
+        VEC_EACH (loss, lost) {
+                const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .storage = loss->id };
+                AUTO(inventory_deinit) Inventory v = { 0 };
+                int r = loss->contents & STORAGED_CONTENT_IMAGES ? job_add_ha_volumes(j, &query, &v, err) : 0;
+
+                if (r < 0)
+                        return r;
+                if (v.ha_volumes.n > 0)
+                        return refuse_loss(loss, v.ha_volumes.items[0].resource, err);
+        }
+        return 0;
+}
+
+/* The old definitions would give each side the storages of the other. */
+static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
+{
+        int r = find_separations(j, x, err);
+
+        if (r >= 0 && *x->separating)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is being separated: finish or abort that before you restore storage.cfg",
+                                 x->separating);
+        if (r >= 0 && *x->separated)
+                return error_set(err, -EBUSY,
+                                 "the backup is from before node '%s' was separated, and would give this side the "
+                                 "other's storages: take a later one, or leave storage.cfg out with --only",
+                                 x->separated);
+        return r;
+}
+
+/* A definition that is gone or damaged can't be compared, so only the user knows whether the old one is right. */
+static int note_storages(Restore *x, const Config *present, const Config *old)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < old->n_storages; i++) {
+                const StorageConfig *then = old->storages[i], *now = config_find(present, then->id);
+
+                if (!now || (now->broken && !then->broken) || restore_find_difference(now, then))
+                        r = strlist_adds(&x->redefined, then->id);
+                else if (restore_changes_retention(now, then))
+                        r = strlist_adds(&x->pruned, then->id);
+        }
+        return r;
+}
+
+/* Guests count only before the restore has added its own. */
+static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_guests, struct storaged_error *err)
+{
+        AUTO(losses_deinit) Losses lost = { 0 };
+        AUTO(config_freep) Config *old = NULL;
+        const Core *c = job_get_core(j);
+        int r = job_read_config(j, err);
+
+        if (r < 0)
+                return r;
+        if (config_parse(c->schema, text->data, text->len, &old) < 0 || note_storages(x, c->config, old) < 0)
+                return error_oom(err);
+        if (old->foreign)
+                return error_set(err, -EBADMSG, "storage.cfg of the backup is damaged: %s", old->foreign);
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *now = c->config->storages[i];
+                Loss loss = find_loss(c->config, old, now);
+
+                if (now->is_implied && !x->has_storages) /* nobody has chosen that definition */
+                        continue;
+                if (loss.contents && VEC_PUSH(&lost, loss) < 0)
+                        return error_oom(err);
+        }
+        r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
+        return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err) ?: check_no_ha_guests(j, &lost, err);
+}
+
+/* --- one file */
+
+typedef struct FileWrite {
+        const char *file;
+        const StrBuf *content;
+        Fence fence;
+} FileWrite;
+
+static int write_file(Core *c, void *data, struct storaged_error *err)
+{
+        const FileWrite *w = data;
+        AUTO(freep) char *path = NULL, *dir = NULL;
+        mode_t mode = backup_get_mode(w->file);
+        int r = str_printf(&path, "%s/%s", c->paths.cluster, w->file)
+                        ?: str_printf(&dir, "%.*s", (int) (strrchr(path, '/') - path), path)
+                        ?: fs_mkdir_p(dir, str_skip(w->file, "priv/") ? 0700 : 0755)
+                        ?: fs_write_fenced(path, w->content->data, w->content->len, mode, &w->fence);
+
+        return r < 0 ? error_set(err, r, "can't write %s/%s: %s", c->paths.cluster, w->file, fs_strerror(r)) : 0;
+}
+
+static int job_write(Job *j, const char *file, const StrBuf *content, const ClusterLock *lock,
+                     struct storaged_error *err)
+{
+        FileWrite w = { file, content };
+        int r = cluster_lock_prove(lock, &w.fence, err) ?: job_aside(j, write_file, &w, err);
+
+        fence_deinit(&w.fence);
+        return r;
+}
+
+static int note(Restore *x, const char *file, enum restore_action action, const char *reason,
+                struct storaged_error *err)
+{
+        json_object *row = action == RESTORE_SAME ? NULL : json_push_object(x->rows);
+
+        x->n[action]++;
+        if (action != RESTORE_SAME &&
+            (json_add_string(row, "path", file) < 0 || json_add_string(row, "action", actions[action]) < 0 ||
+             json_add_string(row, "reason", reason) < 0))
+                return error_oom(err);
+        return 0;
+}
+
+/*
+ * Appends why a guest is left out after all. Against evidence the user has to name the very file; where there is none
+ * to be had, its directory will do.
+ */
+static int doubt_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
+{
+        AUTO(guest_doubts_deinit) GuestDoubts doubts = { STRBUF_INIT, STRBUF_INIT };
+        int r;
+
+        if (strlist_has(&x->only, m->name))
+                return 0;
+        r = x->present.is_read ? 0 : find_separations(j, x, err);
+        if (r >= 0)
+                r = job_find_outdated(j, &x->present, &x->tar, m, &doubts, err);
+        if (r < 0)
+                return r;
+        if (doubts.evidence.len > 0)
+                strbuf_adds(ret, doubts.evidence.data);
+        else if (*x->separated || *x->separating)
+                strbuf_addf(ret, "the separation of node '%s' may have moved it",
+                            *x->separated ? x->separated : x->separating);
+        if (ret->len > 0)
+                strbuf_adds(ret, ": name this file with --only, then correct it");
+        else if (doubts.unknown.len > 0 && !is_named(x, m->name))
+                strbuf_adds(ret, doubts.unknown.data);
+        r = strbuf_error(ret) ?: strbuf_error(&doubts.evidence) ?: strbuf_error(&doubts.unknown);
+        return r < 0 ? error_oom(err) : 0;
+}
+
+/* Writes only with a lock. */
+static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLock *lock, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const BackupRule rule = backup_get_rule(m->name);
+        AUTO(strbuf_deinit) StrBuf content = STRBUF_INIT, doubt = STRBUF_INIT;
+        AUTO(freep) char *now = NULL;
+        const char *reason, *base = strrchr(m->name, '/');
+        enum restore_action action;
+        size_t len = 0;
+        int r = rule.restore == RESTORE_NEVER ? 0 : job_backup_read(j, m->name, &now, &len, err);
+
+        if (r < 0)
+                return r;
+        if (get_content(c, &rule, m, &content) < 0)
+                return error_oom(err);
+        action = restore_decide(&rule,
+                                &(RestoreFacts) { .is_named = is_named(x, m->name),
+                                                  .is_present = now,
+                                                  .is_same = now && len == m->len && memcmp(now, m->data, len) == 0,
+                                                  .is_damaged = is_damaged(&rule, m),
+                                                  .has_storage = has_storage(c, x, &rule, m->name),
+                                                  .has_guest = rule.is_guest && json_get(x->guests, base),
+                                                  .is_node_removed = is_of_removed_node(c, x, m->name) },
+                                &reason);
+        if (action != RESTORE_ADD && action != RESTORE_REPLACE)
+                return note(x, m->name, action, reason, err);
+        if (rule.is_guest && (r = doubt_guest(j, x, m, &doubt, err)) < 0)
+                return r;
+        if (doubt.len > 0)
+                return note(x, m->name, RESTORE_SKIP, doubt.data, err);
+        if (rule.is_guest && json_add_int(x->guests, base, 1) < 0)
+                return error_oom(err);
+        x->adds_guests |= rule.is_guest;
+        if (str_eq(m->name, BACKUP_STORAGES))
+                r = check_storages(j, x, &content, !lock, err);
+        if (r >= 0 && lock)
+                r = job_write(j, m->name, &content, lock, err);
+        if (r >= 0 && lock)
+                job_log(j, "restored %s", m->name);
+        return r < 0 ? r : note(x, m->name, action, NULL, err);
+}
+
+static int restore_all(Job *j, Restore *x, bool is_real, struct storaged_error *err)
+{
+        int r = survey(j, x, err);
+
+        for (size_t i = 0; r >= 0 && i < x->tar.members.n; i++) {
+                const TarMember *m = &x->tar.members.items[i];
+                char name[BACKUP_LOCK_MAX];
+                ClusterLock *lock = NULL;
+
+                if (x->only.n > 0 && !is_named(x, m->name) &&
+                    !(is_named(x, BACKUP_STORAGES) && backup_get_rule(m->name).is_of_storage))
+                        continue;
+                if (is_real && m->is_regular && backup_get_lock(m->name, name))
+                        r = job_lock(j, name, false, FILE_WAIT_USEC, &lock, err);
+                if (r >= 0)
+                        r = m->is_regular ? restore_file(j, x, m, is_real ? lock ?: job_get_lock(j) : NULL, err)
+                                          : note(x, m->name, RESTORE_SKIP, "it is a link or a special file", err);
+                (void) cluster_lock_release(lock);
+        }
+        return r;
+}
+
+/* --- the whole */
+
+static int unpack(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        Restore *x = data;
+
+        (void) is_ending;
+        return tar_parse(x->spec.archive, x->spec.len, BACKUP_PLAIN_MAX, &x->tar, err)
+                       ?: backup_check_archive(&x->tar, err);
+}
+
+static int check_only(Restore *x, struct storaged_error *err)
+{
+        if (x->spec.only && strlist_split(&x->only, x->spec.only, ",") < 0)
+                return error_oom(err);
+        if (x->spec.only && x->only.n == 0)
+                return error_set_param(err, -EINVAL, "only", "name at least one file, such as storage.cfg");
+        for (size_t i = 0; i < x->only.n; i++) {
+                size_t k = 0;
+
+                while (k < x->tar.members.n && !is_below(x->tar.members.items[k].name, x->only.items[i]))
+                        k++;
+                if (k == x->tar.members.n)
+                        return error_set_param(
+                                err, -EINVAL, "only",
+                                "the backup has no '%s': give a path below /etc/pve, such as storage.cfg",
+                                x->only.items[i]);
+        }
+        return 0;
+}
+
+/* So that a restore of the wrong file can be undone. */
+static int save_previous(Job *j, json_object *result, struct storaged_error *err)
+{
+        const Paths *p = &job_get_core(j)->paths;
+        AUTO(strbuf_deinit) StrBuf packed = STRBUF_INIT;
+        AUTO(freep) char *dir = NULL, *path = NULL;
+        char name[64];
+        int r = job_backup_pack(j, &packed, err);
+
+        if (r < 0)
+                return r;
+        for (long long second = time(NULL); r >= 0; second++) {
+                (void) snprintf(name, sizeof(name), "before-restore-%lld", second);
+                r = record_exists(p, RECORD_ARCHIVE, name) ?: -ENOENT;
+        }
+        if (record_directory(p, RECORD_ARCHIVE, &dir) < 0 || record_path(p, RECORD_ARCHIVE, name, &path) < 0 ||
+            json_add_string(result, "previous", path) < 0)
+                return error_oom(err);
+        r = fs_mkdir_p(dir, 0700) ?: fs_write_atomic(path, packed.data, packed.len, 0600);
+        if (r < 0)
+                return error_set(err, r, "can't save the present configuration in %s: %s. Nothing was restored", path,
+                                 fs_strerror(r));
+        job_log(j, "saved the present configuration in %s", path);
+        return 0;
+}
+
+static int apply(Job *j, Restore *x, json_object *result, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        unsigned n_wanted = x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE];
+        int r = x->n[RESTORE_REPLACE] > 0 ? save_previous(j, result, err) : 0;
+
+        if (r < 0)
+                return r;
+        job_undo(j);
+        r = restore_all(j, x, true, &why);
+        if (r < 0)
+                return error_set(err, r, "%s. %u of %u files were restored: repeat the restore for the others%s",
+                                 why.text, x->n[RESTORE_ADD] + x->n[RESTORE_REPLACE], n_wanted,
+                                 x->adds_guests ? ". Warning: " GUESTS_WARNING : "");
+        return job_read_config(j, err);
+}
+
+static void warn_of_storages(const StrList *ids, const char *text, StrBuf *ret)
+{
+        if (ids->n > 0)
+                strbuf_addf(ret, "%s%s", ret->len > 0 ? ". Also, " : "", text);
+        for (size_t i = 0; i < ids->n; i++)
+                strbuf_addf(ret, "%s '%s'", i > 0 ? "," : ":", ids->items[i]);
+}
+
+static int add_warning(const Restore *x, json_object *result)
+{
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        strbuf_adds(&text, x->adds_guests ? GUESTS_WARNING : "");
+        warn_of_storages(&x->redefined,
+                         "these storages get their old definition, so check that their data is still there and "
+                         "current before a guest or a backup job starts",
+                         &text);
+        warn_of_storages(&x->pruned,
+                         "these storages get their old prune-backups, so check it before the next backup job deletes "
+                         "backups by it",
+                         &text);
+        return strbuf_error(&text) ?: json_add_string(result, "warning", text.len > 0 ? text.data : NULL);
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *result = json_object_new_object();
+        Restore *x = data;
+        int r = job_thread(j, "unpacking the backup", unpack, x, err) ?: check_only(x, err) ?: restore_all(j, x, false, err);
+
+        if (r >= 0 && !x->spec.is_dry_run)
+                r = apply(j, x, result, err);
+        if (r < 0)
+                return r;
+        if (json_add_new(result, "files", TAKE(x->rows)) < 0 || add_warning(x, result) < 0 ||
+            json_add_uint(result, "unchanged", x->n[RESTORE_SAME]) < 0)
+                return error_oom(err);
+        *ret = TAKE(result);
+        return 0;
+}
+
+void backup_restore(Core *c, const RestoreSpec *spec, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Restore *x = calloc(1, sizeof(*x));
+
+        if (!x) {
+                (void) error_oom(&err);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        x->spec = *spec;
+        job_begin(c,
+                  &(JobSpec) { .name = "configrestore",
+                               .id = "",
+                               .has_task = !spec->is_dry_run,
+                               .is_sync = true,
+                               .lock = spec->is_dry_run ? NULL : "storaged-restore",
+                               .lock_wait_usec = FILE_WAIT_USEC,
+                               .run = run,
+                               .data = x,
+                               .free_data = restore_free },
+                  fn, userdata);
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * What a backup and a restore do with a file of the cluster directory. For storaged's own records their table says so
+ * (core/job/record.h); the other files belong to Proxmox VE or to the administrator. Pure.
+ */
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/places.h"
+#include "wire/tar.h"
+
+#define BACKUP_LOCK_MAX 80
+#define BACKUP_STORAGES "storage.cfg"
+
+typedef struct BackupRule {
+        enum record_restore restore;
+        enum record_kind kind; /* RECORD_KIND_MAX: it is no record */
+        bool is_saved;         /* a backup holds it */
+        bool is_of_storage;    /* whoever asks for storage.cfg needs it, too */
+        bool is_guest;         /* nodes/NODE/TYPE/VMID.conf */
+        const char *reason;    /* why it is left out */
+} BackupRule;
+
+/* `file` is relative to the cluster directory. */
+BackupRule backup_get_rule(const char *file);
+/* 0600 for secrets, else 0640, as on pmxcfs. */
+unsigned backup_get_mode(const char *file);
+/* The cluster lock under which others change the file; false if there is none. */
+bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX]);
+
+/* False if it leads out of the cluster directory, or has a control character. */
+bool backup_is_valid_path(const char *file);
+/*
+ * Makes the names relative to the cluster directory and sorts them, storage.cfg last. -EBADMSG: one leads out of that
+ * directory, two collide, or it is an archive of something else.
+ */
+int backup_check_archive(Tar *t, struct storaged_error *err);
+/* In an archive that has passed that check. Borrowed, or NULL. */
+const TarMember *backup_find(const Tar *t, const char *file);
+
+enum restore_action { RESTORE_SAME, RESTORE_ADD, RESTORE_REPLACE, RESTORE_KEEP, RESTORE_SKIP };
+
+typedef struct RestoreFacts {
+        bool is_named;        /* the user has asked for it, or for its directory */
+        bool is_present;      /* there is such a file now */
+        bool is_same;         /* with the same content */
+        bool is_damaged;      /* in the backup */
+        bool has_storage;     /* its storage is defined now */
+        bool has_guest;       /* its guest has a configuration now, on any node */
+        bool is_node_removed; /* it is below nodes/NODE of a former member */
+} RestoreFacts;
+
+/* *ret_reason is set for RESTORE_KEEP and RESTORE_SKIP. */
+enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
+/*
+ * "type", or a property that differs and is not known to be harmless for a storage in use; else NULL. `content` is left
+ * to the caller. A definition that is broken may get those that it lacks. The text is borrowed.
+ */
+const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
+/* Whether the backup's definition has another rule for deleting backups, other than to keep all. */
+bool restore_changes_retention(const StorageConfig *now, const StorageConfig *then);
+/* The content type that a storage must allow for the guest to start. */
+uint32_t restore_get_needed_content(const Guest *g, const Need *n);
+
+typedef struct GuestDoubts {
+        StrBuf evidence; /* that its file is outdated */
+        StrBuf unknown;  /* what could not be checked, and what to do */
+} GuestDoubts;
+
+void guest_doubts_deinit(GuestDoubts *d);
+/*
+ * Whether a guest of the backup, which has no configuration now, runs on another node or with other disks, or another
+ * guest has one of its disks. If so, it appends the evidence. `places` are those of the backup's storages.
+ */
+bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestDoubts *ret);
+/* Appends a guest's configuration without the lock of a migration or a backup, which has ended long ago. */
+void restore_unlock_guest(const char *text, size_t len, StrBuf *ret);

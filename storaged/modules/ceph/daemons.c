@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/ceph/daemons.h"
+
+#include <glob.h>
+#include <strings.h>
+
+#include "base/macro.h"
+#include "core/config/config.h"
+#include "core/storage/action.h"
+#include "modules/ceph/ceph.h"
+#include "wire/json-rows.h"
+
+static int add_once(StrList *names, const char *name)
+{
+        return strlist_has(names, name) ? 0 : strlist_adds(names, name);
+}
+
+/* Ceph may know a host by its full name. */
+static bool is_node(const char *host, const char *node)
+{
+        size_t n = strlen(node);
+
+        return strncasecmp(host, node, n) == 0 && (host[n] == '\0' || host[n] == '.');
+}
+
+/* `hosts`: {HOST: [ID, …]}. */
+static int add_of_kind(const char *kind, json_object *hosts, const char *node, StrList *ret)
+{
+        if (!json_object_is_type(hosts, json_type_object))
+                return 0;
+        json_object_object_foreach (hosts, host, ids) {
+                if (!is_node(host, node))
+                        continue;
+                JSON_EACH (id, ids) {
+                        char name[256];
+
+                        (void) snprintf(name, sizeof(name), "%s.%s", kind, json_object_get_string(id));
+                        if (add_once(ret, name) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
+}
+
+int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct storaged_error *err)
+{
+        static const char *const kinds[] = { "mon", "mgr", "mds", "osd" };
+        const struct storaged_pair view = { "view", "hosts" };
+        Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, storage);
+        AUTO(pairs_deinit) Pairs args = { 0 };
+        AUTO_JSON *answer = NULL;
+        int r;
+
+        if (!s || !storage_config_is_usable_on(s, c->node) ||
+            !(str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs")))
+                return 0;
+        r = ceph_get_args(c, &args, &(CephCall) { "ceph-look", storage, &view, .n_pairs = 1 }, err);
+        if (r < 0)
+                return r;
+        r = job_act_here(j, &(ActionCall) { "rbd", "ceph-look", .args = args.items, .n_args = args.n }, &answer, err);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < ELEMENTSOF(kinds); i++)
+                if (add_of_kind(kinds[i], json_get(answer, kinds[i]), c->node, ret) < 0)
+                        return error_oom(err);
+        return 0;
+}
+
+/* Ceph's packages use KIND/CLUSTER-ID, and cephadm uses FSID/KIND.ID. */
+int ceph_daemons_find_installed(const char *root, StrList *ret)
+{
+        AUTO(globfree) glob_t found = { 0 };
+        AUTO(freep) char *pattern = NULL;
+
+        if (str_printf(
+                    &pattern,
+                    "%s/var/lib/ceph/{{mon,mgr,mds,osd}/*,*-*-*-*-*/{mon,mgr,mds,osd,rgw,nfs,iscsi,nvmeof,*-mirror}.*}",
+                    root) < 0 ||
+            glob(pattern, GLOB_BRACE, NULL, &found) == GLOB_NOSPACE)
+                return -ENOMEM;
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                if (add_once(ret, found.gl_pathv[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}

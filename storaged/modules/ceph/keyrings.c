@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Usually nothing is missing, so the lock of storage.cfg is taken only after a check without it. */
+#include "modules/ceph/keyrings.h"
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "base/vec.h"
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/pve-ceph.h"
+
+#define LOCK_NAME "file-storage_cfg"
+
+typedef struct Round {
+        VEC(PveCephLogin) logins;
+        enum pve_ceph_action action;
+        Fence fence;
+        bool has_found_any;
+} Round;
+
+static void round_deinit(Round *round)
+{
+        VEC_DEINIT(&round->logins);
+        fence_deinit(&round->fence);
+}
+
+static int provide_each(Core *c, void *data, struct storaged_error *err)
+{
+        Round *round = data;
+
+        VEC_EACH (login, &round->logins) {
+                int r = pve_ceph_provide_keyrings(&c->paths, login, round->action, &round->fence, err);
+
+                if (r < 0)
+                        return r;
+                round->has_found_any |= r > 0;
+        }
+        return 0;
+}
+
+static int run_round(Job *j, Round *round, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        for (size_t i = 0; c->config && i < c->config->n_storages; i++) {
+                PveCephLogin login;
+
+                if (pve_ceph_get_login(c->config->storages[i], &login) && VEC_PUSH(&round->logins, login) < 0)
+                        return error_oom(err);
+        }
+        if (round->logins.n == 0 || !pve_ceph_exists(&c->paths))
+                return 0;
+        return job_aside(j, provide_each, round, err);
+}
+
+static int provide_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round check = { .action = PVE_CEPH_CHECK }, change = { .action = PVE_CEPH_COMPLETE };
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r;
+
+        (void) data;
+        if (!membership_is_quorate(job_get_core(j)->members))
+                return 0;
+        r = run_round(j, &check, err);
+        if (r < 0 || !check.has_found_any)
+                return r;
+        r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = job_read_config(j, err);
+        if (r >= 0)
+                r = cluster_lock_prove(lock, &change.fence, err);
+        if (r >= 0)
+                r = run_round(j, &change, err);
+        if (change.has_found_any)
+                log_info("wrote the keyrings that Proxmox VE needs for the RBD storages on its own Ceph cluster");
+        return r;
+}
+
+const Duty ceph_keyrings_duty = {
+        .name = "provide",
+        .id = "ceph-keyrings",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .run = provide_all,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "can't write the keyrings that Proxmox VE needs for its RBD storages",
+};

@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A drain works in rounds: it plans for what is on the storage now, and tries each move once. It ends when a plan is
+ * empty. So a resumed drain, a failed move and a volume that arrived late all take the same path.
+ */
+#include "base/fault.h"
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/nodes/nodes.h"
+#include "modules/drain/parts.h"
+
+static void drain_free(void *data)
+{
+        Drain *d = data;
+
+        (void) limit_free(d->limit);
+        drain_record_deinit(&d->record);
+        free(d);
+}
+
+static void log_blocked(const Job *j, const DrainPlan *plan)
+{
+        VEC_EACH (o, &plan->blocked) {
+                const char *what = o->guest ? "all that a guest needs" : "the volumes";
+
+                job_log(j, "can't move %s on node '%s': %s", o->volume.volid ?: what, o->volume.node,
+                        o->refusal.reason);
+                job_log(j, "  remedy: %s", o->refusal.remedy);
+        }
+}
+
+/* --- the rounds */
+
+/* A move keeps the old volume if it was interrupted, or if it is a template that still has clones. */
+static void delete_old(Job *j, Drain *d, const DrainPlan *plan)
+{
+        VEC_EACH (v, &plan->old) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (!drain_may_delete(plan, v))
+                        continue;
+                if (drain_delete_old(j, d, v, &why) < 0) {
+                        d->failure = why;
+                        job_log(j, "%s", why.text);
+                        continue;
+                }
+                job_log(j, "deleted '%s', which has moved", v->volid);
+                d->n_deleted++;
+        }
+}
+
+/* Plans, unless there is a plan already. 1: the drain is complete. */
+static int run_round(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, d->storage);
+        bool is_done = s && s->is_disabled && d->record.is_emptied;
+        int r = node_check_quorum(job_get_core(j), NULL, err);
+
+        d->failure.code = 0;
+        if (r >= 0)
+                r = drain_check_owner(j, d, err);
+        if (r >= 0 && !plan->is_complete && !is_done)
+                r = drain_plan(j, d, plan, err);
+        if (r < 0)
+                return r;
+        if (plan->is_complete ? drain_plan_is_empty(plan) : is_done)
+                return drain_finish(j, d, err) < 0 ? err->code : 1;
+        r = drain_check_owner(j, d, err); /* planning may take long */
+        if (r < 0)
+                return r;
+        delete_old(j, d, plan);
+        return drain_run_moves(j, d, plan, err);
+}
+
+/* Whether the round was held up by something that needs no decision of the administrator; `why` says what. */
+static bool has_to_wait(const Core *c, const DrainPlan *plan, struct storaged_error *why)
+{
+        const DrainObstacle *o = drain_find_passing_obstacle(plan);
+
+        if (node_check_quorum(c, NULL, why) < 0)
+                return true;
+        if (o)
+                (void) error_set(why, -EAGAIN, "%s", o->refusal.reason);
+        return o != NULL;
+}
+
+static int give_up(const Job *j, const Drain *d, const DrainPlan *plan, struct storaged_error *err)
+{
+        log_blocked(j, plan);
+        if (d->failure.code < 0)
+                return error_set(err, -EIO, "the drain of storage '%s' is incomplete: %s", d->storage, d->failure.text);
+        return error_set(err, -EBUSY,
+                         "storage '%s' is not empty: %zu volume(s) can't move; apply the remedies and drain it again",
+                         d->storage, plan->blocked.n);
+}
+
+/* `plan` is that of the first round, or zeroed; each round replaces it. */
+static int run_rounds(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
+{
+        DrainPatience patience = { 0 };
+
+        for (;; drain_plan_deinit(plan)) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                unsigned before = d->n_moved + d->n_deleted;
+                enum drain_round round = ROUND_IN_VAIN;
+                int r = run_round(j, d, plan, err), pause;
+
+                if (r > 0 || r == -ECANCELED || r == -ESRCH)
+                        return r;
+                if (r < 0)
+                        d->failure = *err;
+                if (d->n_moved + d->n_deleted > before)
+                        round = ROUND_ADVANCED;
+                else if (has_to_wait(job_get_core(j), plan, &why))
+                        round = ROUND_HELD_UP;
+                if (round == ROUND_HELD_UP && patience.n_held_up == 0)
+                        job_log(j, "waiting: %s", why.text);
+                pause = drain_next_pause(&patience, round);
+                if (pause < 0)
+                        return give_up(j, d, plan, err);
+                r = pause > 0 ? job_sleep(j, (uint64_t) pause * USEC_PER_SEC, err) : 0;
+                if (r < 0)
+                        return r;
+        }
+}
+
+/* The record of a drain that failed or was stopped keeps new volumes off the storage, but is not resumed. */
+static void record_stop(Job *j, Drain *d, const struct storaged_error *reason)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        job_undo(j);
+        d->record.state = DRAIN_STOPPED;
+        if (reason->code != -ECANCELED)
+                (void) drain_set_text(&d->record.error, reason->text); /* the task has it, too */
+        if (drain_save(j, d, &why) < 0)
+                job_log(j, "can't record that the drain has stopped: %s", why.text);
+        job_log(j, "storage '%s' takes no new volumes until 'pvesm undrain %s'", d->storage, d->storage);
+}
+
+static int carry_out(Job *j, Drain *d, DrainPlan *plan, json_object **ret, struct storaged_error *err)
+{
+        int r = run_rounds(j, d, plan, err);
+
+        if (r < 0 && r != -ESRCH && !job_get_core(j)->is_stopping)
+                record_stop(j, d, err);
+        if (r < 0)
+                return r;
+        job_log(j, "storage '%s' is empty and disabled", d->storage);
+        *ret = json_object_new_object();
+        (void) json_add_uint(*ret, "moved", d->n_moved);
+        return 0;
+}
+
+/* --- the jobs */
+
+static int open_limit(Job *j, Drain *d, struct storaged_error *err)
+{
+        LimitSpec spec = { .operation = "move",
+                           .storages = { d->storage },
+                           .user = d->record.user,
+                           .requested = d->record.has_bwlimit ? d->record.bwlimit : LIMIT_UNSET };
+
+        return job_limit(j, &spec, &d->limit, err);
+}
+
+/* A drain whose node does not answer may be taken over: it checks the record before each move. */
+static bool is_running(Job *j, const DrainRecord *record)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(task_status_deinit) TaskStatus status = { 0 };
+
+        return record->upid &&
+               drain_task_status(j, &(NodeTask) { record->node, record->upid }, &status, &ignored) >= 0 &&
+               status.state == TASK_RUNNING;
+}
+
+static int check_plan(const Job *j, const Drain *d, const DrainPlan *plan, struct storaged_error *err)
+{
+        log_blocked(j, plan);
+        /* Once the drain has begun, they could not be told from those that it has to delete. */
+        if (drain_find_obstacle(plan, CAUSE_MOVED))
+                return error_set(err, -EBUSY,
+                                 "storage '%s' has old volumes that earlier moves have kept: remove them first; "
+                                 "nothing was changed",
+                                 d->storage);
+        if (plan->blocked.n > 0 && !d->record.is_partial)
+                return error_set(err, -EBUSY,
+                                 "storage '%s': %zu volume(s) can't move, so nothing was changed: apply the remedies, "
+                                 "or use --partial to move the others",
+                                 d->storage, plan->blocked.n);
+        job_log(j, "%zu volume(s) to move", plan->moves.n);
+        return 0;
+}
+
+static int begin_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(drain_record_deinit) DrainRecord previous = { 0 };
+        AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
+        Drain *d = data;
+        int r = node_check_quorum(job_get_core(j), NULL, err);
+
+        if (r >= 0)
+                r = open_limit(j, d, err);
+        if (r >= 0)
+                r = drain_read(j, d->storage, &previous, err);
+        if (r >= 0 && is_running(j, &previous))
+                return error_set(err, -EBUSY, "storage '%s' is already being drained by task %s", d->storage,
+                                 previous.upid);
+        d->is_begun = previous.upid != NULL;
+        if (r >= 0)
+                r = drain_plan(j, d, &plan, err);
+        if (r >= 0)
+                r = check_plan(j, d, &plan, err);
+        if (r >= 0)
+                r = drain_claim(j, d, previous.upid, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("drain.recorded");
+        /* That it is empty only counts once the storage takes no new volumes. */
+        if (plan.moves.n == 0)
+                drain_plan_deinit(&plan);
+        return carry_out(j, d, &plan, ret, err);
+}
+
+static int resume_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
+        Drain *d = data;
+        AUTO(freep) char *previous = TAKE(d->record.upid);
+        int r = open_limit(j, d, err);
+
+        job_log(j, "resuming the drain of task %s", previous);
+        while (r >= 0) { /* after a reboot there may be no quorum yet */
+                r = drain_claim(j, d, previous, err);
+                if (r >= 0)
+                        return carry_out(j, d, &plan, ret, err);
+                if (r != -ESRCH && r != -EBADMSG)
+                        r = job_sleep(j, USEC_PER_SEC, err);
+        }
+        return r;
+}
+
+/* Without targets of its own, a request gets the plan for those of the record. */
+static void adopt_options(DrainRecord *request, DrainRecord *record)
+{
+        request->has_targets = record->has_targets;
+        request->targets = record->targets;
+        record->targets = (StrList) STRLIST_INIT;
+        if (record->has_drop_snapshots)
+                request->drops_snapshots = record->drops_snapshots;
+}
+
+static int show_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        static const char *const keys[] = { "state", "node", "upid", "error", NULL };
+        AUTO(drain_record_deinit) DrainRecord record = { 0 };
+        AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
+        AUTO_JSON *shown = json_object_new_object(), *stored = NULL;
+        Drain *d = data;
+        int r = drain_read(j, d->storage, &record, err);
+        const StorageConfig *s = config_find(job_get_core(j)->config, d->storage);
+        bool is_disabled = s && s->is_disabled;
+
+        if (r < 0)
+                return r;
+        d->is_begun = record.upid != NULL;
+        if (!is_disabled && !d->record.has_targets)
+                adopt_options(&d->record, &record);
+        if (d->record.has_targets && drain_plan(j, d, &plan, err) < 0)
+                return err->code;
+        stored = drain_record_to_json(&record);
+        if (!stored || (plan.is_complete && drain_plan_write(&plan, shown) < 0) ||
+            json_add_string(shown, "storage", d->storage) < 0 ||
+            json_add_string(shown, "state", is_disabled ? "disabled" : "open") < 0 ||
+            json_copy_members(shown, stored, keys) < 0)
+                return error_oom(err);
+        *ret = TAKE(shown);
+        return 0;
+}
+
+static int undo_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(drain_record_deinit) DrainRecord record = { 0 };
+        const Drain *d = data;
+        int r = node_check_quorum(job_get_core(j), NULL, err);
+
+        (void) ret;
+        if (r >= 0)
+                r = drain_read(j, d->storage, &record, err);
+        if (r < 0 && r != -EBADMSG)
+                return r;
+        if (record.upid)
+                drain_task_stop(j, &(NodeTask) { record.node, record.upid });
+        return drain_reopen(j, d, err);
+}
+
+static void launch(Core *c, JobSpec *spec, json_object *request, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Drain *d = calloc(1, sizeof(*d));
+        int r = d ? drain_record_from_json(request, &d->record) : -ENOMEM;
+
+        if (r < 0)
+                (void) error_set(&err, r, "can't read the request for a drain: %s", strerror(-r));
+        else if (!config_find(c->config, d->record.storage))
+                r = error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", d->record.storage);
+        if (r < 0) {
+                if (d)
+                        drain_free(d);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        d->failure = (struct storaged_error) STORAGED_ERROR_INIT;
+        spec->id = spec->storage = d->storage = d->record.storage;
+        spec->user = d->record.user;
+        spec->data = d;
+        spec->free_data = drain_free;
+        job_begin(c, spec, fn, userdata);
+}
+
+void drain_show(Core *c, json_object *request, reply_fn fn, void *userdata)
+{
+        launch(c, &(JobSpec) { .name = "plan", .run = show_run }, request, fn, userdata);
+}
+
+void drain_begin(Core *c, json_object *request, reply_fn fn, void *userdata)
+{
+        launch(c, &(JobSpec) { .name = "drain", .has_task = true, .run = begin_run }, request, fn, userdata);
+}
+
+void drain_undo(Core *c, json_object *request, reply_fn fn, void *userdata)
+{
+        launch(c, &(JobSpec) { .name = "undrain", .run = undo_run }, request, fn, userdata);
+}
+
+static void log_failure(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err && err->code != -ECANCELED)
+                log_warning("can't resume a drain: %s", err->text);
+}
+
+static int resume_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList list = { 0 };
+        Core *c = job_get_core(j);
+        int r = job_record_list(j, RECORD_DRAIN, &list, err);
+
+        (void) data;
+        for (size_t i = 0; i < list.n; i++) {
+                AUTO(drain_record_deinit) DrainRecord record = { 0 };
+
+                if (drain_record_from_json(list.items[i].data, &record) >= 0 && str_eq(record.node, c->node) &&
+                    record.state == DRAIN_RUNNING && !is_running(j, &record))
+                        launch(c, &(JobSpec) { .name = "drain", .has_task = true, .run = resume_run },
+                               list.items[i].data, log_failure, NULL);
+        }
+        return r;
+}
+
+const Duty drain_resume_duty = {
+        .name = "resume",
+        .id = "drains",
+        .wake_on = DUTY_ON_READY,
+        .run = resume_all,
+        .failure = "can't resume a drain",
+};

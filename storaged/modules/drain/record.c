@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The record of a drain has the request and the task that owns it, but no progress: what is left to do is what is
+ * still on the storage, and each move has a journal of its own.
+ */
+#include <assert.h>
+
+#include "base/fault.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/storage/definition.h"
+#include "modules/drain/parts.h"
+
+static const char *const states[] = { [DRAIN_RUNNING] = "draining", [DRAIN_STOPPED] = "stopped" };
+
+static const JsonField fields[] = {
+        JSON_STRINGS(DrainRecord, targets, "to", JSON_IF(DrainRecord, has_targets)),
+        JSON_UINT(DrainRecord, parallel, "parallel", JSON_LENIENT),
+        JSON_BOOL(DrainRecord, is_partial, "partial", JSON_LITERAL, JSON_IF(DrainRecord, has_partial)),
+        JSON_BOOL(DrainRecord, drops_snapshots, "drop_snapshots", JSON_LITERAL,
+                  JSON_IF(DrainRecord, has_drop_snapshots)),
+        JSON_INT(DrainRecord, bwlimit, "bwlimit", JSON_LENIENT, JSON_IF(DrainRecord, has_bwlimit)),
+        JSON_STRING(DrainRecord, storage, "storage", JSON_REQUIRED),
+        JSON_STRING(DrainRecord, user, "user", JSON_REQUIRED),
+        JSON_ENUM(DrainRecord, state, "state", states, JSON_LENIENT),
+        JSON_STRING(DrainRecord, node, "node"),
+        JSON_STRING(DrainRecord, upid, "upid"),
+        JSON_STRING(DrainRecord, error, "error", JSON_LENIENT),
+        JSON_BOOL(DrainRecord, is_emptied, "emptied"),
+        JSON_REST(DrainRecord, rest),
+        { 0 },
+};
+
+int drain_record_from_json(json_object *o, DrainRecord *ret)
+{
+        return json_struct_read(fields, o, ret, NULL);
+}
+
+json_object *drain_record_to_json(const DrainRecord *record)
+{
+        return json_struct_new(fields, record);
+}
+
+void drain_record_deinit(DrainRecord *record)
+{
+        json_struct_deinit(fields, record);
+}
+
+int drain_read(Job *j, const char *storage, DrainRecord *ret, struct storaged_error *err)
+{
+        AUTO_JSON *stored = NULL;
+        int r = job_record_read(j, RECORD_DRAIN, storage, &stored, err);
+
+        if (r < 0 || !stored)
+                return r;
+        r = drain_record_from_json(stored, ret);
+        if (r == -EBADMSG)
+                return record_damaged(&job_get_core(j)->paths, RECORD_DRAIN, storage, err);
+        return r < 0 ? error_oom(err) : 0;
+}
+
+static int store(Job *j, const ClusterLock *lock, const DrainRecord *record, struct storaged_error *err)
+{
+        AUTO_JSON *o = drain_record_to_json(record);
+
+        assert(lock && record->state != DRAIN_UNRECORDED && str_eq(record->upid, job_get_upid(j)));
+        return o ? job_record_write(j, RECORD_DRAIN, record->storage, o, lock, err) : error_oom(err);
+}
+
+static int check_owner(Job *j, const Drain *d, const char *upid, struct storaged_error *err)
+{
+        AUTO(drain_record_deinit) DrainRecord now = { 0 };
+        int r = drain_read(j, d->storage, &now, err);
+
+        if (r < 0 || str_eq(now.upid, upid))
+                return r;
+        if (!now.upid)
+                return error_set(err, -ESRCH, "the drain of storage '%s' was ended by another command", d->storage);
+        return error_set(err, -ESRCH, "the drain of storage '%s' now belongs to task %s", d->storage, now.upid);
+}
+
+int drain_check_owner(Job *j, const Drain *d, struct storaged_error *err)
+{
+        return check_owner(j, d, job_get_upid(j), err);
+}
+
+static void unlockp(ClusterLock **lock)
+{
+        (void) cluster_lock_release(*lock);
+}
+
+static int take_lock(Job *j, ClusterLock **ret, struct storaged_error *err)
+{
+        return job_lock(j, "storaged-drains", false, LOCK_WAIT_EXPIRY_USEC, ret, err);
+}
+
+static int replace(Job *j, const Drain *d, const char *owner, struct storaged_error *err)
+{
+        AUTO(unlockp) ClusterLock *lock = NULL;
+        int r = take_lock(j, &lock, err);
+
+        if (r >= 0)
+                r = check_owner(j, d, owner, err);
+        return r < 0 ? r : store(j, lock, &d->record, err);
+}
+
+int drain_claim(Job *j, Drain *d, const char *previous, struct storaged_error *err)
+{
+        if (drain_set_text(&d->record.node, job_get_core(j)->node) < 0 ||
+            drain_set_text(&d->record.upid, job_get_upid(j)) < 0)
+                return error_oom(err);
+        d->record.state = DRAIN_RUNNING;
+        d->is_begun = true;
+        return replace(j, d, previous, err);
+}
+
+int drain_save(Job *j, const Drain *d, struct storaged_error *err)
+{
+        return replace(j, d, job_get_upid(j), err);
+}
+
+static int set_disabled(Job *j, const Drain *d, bool is_disabled, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, d->storage);
+        struct storaged_pair pair = { .key = "disable", .value = is_disabled ? "1" : "0" };
+        DefinitionChange change = { .id = d->storage, .pairs = &pair, .n_pairs = 1, .user = d->record.user };
+        JobCall *call;
+
+        if (!s || s->is_disabled == is_disabled)
+                return 0;
+        call = job_call_new(j, err, "%s storage '%s'", is_disabled ? "disabling" : "enabling", d->storage);
+        if (!call)
+                return err->code;
+        definition_update(job_get_core(j), &change, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+int drain_finish(Job *j, Drain *d, struct storaged_error *err)
+{
+        AUTO(unlockp) ClusterLock *lock = NULL;
+        int r = take_lock(j, &lock, err);
+
+        if (r >= 0)
+                r = drain_check_owner(j, d, err);
+        if (r < 0)
+                return r;
+        d->record.is_emptied = true;
+        r = store(j, lock, &d->record, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("drain.emptied");
+        r = set_disabled(j, d, true, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("drain.disabled");
+        return job_record_remove(j, RECORD_DRAIN, d->storage, lock, err);
+}
+
+int drain_reopen(Job *j, const Drain *d, struct storaged_error *err)
+{
+        AUTO(unlockp) ClusterLock *lock = NULL;
+        int r = take_lock(j, &lock, err);
+
+        if (r >= 0)
+                r = job_read_config(j, err);
+        if (r >= 0)
+                r = set_disabled(j, d, false, err);
+        return r < 0 ? r : job_record_remove(j, RECORD_DRAIN, d->storage, lock, err);
+}

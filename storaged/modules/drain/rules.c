@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The decisions of a drain: where each volume goes, what may be moved or deleted now, and when to give up. */
+#include "modules/drain/plan.h"
+
+#include <assert.h>
+#include <inttypes.h>
+
+#define ROUNDS_IN_VAIN_MAX 3
+#define PAUSE_MAX_SECONDS 15u
+
+static int compare_volumes(const void *pa, const void *pb)
+{
+        const DrainVolume *a = pa, *b = pb;
+        int order = !a->template - !b->template;
+
+        if (order == 0)
+                order = (a->size < b->size) - (a->size > b->size);
+        return order != 0 ? order : strcmp(a->volid, b->volid);
+}
+
+void drain_sort(DrainVolumes *volumes)
+{
+        if (volumes->n > 0)
+                qsort(volumes->items, volumes->n, sizeof(*volumes->items), compare_volumes);
+}
+
+/* --- choosing a target */
+
+/* What the moves that are planned so far leave on the target. */
+static uint64_t room_left(const DrainPlan *plan, const DrainOffer *o)
+{
+        uint64_t left = o->has_avail ? o->avail : INT64_MAX;
+
+        VEC_EACH (m, &plan->moves)
+                if (str_eq(m->target, o->target) && (o->is_shared || str_eq(m->volume.node, o->mover)))
+                        left -= m->needed < left ? m->needed : left;
+        return left;
+}
+
+static bool joins_template(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
+{
+        const char *target = NULL;
+
+        for (size_t i = 0; v->base && i < plan->moves.n; i++)
+                if (str_eq(plan->moves.items[i].volume.template, v->base))
+                        target = plan->moves.items[i].target;
+        return o->link == LINK_KEPT || str_eq(target, o->target);
+}
+
+/* What the volume keeps there; the higher the better. */
+static int rank(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
+{
+        return 4 * (o->snapshots.fate != SNAPSHOTS_LOST) + 2 * !o->loses_nodes + joins_template(plan, v, o);
+}
+
+static bool is_better(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o, const DrainOffer *best)
+{
+        int order = best ? rank(plan, v, o) - rank(plan, v, best) : 1;
+
+        return order != 0 ? order > 0 : room_left(plan, o) > room_left(plan, best);
+}
+
+/* Refuses what a single move would allow, but a drain does not. */
+static int review(const DrainPlan *plan, DrainOffer *o)
+{
+        char text[STORAGED_ERROR_TEXT];
+        uint64_t left;
+
+        if (o->snapshots.are_referenced && (o->is_possible || o->refusal.cause == CAUSE_SNAPSHOTS)) {
+                o->is_possible = false;
+                return drain_refusal_set(&o->refusal, CAUSE_SNAPSHOTS,
+                                         "its snapshots can't go along, and its guest still refers to them",
+                                         "delete the guest's snapshots first");
+        }
+        left = room_left(plan, o);
+        if (!o->is_possible || o->needed <= left)
+                return 0;
+        o->is_possible = false;
+        (void) snprintf(text, sizeof(text),
+                        "it needs %" PRIu64 " KiB, but the other volumes leave only %" PRIu64 " KiB on storage '%s'",
+                        o->needed / 1024, left / 1024, o->target);
+        return drain_refusal_set(&o->refusal, CAUSE_SPACE, text, "free some space, or add a target");
+}
+
+static int add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
+{
+        DrainMove *m;
+
+        assert(o->is_possible && !o->snapshots.are_referenced && o->mover);
+        if (VEC_PUSH(&plan->moves, (DrainMove) { 0 }) < 0)
+                return -ENOMEM;
+        m = &plan->moves.items[plan->moves.n - 1];
+        *m = (DrainMove) { .volume = *v,
+                           .target = TAKE(o->target),
+                           .format = TAKE(o->format),
+                           .method = TAKE(o->method),
+                           .loses_snapshots = o->snapshots.fate == SNAPSHOTS_LOST,
+                           .loses_nodes = o->loses_nodes,
+                           .loses_backups = o->loses_backups,
+                           .needed = o->needed };
+        *v = (DrainVolume) { 0 };
+        return drain_set_text(&m->volume.node, o->mover);
+}
+
+/* A target for other content has the least useful remedy; what concerns the volume itself has the most useful one. */
+static int relevance(const DrainRefusal *why)
+{
+        return why->cause == CAUSE_CONTENT ? 1 : why->cause == CAUSE_MOVED || why->cause == CAUSE_MOVING ? 3 : 2;
+}
+
+/* Gives the reasons of all targets, with the most useful remedy. */
+static int add_obstacle(DrainPlan *plan, DrainVolume *v, const DrainOffers *offers, const DrainRefusal *why)
+{
+        AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
+        const char *remedy = why->remedy ?: "add another target, or remove the volume";
+        int r;
+
+        if (why->cause == CAUSE_MOVED)
+                remedy = "remove it with 'pvesm free' if you no longer need it";
+        VEC_EACH (o, offers) {
+                const char *reason = o->refusal.reason;
+
+                if (reason && !(reasons.data && strstr(reasons.data, reason)))
+                        strbuf_addf(&reasons, "%s%s", reasons.len > 0 ? "; " : "", reason);
+        }
+        r = drain_plan_block(plan, v, NULL, why->cause == CAUSE_OTHER && !why->code ? CAUSE_UNSUPPORTED : why->cause,
+                             reasons.data ?: "no target can hold it", remedy);
+        return r < 0 ? r : drain_set_text(&plan->blocked.items[plan->blocked.n - 1].refusal.code, why->code);
+}
+
+int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool is_begun)
+{
+        const DrainRefusal *why = NULL;
+        DrainOffer *best = NULL;
+
+        assert(volume->volid && offers->n > 0);
+        VEC_EACH (o, offers) {
+                if (review(plan, o) < 0)
+                        return -ENOMEM;
+                if (o->is_possible && is_better(plan, volume, o, best))
+                        best = o;
+                if (!o->is_possible && (!why || relevance(&o->refusal) > relevance(why)))
+                        why = &o->refusal;
+        }
+        if (best)
+                return add_move(plan, volume, best);
+        assert(why);
+        if (why->cause == CAUSE_LINK)
+                return 0; /* it holds no data. If a guest needs it, drain_find_stranded() has said so */
+        if (why->cause != CAUSE_MOVED || !is_begun)
+                return add_obstacle(plan, volume, offers, why);
+        if (VEC_PUSH(&plan->old, *volume) < 0)
+                return -ENOMEM;
+        *volume = (DrainVolume) { 0 };
+        return 0;
+}
+
+/* --- carrying a plan out */
+
+bool drain_plan_is_empty(const DrainPlan *plan)
+{
+        return plan->is_complete && plan->moves.n + plan->blocked.n + plan->old.n == 0;
+}
+
+const DrainObstacle *drain_find_obstacle(const DrainPlan *plan, enum drain_cause cause)
+{
+        VEC_EACH (o, &plan->blocked)
+                if (o->refusal.cause == cause)
+                        return o;
+        return NULL;
+}
+
+const DrainObstacle *drain_find_passing_obstacle(const DrainPlan *plan)
+{
+        return drain_find_obstacle(plan, CAUSE_UNREACHABLE) ?: drain_find_obstacle(plan, CAUSE_MOVING);
+}
+
+static bool is_clone_of(const DrainVolume *clone, const DrainVolume *template)
+{
+        return clone->base && str_eq(clone->base, template->template);
+}
+
+bool drain_may_delete(const DrainPlan *plan, const DrainVolume *old)
+{
+        assert(plan->is_complete);
+        VEC_EACH (m, &plan->moves)
+                if (is_clone_of(&m->volume, old))
+                        return false;
+        VEC_EACH (o, &plan->blocked)
+                if (is_clone_of(&o->volume, old))
+                        return false;
+        VEC_EACH (v, &plan->old)
+                if (is_clone_of(v, old))
+                        return false;
+        return true;
+}
+
+bool drain_may_start(const DrainPlan *plan, const DrainMove *move)
+{
+        if (move->state != DRAIN_MOVE_WAITING)
+                return false;
+        VEC_EACH (other, &plan->moves) {
+                if (other->state != DRAIN_MOVE_DONE && is_clone_of(&move->volume, &other->volume))
+                        return false;
+                if (other->state == DRAIN_MOVE_RUNNING && move->volume.vmid > 0 &&
+                    other->volume.vmid == move->volume.vmid)
+                        return false;
+        }
+        return true;
+}
+
+uint64_t drain_share_rate(uint64_t rate, size_t n_left, size_t parallel)
+{
+        uint64_t kib;
+
+        assert(n_left > 0 && parallel > 0);
+        kib = rate / 1024 / (n_left < parallel ? n_left : parallel);
+        return rate > 0 && kib == 0 ? 1 : kib;
+}
+
+int drain_next_pause(DrainPatience *p, enum drain_round round)
+{
+        switch (round) {
+        case ROUND_ADVANCED:
+                *p = (DrainPatience) { 0 };
+                break;
+        case ROUND_HELD_UP:
+                p->n_held_up += p->n_held_up < PAUSE_MAX_SECONDS;
+                p->n_in_vain = 0;
+                break;
+        case ROUND_IN_VAIN:
+                if (++p->n_in_vain == ROUNDS_IN_VAIN_MAX)
+                        return -1;
+                break;
+        }
+        return (int) (p->n_in_vain + p->n_held_up);
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A drain moves what the storage lists. A guest may need more from it, and would lose that when it is switched off. */
+#include "core/config/config.h"
+#include "core/volume/volume.h"
+#include "modules/drain/parts.h"
+#include "wire/volname.h"
+
+#define IMAGES (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)
+
+static bool is_on(const StorageConfig *s, const char *volid)
+{
+        return volid && (str_skip(volid, s->id) ?: "")[0] == ':';
+}
+
+/* A move lets a template go first, because its clones follow. An overlay elsewhere never does. */
+static bool is_foreign_base(const StorageConfig *s, const Guest *g, const Need *n)
+{
+        if (n->role != NEED_BACKING || !is_on(s, n->volid) || n->aliases.n > 0 ||
+            !str_skip(volid_get_file_name(n->volid), "base"))
+                return false;
+        GUEST_EACH_NEED (above, g)
+                if (above->role != NEED_BACKING && str_eq(above->slot, n->slot) && is_on(s, above->volid))
+                        return false;
+        return true;
+}
+
+static bool is_listed(const DrainVolumes *listed, const char *volid)
+{
+        for (size_t i = 0; i < listed->n; i++)
+                if (str_eq(listed->items[i].volid, volid))
+                        return true;
+        return false;
+}
+
+/* A configuration in Latin-1 is read as UTF-8, but a file with such a name is not listed. */
+static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
+{
+        for (const char *p = volid_get_file_name(volid); *p; p++)
+                if ((unsigned char) *p >= 0x80)
+                        return !is_listed(listed, volid);
+        return false;
+}
+
+/* A volume that the storage would list and does not is gone; the files of a chain go with their volume. */
+static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *listed, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const char *file = volid_get_file_name(volid);
+        AUTO_JSON *name = NULL;
+        uint32_t content;
+
+        if (!is_on(s, volid) || str_skip(file, "snap-") || str_skip(file, "snap_"))
+                return false;
+        if (volume_info(c, volid, &name, &ignored) < 0 || may_be_misspelled(volid, listed))
+                return true;
+        content = content_from_string(json_get_string(name, "vtype") ?: "");
+        return !(s->contents & (content & IMAGES ? IMAGES : content));
+}
+
+/* `top` (or NULL): the storage's directory. With aliases, another storage has the file, too. */
+static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Need *n)
+{
+        const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
+
+        if (n->volid)
+                return n->aliases.n == 0 && is_unlisted(c, s, listed, n->volid);
+        return rest && (rest[0] == '/' || rest[0] == '\0');
+}
+
+static int block(DrainPlan *plan, const Guest *g, enum drain_cause cause, const char *reason, const char *remedy)
+{
+        for (size_t i = 0; i < plan->blocked.n; i++)
+                if (str_eq(plan->blocked.items[i].refusal.reason, reason))
+                        return 0;
+        return drain_plan_block_node(plan, g->node, g->id, cause, reason, remedy);
+}
+
+static int check_guest(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Guest *g,
+                       DrainPlan *plan)
+{
+        char reason[STORAGED_ERROR_TEXT];
+        int r = 0;
+
+        if (g->owner == GUEST_NONE || !storage_config_is_enabled_on(s, g->node))
+                return 0;
+        if (str_eq(g->state_storage, s->id)) {
+                (void) snprintf(reason, sizeof(reason), "guest %s saves its memory there (vmstatestorage)", g->id);
+                r = block(plan, g, CAUSE_REFERENCED, reason, "set the guest's vmstatestorage to another storage");
+        }
+        GUEST_EACH_NEED (n, g) {
+                if (r >= 0 && is_foreign_base(s, g, n)) {
+                        (void) snprintf(reason, sizeof(reason),
+                                        "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
+                                        n->volid);
+                        r = block(plan, g, CAUSE_BACKING, reason,
+                                  "stop the guest, then detach that disk with `qemu-img rebase -b ''`");
+                }
+                if (r >= 0 && is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
+                        (void) snprintf(reason, sizeof(reason), "guest %s has '%s' (%s), which is a symbolic link",
+                                        g->id, n->volid, n->slot);
+                        r = block(plan, g, CAUSE_LINK, reason,
+                                  "give the guest the file itself, or a link on another storage");
+                }
+                if (r < 0 || !is_stranded(c, s, top, listed, n))
+                        continue;
+                (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
+                                n->path ?: n->volid, n->slot);
+                r = block(plan, g, CAUSE_UNLISTED, reason,
+                          g->owner == GUEST_LIBVIRT && need_is_drive(n) && need_is_unshared(n)
+                                  ? "move it with `pvesm guest move`"
+                                  : "move it by hand, and change the guest's configuration");
+        }
+        return r;
+}
+
+int drain_find_stranded(Job *j, const Drain *d, DrainSurvey *survey, const char *node, const DrainVolumes *listed,
+                        DrainPlan *plan, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, d->storage);
+        InventoryQuery q = { INVENTORY_ALL, .with_layers = true, .node = node };
+        bool is_surveyed = !s || s->is_shared || str_eq(node, c->node);
+        AUTO(inventory_deinit) Inventory there = { 0 };
+        const Inventory *v = is_surveyed ? &survey->here.guests : &there;
+        AUTO(freep) char *top = NULL;
+        int r = is_surveyed ? job_move_survey(j, d->storage, &survey->here, err) : job_inventory(j, &q, &there, err);
+
+        s = config_find(c->config, d->storage);
+        if (r < 0 || !s)
+                return r;
+        if (storage_config_get(s, "path"))
+                r = paths_of_storage(&c->paths, storage_config_get(s, "path"), &top);
+        INVENTORY_EACH (g, v)
+                if (r >= 0)
+                        r = check_guest(c, s, top, listed, g, plan);
+        return r < 0 ? error_set(err, r, "out of memory") : 0;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Either mistake is safe: a wrong yes makes a failover wait for the fence, and a wrong no makes a lost node reset. */
+#include "modules/fencing/ability.h"
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "core/job/each.h"
+#include "modules/fencing/roster.h"
+#include "modules/fencing/rules.h"
+#include "modules/fencing/step.h"
+
+typedef struct Survey {
+        const StrList *storages;
+        Roster roster;
+        bool *is_able;
+        StrList *silent;
+} Survey;
+
+static void survey_deinit(Survey *s)
+{
+        roster_deinit(&s->roster);
+        free(s->is_able);
+}
+
+static int probe(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *params = json_object_new_object();
+        const Core *c = job_get_core(j);
+        Survey *survey = data;
+        const char *id = survey->storages->items[i];
+        const StorageConfig *s = config_find(c->config, id);
+        const char *action = fencing_step_is_offered(s, "fence-probe") ? "fence-probe" : "fence-register";
+        char key[ROSTER_KEY_SIZE];
+        int r = 0;
+
+        if (!fencing_step_is_offered(s, "fence") || !s->is_shared || s->nodes.n == 1)
+                return 0;
+        if (json_add_string(params, "key", roster_get_key(&survey->roster, c, c->node, key)) < 0)
+                return error_oom(err);
+        if (fencing_step_is_offered(s, action) && !roster_is_out(&survey->roster, c->node, id))
+                r = fault_point("fencing.probe")
+                            ?: job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);
+        survey->is_able[i] = r >= 0 || r == -ESHUTDOWN; /* it is reserved, and this node's key is yet to come */
+        if (survey->silent && !survey->is_able[i] && !fencing_is_refusal(r) && strlist_adds(survey->silent, id) < 0)
+                return error_oom(err);
+        if (!survey->is_able[i])
+                log_debug("storage '%s' can't fence this node: %s", id, why.text);
+        return job_check_stop(j, err);
+}
+
+int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, StrList *ret_silent,
+                          struct storaged_error *err)
+{
+        AUTO(survey_deinit)
+        Survey s = { storages, .is_able = calloc(storages->n + 1, sizeof(*s.is_able)), .silent = ret_silent };
+        int r = s.is_able ? job_roster_load(j, &s.roster, err) : error_oom(err);
+
+        if (r >= 0)
+                r = job_each(j, storages->n, FENCING_STEPS_AT_ONCE, probe, &s, err);
+        for (size_t i = 0; r >= 0 && i < storages->n; i++)
+                if (s.is_able[i] && strlist_adds(ret, storages->items[i]) < 0)
+                        return error_oom(err);
+        return r;
+}

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Not earlier than Proxmox VE's manager says `fence`: it forgives a node that returns within a minute. It gives guests
+ * back to a node that has rebooted, so that one is unfenced. Every node watches, and the lock of fencing picks one.
+ * pmxcfs reports no change of these files, so they are polled while a node is offline or fenced.
+ */
+#include "modules/fencing/auto-fence.h"
+
+#include "base/log.h"
+#include "cluster/knock.h"
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "core/nodes/links.h"
+#include "core/nodes/nodes.h"
+#include "modules/fencing/ability.h"
+#include "modules/fencing/fence-node.h"
+#include "modules/ha-state/store.h"
+
+#define POLL_USEC (3 * USEC_PER_SEC)
+
+enum step { STEP_NONE, STEP_WATCH, STEP_FENCE, STEP_FENCE_SILENT, STEP_UNFENCE };
+
+static int read_status(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        size_t len = 0;
+
+        if (str_printf(&path, "%s/ha/manager_status", c->paths.cluster) < 0)
+                return error_oom(err);
+        if (fs_read_file(path, RECORD_SIZE_MAX, &text, &len) >= 0)
+                (void) json_parse(text, len, data); /* without it nobody is fenced */
+        return 0;
+}
+
+static enum step judge(const Core *c, const Roster *roster, json_object *status, const char *node)
+{
+        const char *boot = roster_get_text(roster, node, "boot");
+        bool is_online = roster_is_online(c, node);
+
+        if (str_eq(node, c->node) || ha_is_used(c))
+                return STEP_NONE;
+        if (fenced_is_automatic(roster->fenced, node))
+                return is_online && fenced_has_rebooted(roster->fenced, node, boot) ? STEP_UNFENCE : STEP_WATCH;
+        if (!roster->options.follows_pve_ha || is_online || fenced_has(roster->fenced, node))
+                return STEP_NONE;
+        return str_eq(json_get_string(json_get(status, "node_status"), node), "fence") ? STEP_FENCE : STEP_WATCH;
+}
+
+/* The node may run guests that only their SAN still serves, so the administrator must have allowed fences. */
+static bool is_gone_unfenced(const Core *c, const Roster *roster, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        return roster->options.follows_pve_ha && !ha_is_used(c) && !fenced_has(roster->fenced, node) &&
+               !fenced_has(roster->fenced, c->node) && node_check_gone(c, node, &ignored) == NODE_E_GONE;
+}
+
+typedef struct Order {
+        enum step step;
+        char node[256];
+} Order;
+
+static int is_wanted(Job *j, const char *node, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *status = NULL;
+        const Order *o = data;
+        int r = job_roster_load(j, &roster, err) ?: job_aside(j, read_status, &status, err);
+
+        if (r >= 0 && o->step == STEP_FENCE_SILENT)
+                return is_gone_unfenced(job_get_core(j), &roster, node);
+        return r < 0 ? r : judge(job_get_core(j), &roster, status, node) == o->step;
+}
+
+static int run_order(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        static const char *const reasons[] = {
+                [STEP_FENCE] = "is about to be recovered by Proxmox VE's HA",
+                [STEP_FENCE_SILENT] = "answers at none of its addresses, and its unfinished change blocks a storage",
+                [STEP_UNFENCE] = "has rebooted",
+        };
+        Order *o = data;
+        const FenceOrder order = { o->node, is_wanted, o };
+        int r;
+
+        (void) ret;
+        job_log(j, "node %s %s", o->node, reasons[o->step]);
+        r = o->step == STEP_UNFENCE ? job_unfence_node(j, &order, err) : job_fence_node(j, &order, err);
+        if (r == FENCE_E_UNWANTED)
+                job_log(j, "nothing is left to do");
+        return r < 0 ? r : 0;
+}
+
+static int run_task(Job *j, enum step step, const char *node, struct storaged_error *err)
+{
+        AUTO(freep) Order *o = calloc(1, sizeof(*o));
+        JobSpec spec = { .name = step == STEP_UNFENCE ? "unfence" : "fence",
+                         .id = node,
+                         .has_task = true,
+                         .is_sync = true,
+                         .run = run_order,
+                         .free_data = free };
+        JobCall *call;
+
+        if (!o)
+                return error_oom(err);
+        call = job_call_new(j, err, "waiting for the task %s", spec.name);
+        if (!call)
+                return err->code;
+        o->step = step;
+        (void) snprintf(o->node, sizeof(o->node), "%s", node);
+        spec.data = TAKE(o);
+        job_begin(job_get_core(j), &spec, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
+}
+
+typedef VEC(Knock) Knocks;
+
+static void knocks_deinit(Knocks *k)
+{
+        VEC_DEINIT(k);
+}
+
+static int knock(void *knocks, atomic_bool *is_ending, struct storaged_error *err)
+{
+        Knocks *k = knocks;
+
+        (void) is_ending, (void) err;
+        knock_all(k->items, k->n);
+        return 0;
+}
+
+/* 1 or 0. An address that another node has, too, says nothing. */
+static int is_silent(Job *j, const Roster *roster, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
+        AUTO(knocks_deinit) Knocks knocks = { 0 };
+        const Core *c = job_get_core(j);
+        int r;
+
+        VEC_EACH (name, &roster->nodes)
+                if (strlist_split(str_eq(*name, node) ? &own : &others, roster_get_text(roster, *name, "addresses"),
+                                  ",") < 0)
+                        return error_oom(err);
+        for (size_t i = 0; c->links && i < own.n; i++) {
+                Knock one = { .port = links_get_port(c->links) };
+
+                (void) snprintf(one.ip, sizeof(one.ip), "%s", own.items[i]);
+                if (!strlist_has(&others, one.ip) && VEC_PUSH(&knocks, one) < 0)
+                        return error_oom(err);
+        }
+        r = job_thread(j, "trying the addresses of a lost node", knock, &knocks, err);
+        for (size_t i = 0; r >= 0 && i < knocks.n; i++)
+                if (knocks.items[i].result != KNOCK_BLOCKED) {
+                        log_info("node '%s' may be running at %s, so it is not fenced", node, knocks.items[i].ip);
+                        return 0;
+                }
+        return r < 0 ? r : knocks.n > 0;
+}
+
+int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList able = STRLIST_INIT;
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = job_roster_load(j, &roster, err);
+
+        if (r >= 0 && is_gone_unfenced(job_get_core(j), &roster, node))
+                r = job_fencing_list_able(j, storages, &able, NULL, err);
+        if (r < 0 || able.n == 0)
+                return r;
+        r = is_silent(j, &roster, node, err);
+        return r <= 0 ? r : run_task(j, STEP_FENCE_SILENT, node, err);
+}
+
+static int follow(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *status = NULL;
+        Core *c = job_get_core(j);
+        bool is_watching = false;
+        int r = job_roster_load(j, &roster, err);
+
+        (void) data;
+        if (r >= 0 && roster.options.follows_pve_ha)
+                r = job_aside(j, read_status, &status, err);
+        if (r < 0 || fenced_has(roster.fenced, c->node))
+                return r;
+        for (size_t i = 0; r != -ECANCELED && i < roster.nodes.n; i++) {
+                enum step step = judge(c, &roster, status, roster.nodes.items[i]);
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                is_watching |= step != STEP_NONE;
+                if (step >= STEP_FENCE && membership_is_majority(c->members) &&
+                    run_task(j, step, roster.nodes.items[i], &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        }
+        if (r >= 0 && is_watching)
+                duty_want(c, &auto_fence_duty, POLL_USEC);
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (schema_is_beside_pve(c->schema) && membership_is_cluster(c->members) && membership_is_majority(c->members))
+                duty_want(c, &auto_fence_duty, 0);
+}
+
+const Duty auto_fence_duty = {
+        .name = "fencing",
+        .id = "auto",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("cluster.cfg"),
+        .on_event = on_event,
+        .run = follow,
+        .retry_first_usec = POLL_USEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "automatic fencing",
+};

@@ -1,0 +1,606 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One node and one storage: the others register, the storage shuts the node out and confirms it, then both sides try to
+ * write. The row is saved before the storage is changed, so that an interrupted attempt can be undone, and says
+ * "fenced" only after all of that.
+ */
+#include "modules/fencing/cutoff-parts.h"
+
+#include <errno.h>
+
+#include "base/fault.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/each.h"
+#include "core/storage/vg-nodes.h"
+#include "core/volume/held.h"
+#include "modules/fencing/rules.h"
+#include "modules/fencing/step.h"
+#include "wire/guest.h"
+
+static const StorageConfig *find_storage(const Cutoff *x)
+{
+        return config_find(job_get_core(x->job)->config, x->storage);
+}
+
+static bool is_user(const Cutoff *x, const char *node)
+{
+        const StorageConfig *s = find_storage(x);
+
+        return s && (s->nodes.n == 0 || strlist_has(&s->nodes, node));
+}
+
+static bool stays(const Cutoff *x, const char *node)
+{
+        return !str_eq(node, x->node) && !roster_is_out(x->roster, node, x->storage);
+}
+
+/* The node that talks to the storage: this one, if it has the storage. */
+static const char *pick_agent(const Cutoff *x)
+{
+        const Core *c = job_get_core(x->job);
+
+        for (size_t i = 0; !is_user(x, c->node) && i < x->roster->nodes.n; i++) {
+                const char *node = x->roster->nodes.items[i];
+
+                if (stays(x, node) && is_user(x, node) && roster_is_online(c, node))
+                        return node;
+        }
+        return c->node;
+}
+
+static bool may_offer(const Cutoff *x, const char *action)
+{
+        return fencing_step_may_be_offered(job_get_core(x->job), find_storage(x), action);
+}
+
+/* Whether the storage has one of LVM's own steps. A node that only votes may lack the plugin that would say so. */
+static bool offers_group_step(const Cutoff *x, const char *action)
+{
+        if (storage_get_volume_group(find_storage(x)))
+                return may_offer(x, action);
+        return fencing_step_is_offered(find_storage(x), action);
+}
+
+/* Whether the storage fences by reservation keys. */
+static bool uses_keys(const Cutoff *x)
+{
+        return offers_group_step(x, "fence-register");
+}
+
+/* Adds that node's key to `params`, which may be NULL. */
+static int act(const Cutoff *x, const char *node, const char *action, json_object *params, json_object **ret,
+               struct storaged_error *err)
+{
+        AUTO_JSON *all = params ? json_object_get(params) : json_object_new_object();
+        char key[ROSTER_KEY_SIZE];
+
+        /* The majority breaks the lock as soon as this node has left it. */
+        if (x->roster->lock && (str_eq(action, "fence") || str_eq(action, "unfence")) &&
+            cluster_lock_check(x->roster->lock, err) < 0)
+                return err->code;
+        if (json_add_string(all, "key", roster_get_key(x->roster, job_get_core(x->job), node, key)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_fencing_step(x->job, &(FencingStep) { node, x->storage, action, all }, ret, err);
+}
+
+static void take_proof(json_object *answer, CutoffProof *ret)
+{
+        const char *method = json_get_string(answer, "method"), *text = json_get_string(answer, "proof");
+
+        (void) snprintf(ret->method, sizeof(ret->method), "%s", method ? method : "");
+        (void) snprintf(ret->text, sizeof(ret->text), "%s", text ? text : "");
+        ret->can_read = json_get_int(answer, "readable", 0) == 1;
+        ret->is_read_only = json_get_int(answer, "read-only", 0) == 1;
+}
+
+/* --- addresses and keys */
+
+/* Adds the words of a list with commas, except those that `to` or `except` has. */
+static int merge(StrList *to, const char *list, const StrList *except)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        int r = strlist_split(&words, list ? list : "", ",");
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++)
+                if (!strlist_has(to, words.items[i]) && !(except && strlist_has(except, words.items[i])))
+                        r = strlist_adds(to, words.items[i]);
+        return r;
+}
+
+static int add_list(json_object *to, const char *key, const StrList *list)
+{
+        AUTO(freep) char *text = strlist_join(list, ",");
+
+        return text ? json_add_string(to, key, text) : -ENOMEM;
+}
+
+/* An address that another node has, too, is that of a local bridge, or has moved there. It must not be blocked. */
+static int add_addresses(const Cutoff *x, json_object *to)
+{
+        AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
+        AUTO_JSON *here = NULL;
+        bool is_complete = true;
+        int r = roster_make_record(false, &here);
+
+        if (r >= 0 && !str_eq(x->node, job_get_core(x->job)->node))
+                r = merge(&others, json_get_string(here, "addresses"), NULL);
+        for (size_t i = 0; r >= 0 && i < x->roster->nodes.n; i++) {
+                const char *node = x->roster->nodes.items[i], *list = roster_get_text(x->roster, node, "addresses");
+
+                if (!stays(x, node))
+                        continue;
+                is_complete &= *list != '\0';
+                r = merge(&others, list, NULL);
+        }
+        if (r >= 0)
+                r = merge(&own, json_get_string(json_get(x->roster->fenced, x->node), "addresses"), &others);
+        if (r >= 0 && is_complete && (x->flags & CUTOFF_KEEP_CEPH))
+                r = add_list(to, "other-addresses", &others);
+        return r < 0 ? r : add_list(to, "addresses", &own);
+}
+
+static int add_keys(const Cutoff *x, json_object *to)
+{
+        AUTO(strbuf_deinit) StrBuf all = STRBUF_INIT, needed = STRBUF_INIT;
+
+        for (size_t i = 0; i < x->roster->nodes.n; i++) {
+                const char *node = x->roster->nodes.items[i];
+                char key[ROSTER_KEY_SIZE];
+
+                if (!stays(x, node))
+                        continue;
+                strbuf_addf(&all, "%s,", roster_get_key(x->roster, job_get_core(x->job), node, key));
+                if (is_user(x, node))
+                        strbuf_addf(&needed, "%s=%s,", node, key[0] ? key : "0");
+        }
+        if (strbuf_error(&all) < 0 || strbuf_error(&needed) < 0 || json_add_string(to, "other-keys", all.data) < 0)
+                return -ENOMEM;
+        return json_add_string(to, "needed-keys", needed.data);
+}
+
+static int make_params(const Cutoff *x, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *o = json_object_new_object();
+        int r = json_add_string(o, "member", x->node);
+
+        if (r >= 0)
+                r = add_addresses(x, o);
+        if (r >= 0)
+                r = add_keys(x, o);
+        if (r >= 0 && (x->flags & CUTOFF_KEEP_CEPH))
+                r = json_add_string(o, "keep-ceph", "1");
+        if (r < 0)
+                return error_set(err, r, "can't list the nodes' addresses and keys: %s", strerror(-r));
+        *ret = TAKE(o);
+        return 0;
+}
+
+/* --- the record */
+
+int cutoff_enter(Roster *r, const char *node, const char *state, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
+        json_object *entry = json_get(r->fenced, node);
+        int e = 0;
+
+        if (!entry) {
+                entry = json_object_new_object();
+                e = json_add_new(r->fenced, node, entry);
+                if (e >= 0)
+                        e = json_add_new(entry, "storages", json_object_new_object());
+        }
+        if (e >= 0 && !fenced_has(r->fenced, node))
+                e = json_add_string(entry, "boot", roster_get_text(r, node, "boot"));
+        if (e < 0 || merge(&addresses, json_get_string(entry, "addresses"), NULL) < 0 ||
+            merge(&addresses, roster_get_text(r, node, "addresses"), NULL) < 0 ||
+            add_list(entry, "addresses", &addresses) < 0 || json_add_string(entry, "state", state) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+/* Storages on one volume group share its reservation. */
+static const char *get_place(const Cutoff *x)
+{
+        const StorageConfig *s = find_storage(x);
+        const char *vg = storage_get_volume_group(s);
+
+        return vg ? vg : x->storage;
+}
+
+/* `method` NULL: it is not fenced. `params` is borrowed; NULL: the storage was not changed. */
+static int save_row(const Cutoff *x, const char *method, const char *proof, json_object *params,
+                    struct storaged_error *err)
+{
+        AUTO_JSON *row = json_object_new_object();
+        char shown[STORAGED_ERROR_TEXT];
+
+        if (json_add_bool01(row, "fenced", method) < 0 || json_add_string(row, "method", method) < 0 ||
+            json_add_string(row, "proof", str_show(proof, strlen(proof), shown, sizeof(shown))) < 0 ||
+            json_add_string(row, "place", get_place(x)) < 0 ||
+            (params && json_add(row, "params", json_object_get(params)) < 0) ||
+            json_add(json_get(json_get(x->roster->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_roster_save(x->job, x->roster, err);
+}
+
+/* --- cutting off */
+
+/* Whether a reservation can't harm the node: no storage on these LUNs lists it, and it holds none of their volumes. */
+static bool is_bystander(const Cutoff *x, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        const char *vg = storage_get_volume_group(find_storage(x));
+
+        if (!vg || vg_is_used_on(job_get_core(x->job)->config, vg, node) ||
+            job_held_or_damaged(x->job, node, &held, &ignored) < 0)
+                return false;
+        VEC_EACH (volid, &held)
+                if (volid_is_on(*volid, x->storage))
+                        return false;
+        return true;
+}
+
+static int register_other(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Cutoff x = *(const Cutoff *) data;
+        const char *node = x.roster->nodes.items[i];
+
+        x.job = j;
+        if (!stays(&x, node) || !roster_is_online(job_get_core(j), node) ||
+            act(&x, node, "fence-register", NULL, NULL, &why) >= 0 || is_bystander(&x, node))
+                return 0;
+        return error_set(err, why.code, "a reservation would also lock out node '%s', which can't register%s: %.700s",
+                         node, *roster_get_text(x.roster, node, "boot") ? "" : " (upgrade it first)", why.text);
+}
+
+/* Also nodes without the storage: they may have the group's locks started. The plugin checks those that are offline. */
+static int register_others(const Cutoff *x, struct storaged_error *err)
+{
+        return job_each(x->job, x->roster->nodes.n, FENCING_STEPS_AT_ONCE, register_other, (void *) x, err);
+}
+
+/* Whether a trial that was refused shows only that the storage is read-only. */
+static bool is_read_only(const Cutoff *x, const CutoffProof *trial)
+{
+        const StorageConfig *s = find_storage(x);
+
+        return s && trial->can_read && fencing_may_be_read_only(s->contents, storage_config_get(s, "options"));
+}
+
+/* A trial without a result is no obstacle for the majority: it may wait for locks of the node that is to be fenced. */
+int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *agent = pick_agent(x);
+        CutoffProof trial;
+        int r;
+
+        if (!is_user(x, agent) || !may_offer(x, "fence-try"))
+                return 0;
+        r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
+        if (r == CUTOFF_E_REFUSED && !is_read_only(x, &trial))
+                return error_set(err, -ESHUTDOWN,
+                                 "node '%s' can't write to storage '%s' (%.300s), and may be fenced itself", agent,
+                                 x->storage, trial.text);
+        if (r < 0 && !membership_is_majority(job_get_core(x->job)->members))
+                return error_set(err, r, "can't tell whether node '%s' is fenced itself: %.800s", agent, why.text);
+        return job_check_stop(x->job, err);
+}
+
+int cutoff_is_refused(const Cutoff *x)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        CutoffProof trial;
+        int r = roster_is_online(job_get_core(x->job), x->node)
+                        ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
+                        : -EHOSTDOWN;
+
+        return r < 0 ? r : r == CUTOFF_E_REFUSED && !is_read_only(x, &trial);
+}
+
+/* The node that was cut off need not answer, but if it does, it must not contradict the storage. */
+static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *agent = pick_agent(x);
+        size_t len = strlen(proof->text);
+        CutoffProof trial;
+        int r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
+        bool only_reads = r == CUTOFF_E_REFUSED && is_read_only(x, &trial);
+
+        if (r != CUTOFF_E_WRITTEN && !only_reads)
+                return error_set(err, r < 0 ? r : -EIO, "node '%s' can't write either: %.800s", agent,
+                                 r < 0 ? why.text : trial.text);
+        r = roster_is_online(job_get_core(x->job), x->node) ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
+                                                            : -EHOSTDOWN;
+        if (r == CUTOFF_E_WRITTEN)
+                return error_set(err, -EBUSY, "node '%s' can still write (%s: %.200s), although the %s says: %.400s",
+                                 x->node, trial.method, trial.text, proof->method, proof->text);
+        if (r < 0 && why.code < 0)
+                job_log(x->job, "%s: no trial write on node %s: %s", x->storage, x->node, why.text);
+        (void) snprintf(proof->text + len, sizeof(proof->text) - len, "; %s %s; %s: %.200s", agent,
+                        only_reads ? "reads" : "writes", x->node, r < 0 ? "no answer" : trial.text);
+        return job_check_stop(x->job, err);
+}
+
+/*
+ * An export that is read-only anyway needs no hook. A denied permission is not enough: a squashed root may write to
+ * other directories. Nothing is taken over on this proof: its row has no parameters.
+ */
+static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (job_cutoff_try(x->job, pick_agent(x), x->storage, ret, &why) != CUTOFF_E_REFUSED || !ret->is_read_only ||
+            !is_read_only(x, ret))
+                return err->code;
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        *ret = (CutoffProof) { .method = "read-only export", .text = "nothing was changed" };
+        return try_both_sides(x, ret, err);
+}
+
+/* To an NVMe target, clones with one host identifier are one host: the key of either lets both write. */
+static int check_own_identity(const Cutoff *x, const CutoffProof *proof, struct storaged_error *err)
+{
+        const char *id = roster_get_text(x->roster, x->node, "nvme-host");
+
+        for (size_t i = 0; *id && str_skip(proof->method, "NVMe") && i < x->roster->nodes.n; i++) {
+                const char *other = x->roster->nodes.items[i];
+
+                if (stays(x, other) && strcasecmp(id, roster_get_text(x->roster, other, "nvme-host")) == 0)
+                        return error_set(err, -EBUSY,
+                                         "nodes '%s' and '%s' have the same /etc/nvme/hostid, so the array can't tell "
+                                         "them apart",
+                                         x->node, other);
+        }
+        return 0;
+}
+
+static int pass(const char *point, struct storaged_error *err)
+{
+        int r = fault_point(point);
+
+        return r < 0 ? error_set(err, r, "%s: %s", point, strerror(-r)) : 0;
+}
+
+/* *params: those of an earlier attempt, or NULL; replaced if the storage may have been changed. */
+static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, struct storaged_error *err)
+{
+        bool has_keys = uses_keys(x);
+        AUTO_JSON *answer = NULL, *ours = NULL;
+        int r = has_keys ? register_others(x, err) : cutoff_check_own_access(x, err);
+
+        if (r >= 0)
+                r = make_params(x, &ours, err);
+        if (r >= 0)
+                r = save_row(x, NULL, "not finished", ours, err);
+        if (r >= 0)
+                r = pass("cutoff.noted", err);
+        if (r < 0)
+                return r;
+        r = act(x, pick_agent(x), "fence", ours, &answer, err);
+        if (has_keys || (r != -EOPNOTSUPP && r != -EINVAL)) {
+                json_object_put(*params);
+                *params = TAKE(ours);
+        }
+        if (r == -EOPNOTSUPP && !has_keys &&
+            fenced_has(x->roster->fenced, x->node)) /* a separation ends reading, too */
+                return prove_read_only(x, ret, err);
+        if (r >= 0)
+                r = pass("cutoff.fenced", err);
+        if (r < 0)
+                return r;
+        take_proof(answer, ret);
+        return check_own_identity(x, ret, err) ?: try_both_sides(x, ret, err);
+}
+
+int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
+{
+        AUTO_JSON *params = json_object_get(json_get(fenced_get_row(x->roster->fenced, x->node, x->storage), "params"));
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int r = attempt(x, &params, ret, err);
+
+        if (r >= 0)
+                return save_row(x, ret->method, ret->text, params, err);
+        (void) save_row(x, NULL, err->text, params, &ignored); /* the first error matters more */
+        return r;
+}
+
+/* DLM's word that a node is fenced reaches all nodes, but each knows only its own lockspaces. */
+static bool may_tell_dlm(const Cutoff *x, const char *groups)
+{
+        for (size_t i = 0; i < x->roster->nodes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO_JSON *params = json_object_new_object();
+                const char *node = x->roster->nodes.items[i];
+
+                if (str_eq(node, x->node) || !roster_is_online(job_get_core(x->job), node))
+                        continue;
+                if (json_add_text(params, "groups", groups) < 0 ||
+                    act(x, node, "fence-lockspaces", params, NULL, &why) < 0) {
+                        job_log(x->job, "%s: DLM is not told, because of node %s: %s", x->storage, node, why.text);
+                        return false;
+                }
+        }
+        return true;
+}
+
+int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *err)
+{
+        uint32_t number = roster_get_id(x->roster, job_get_core(x->job), x->node);
+        AUTO_JSON *params = NULL;
+        char id[16] = "";
+        int r;
+
+        if (!may_offer(x, "fence-unlock"))
+                return 0;
+        if (number && !roster_is_online(job_get_core(x->job), x->node))
+                (void) snprintf(id, sizeof(id), "%u", number);
+        if (id[0] && offers_group_step(x, "fence-lockspaces") && !may_tell_dlm(x, groups))
+                id[0] = '\0';
+        r = make_params(x, &params, err);
+        if (r < 0)
+                return r;
+        if (json_add_text(params, "node-id", id) < 0 || json_add_text(params, "groups", groups) < 0 ||
+            json_add_string(params, "host-id", json_object_get_string(json_get(x->roster->host_ids, x->node))) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = act(x, pick_agent(x), "fence-unlock", params, NULL, err);
+        if (r == -EOPNOTSUPP && !offers_group_step(x, "fence-unlock"))
+                return 0; /* the agent's plugin has no locks to release */
+        return r;
+}
+
+/* --- letting in */
+
+static bool is_last(const Cutoff *x)
+{
+        json_object_object_foreach (x->roster->fenced, node, entry) {
+                json_object_object_foreach (json_get(entry, "storages"), id, row) {
+                        bool is_same = str_eq(node, x->node) && str_eq(id, x->storage);
+
+                        if (!is_same && json_get(row, "params") && str_eq(json_get_string(row, "place"), get_place(x)))
+                                return false;
+                }
+        }
+        return true;
+}
+
+/* Undoes the fence of one row. The agent is asked even if this node lacks the storage's plugin. */
+static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        json_object *params = json_get(row, "params");
+        int r;
+
+        if (!json_object_is_type(params, json_type_object))
+                return 0;
+        if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
+                return error_oom(err);
+        r = act(x, pick_agent(x), "unfence", params, NULL, &why);
+        /* An interrupted attempt also leaves parameters for a type that can't fence. */
+        if (r == -EOPNOTSUPP && !json_get(row, "method") && !fencing_step_is_offered(find_storage(x), "unfence"))
+                return 0;
+        return r < 0 ? error_set(err, r, "%s", why.text) : 0;
+}
+
+int cutoff_revert(const Cutoff *x, struct storaged_error *err)
+{
+        int r = 0;
+
+        if (!find_storage(x))
+                job_log(x->job, "%s: the storage is no longer defined; undo the fence there by hand", x->storage);
+        else
+                r = revert_row(x, fenced_get_row(x->roster->fenced, x->node, x->storage), err);
+        if (r >= 0)
+                r = pass("cutoff.reverted", err);
+        if (r >= 0)
+                json_object_object_del(json_get(json_get(x->roster->fenced, x->node), "storages"), x->storage);
+        return r;
+}
+
+int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
+{
+        AUTO_JSON *params = NULL;
+        int r = make_params(x, &params, err);
+
+        if (r >= 0 && json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && uses_keys(x))
+                r = register_others(x, err); /* fails if the reservation is against this side */
+        return r < 0 ? r : act(x, pick_agent(x), "unfence", params, NULL, err);
+}
+
+/* --- a new LUN */
+
+int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Cutoff x = { j, &roster, "", storage, 0 };
+        CutoffProof proof;
+        int r;
+
+        if (!uses_keys(&x) || !find_storage(&x)->is_shared || !membership_is_cluster(job_get_core(j)->members))
+                return 0;
+        r = job_roster_lock(j, &roster, err);
+        if (r < 0)
+                return r;
+        if (register_others(&x, &why) < 0)
+                job_log(j, "warning: storage '%s' can't fence a node: %s", storage, why.text);
+        json_object_object_foreach (roster.fenced, node, entry) {
+                x.node = node;
+                if (r >= 0 && json_get_bool(json_get(json_get(entry, "storages"), storage), "fenced", false))
+                        r = cutoff_run(&x, &proof, err);
+        }
+        return r;
+}
+
+/* --- for the separation of a node */
+
+int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
+                       struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = job_roster_lock(j, &roster, err);
+
+        if (r >= 0 && fenced_has(roster.fenced, node))
+                return error_set(err, -EBUSY, "node '%s' is fenced: run `pvesm unfence %s` first", node, node);
+        if (r >= 0)
+                r = cutoff_enter(&roster, node, "separated", err);
+        return r < 0 ? r : cutoff_run(&(Cutoff) { j, &roster, node, storage, flags }, ret, err);
+}
+
+int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = job_roster_lock(j, &roster, err);
+
+        if (r < 0 || fenced_has(roster.fenced, node) || !fenced_get_row(roster.fenced, node, storage))
+                return r;
+        r = cutoff_revert(&(Cutoff) { j, &roster, node, storage, 0 }, err);
+        if (r < 0)
+                return r;
+        if (json_object_object_length(json_get(json_get(roster.fenced, node), "storages")) == 0)
+                json_object_object_del(roster.fenced, node);
+        return job_roster_save(j, &roster, err);
+}
+
+int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, StrList *ret)
+{
+        if (!json_get(fenced, node) || fenced_has(fenced, node))
+                return 0;
+        json_object_object_foreach (json_get(json_get(fenced, node), "storages"), id, row) {
+                const StorageConfig *s = config_find(c->config, id);
+
+                if (storage_get_volume_group(s) && json_get(row, "params") && strlist_adds(ret, id) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const Cutoff x = { j, &roster, node, storage, 0 };
+        int r;
+
+        if (!fencing_step_is_offered(find_storage(&x), "fence-withdraw"))
+                return 0;
+        r = job_roster_load(j, &roster, err);
+        return r < 0 ? r : act(&x, node, "fence-withdraw", NULL, NULL, err);
+}
+
+int job_cutoff_try(Job *j, const char *node, const char *storage, CutoffProof *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_fencing_step(j, &(FencingStep) { node, storage, "fence-try", NULL }, &answer, err);
+
+        if (r < 0)
+                return r;
+        take_proof(answer, ret);
+        return json_get_int(answer, "refused", 0) == 1 ? CUTOFF_E_REFUSED : CUTOFF_E_WRITTEN;
+}

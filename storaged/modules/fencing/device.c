@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Agents run as root, have options that name programs and files, and paste others into command lines unquoted. So only
+ * known properties reach them, and all but the secrets are single words that can't look like an option.
+ */
+#include "modules/fencing/device.h"
+
+#include <errno.h>
+
+#include "base/macro.h"
+#include "wire/config/section-edit.h"
+
+#define SECTION_TYPE "device"
+#define VALUE_MAX 255
+#define LOWER "abcdefghijklmnopqrstuvwxyz"
+#define DIGITS "0123456789"
+#define WORD LOWER DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._-:/,@"
+
+enum value_kind { VALUE_AGENT, VALUE_WORD, VALUE_NUMBER, VALUE_FLAG, VALUE_SECRET, VALUE_COMMENT };
+
+typedef struct Property {
+        const char *name;
+        enum value_kind kind;
+        bool is_harmless; /* it has no say in where the secrets go, or how they are protected */
+} Property;
+
+/* An agent knows them with underscores. */
+static const Property properties[] = {
+        { "agent", VALUE_AGENT },
+        { "ip", VALUE_WORD },
+        { "ipport", VALUE_NUMBER },
+        { "username", VALUE_WORD },
+        { "password", VALUE_SECRET, .is_harmless = true },
+        { "plug", VALUE_WORD, .is_harmless = true },
+        { "lanplus", VALUE_FLAG },
+        { "cipher", VALUE_NUMBER },
+        { "privlvl", VALUE_WORD },
+        { "auth", VALUE_WORD },
+        { "ssh", VALUE_FLAG },
+        { "ssl", VALUE_FLAG },
+        { "ssl-insecure", VALUE_FLAG },
+        { "systems-uri", VALUE_WORD },
+        { "snmp-version", VALUE_WORD },
+        { "community", VALUE_SECRET, .is_harmless = true },
+        { "login-timeout", VALUE_NUMBER, .is_harmless = true },
+        { "power-timeout", VALUE_NUMBER, .is_harmless = true },
+        { "power-wait", VALUE_NUMBER, .is_harmless = true },
+        { "comment", VALUE_COMMENT, .is_harmless = true },
+};
+
+/* When these report `off`, the node may still run: they cut a link, or only watch. */
+static const char *const powerless_agents[] = { "ack_manual", "brocade", "cisco_mds", "compute",
+                                                "crosslink",  "dummy",   "evacuate",  "heuristics_ping",
+                                                "ifmib",      "kdump",   "mpath",     "sanbox2",
+                                                "sbd",        "scsi" };
+
+static const Property *find_property(const char *name)
+{
+        for (const Property *p = properties; p < properties + ELEMENTSOF(properties); p++)
+                if (str_eq(p->name, name))
+                        return p;
+        return NULL;
+}
+
+static bool has_only(const char *text, const char *allowed)
+{
+        return text && *text && !text[strspn(text, allowed)];
+}
+
+static bool is_line(const char *text, bool is_ascii)
+{
+        for (const unsigned char *c = (const unsigned char *) text; *c; c++)
+                if (*c < ' ' || *c == 0x7f || (is_ascii && *c > 0x7f))
+                        return false;
+        return *text && *text != ' ' && !str_ends_with(text, " ");
+}
+
+static const char *judge_agent(const char *value)
+{
+        const char *name = str_skip(value, "fence_");
+
+        if (!has_only(name, LOWER DIGITS "_"))
+                return "the name of a fence agent, such as fence_ipmilan";
+        for (size_t i = 0; i < ELEMENTSOF(powerless_agents); i++)
+                if (str_eq(name, powerless_agents[i]))
+                        return "an agent that switches the power off";
+        return NULL;
+}
+
+/* NULL, or what to use instead. */
+static const char *judge_value(enum value_kind kind, const char *value)
+{
+        if (strlen(value) > VALUE_MAX)
+                return "at most 255 bytes";
+        switch (kind) {
+        case VALUE_AGENT:
+                return judge_agent(value);
+        case VALUE_WORD:
+                return has_only(value, WORD) && *value != '-' ? NULL : "letters, digits and ._-:/,@, without - first";
+        case VALUE_NUMBER:
+                return has_only(value, DIGITS) && strlen(value) <= 5 ? NULL : "a number of up to five digits";
+        case VALUE_FLAG:
+                return str_eq(value, "0") || str_eq(value, "1") ? NULL : "0 or 1";
+        case VALUE_SECRET:
+                return is_line(value, true) ? NULL : "printable ASCII, without blanks at its ends";
+        case VALUE_COMMENT:
+                break;
+        }
+        return is_line(value, false) ? NULL : "one line, without blanks at its ends";
+}
+
+/* A line that was mistyped by hand may be a password, so an unknown key is not shown. */
+static int check_pair(const char *key, const char *value, struct storaged_error *err)
+{
+        const Property *p = find_property(key);
+        const char *remedy = p ? judge_value(p->kind, value) : NULL;
+        char shown[80];
+
+        if (!p)
+                return error_set(
+                        err, -EINVAL,
+                        "the device has an unknown property: `pvesm help fence-device add` lists the known ones");
+        if (remedy && p->kind == VALUE_SECRET)
+                return error_set_param(err, -EINVAL, key, "invalid %s: use %s", key, remedy);
+        if (remedy)
+                return error_set_param(err, -EINVAL, key, "invalid %s '%s': use %s", key,
+                                       str_show(value, strlen(value), shown, sizeof(shown)), remedy);
+        return 0;
+}
+
+int device_check(json_object *device, struct storaged_error *err)
+{
+        json_object_object_foreach (device, key, value) {
+                int r = check_pair(key, json_object_get_string(value), err);
+
+                if (r < 0)
+                        return r;
+        }
+        if (!json_get(device, "agent"))
+                return error_set_param(err, -EINVAL, "agent",
+                                       "the device has no agent: name one, such as fence_ipmilan");
+        return 0;
+}
+
+/* --- the file */
+
+static int add_section(json_object *devices, const Section *s)
+{
+        AUTO_JSON *device = json_object_new_object();
+
+        for (const SectionPair *p = s->pairs; p < s->pairs + s->n_pairs; p++)
+                if (json_add_string(device, p->key, p->value_len == strlen(p->value) ? p->value : "") < 0)
+                        return -ENOMEM;
+        return json_add_new(devices, s->id, TAKE(device));
+}
+
+int devices_parse(const char *text, size_t len, json_object **ret)
+{
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        AUTO_JSON *devices = json_object_new_object();
+        int r = devices ? section_edit_begin(&e, text, len, 0) : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++) {
+                const Section *s = &e.file.sections[i];
+
+                if (str_eq(s->type, SECTION_TYPE) && !json_get(devices, s->id))
+                        r = add_section(devices, s);
+        }
+        if (r >= 0)
+                *ret = TAKE(devices);
+        return r;
+}
+
+static int check_edit(const DeviceEdit *edit, const Section *s, struct storaged_error *err)
+{
+        if (edit->op == DEVICE_ADD && s)
+                return error_set_param(err, -EEXIST, "member",
+                                       "node '%s' already has a fence device: change it with `pvesm fence-device set`",
+                                       edit->node);
+        if (edit->op != DEVICE_ADD && !s)
+                return error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", edit->node);
+        json_object_object_foreach (edit->pairs, key, value) {
+                int r = value ? check_pair(key, json_object_get_string(value), err) : 0;
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static bool is_equal(json_object *a, json_object *b, const char *key)
+{
+        return str_eq(json_get_string(a, key) ?: "", json_get_string(b, key) ?: "");
+}
+
+/* Whoever may change a device must not be able to send its stored secrets to another host. */
+static int check_secrets(const DeviceEdit *edit, json_object *before, json_object *device, struct storaged_error *err)
+{
+        const char *changed = NULL, *kept = NULL;
+
+        for (const Property *p = properties; p < properties + ELEMENTSOF(properties); p++) {
+                if (!p->is_harmless && !is_equal(before, device, p->name))
+                        changed = p->name;
+                if (p->kind == VALUE_SECRET && json_get(device, p->name) && !json_get(edit->pairs, p->name))
+                        kept = p->name;
+        }
+        if (changed && kept)
+                return error_set_param(err, -EINVAL, kept, "to change '%s', give the %s again, or delete it", changed,
+                                       kept);
+        return 0;
+}
+
+/* It would switch one node off, and that would count as the proof for the other. */
+static int check_unique(json_object *devices, json_object *device, struct storaged_error *err)
+{
+        json_object_object_foreach (devices, node, other)
+                if (other != device && is_equal(other, device, "ip") && is_equal(other, device, "ipport") &&
+                    is_equal(other, device, "plug") && is_equal(other, device, "systems-uri") &&
+                    (json_get(device, "ip") || is_equal(other, device, "agent")))
+                        return error_set(err, -EEXIST, "node '%s' has the same fence device: give another ip or plug",
+                                         node);
+        return 0;
+}
+
+static int check_result(const DeviceEdit *edit, const char *old, size_t len, const StrBuf *text,
+                        struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL, *devices = NULL;
+        json_object *device;
+
+        if (devices_parse(old, len, &before) < 0 || devices_parse(text->data, text->len, &devices) < 0)
+                return error_oom(err);
+        device = json_get(devices, edit->node);
+        if (!device)
+                return error_set_param(err, -EINVAL, "member", "invalid node name '%s'", edit->node);
+        return device_check(device, err) ?: check_secrets(edit, json_get(before, edit->node), device, err)
+                                         ?: check_unique(devices, device, err);
+}
+
+int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err)
+{
+        AUTO(section_edit_deinit) SectionEdit e = { 0 };
+        const Section *s = NULL;
+        StrBuf *lines;
+        int r = section_edit_begin(&e, text, len, SECTION_EDIT_TIGHT);
+
+        if (r < 0)
+                return error_set(err, r, "can't read fence-devices.cfg: %s", strerror(-r));
+        for (size_t i = e.file.n_sections; i-- > 0;)
+                if (str_eq(e.file.sections[i].type, SECTION_TYPE) && str_eq(e.file.sections[i].id, edit->node)) {
+                        s = &e.file.sections[i];
+                        if (edit->op == DEVICE_REMOVE)
+                                section_edit_remove(&e, s);
+                }
+        r = check_edit(edit, s, err);
+        if (r < 0 || edit->op == DEVICE_REMOVE)
+                return r < 0 ? r : section_edit_finish(&e, to);
+        lines = section_edit_extend(&e, s, SECTION_TYPE, edit->node);
+        json_object_object_foreach (edit->pairs, key, value) {
+                section_edit_unset(&e, s, key);
+                if (value)
+                        strbuf_addf(lines, "\t%s %s\n", key, json_object_get_string(value));
+        }
+        return section_edit_finish(&e, to) < 0 ? error_oom(err) : check_result(edit, text, len, to, err);
+}
+
+/* --- one device */
+
+void device_format_input(json_object *device, const char *action, StrBuf *to)
+{
+        for (const Property *p = properties; p < properties + ELEMENTSOF(properties); p++) {
+                const char *value = json_get_string(device, p->name), *quote;
+
+                if (!value || p->kind == VALUE_AGENT || p->kind == VALUE_COMMENT)
+                        continue;
+                for (const char *c = p->name; *c; c++)
+                        strbuf_addc(to, *c == '-' ? '_' : *c);
+                quote = *value == '"' ? "\"" : ""; /* an agent removes one pair of them */
+                strbuf_addf(to, "=%s%s%s\n", quote, value, quote);
+        }
+        strbuf_addf(to, "action=%s\n", action);
+}
+
+bool device_has_secret_in(json_object *device, const char *text)
+{
+        for (const Property *p = properties; p < properties + ELEMENTSOF(properties); p++) {
+                const char *value = json_get_string(device, p->name);
+
+                if (p->kind == VALUE_SECRET && value && strstr(text, value))
+                        return true;
+        }
+        return false;
+}
+
+json_object *device_to_json(const char *node, json_object *device)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *o = json_object_new_object();
+        int r = json_add_string(o, "node", node);
+
+        for (const Property *p = properties; r >= 0 && p < properties + ELEMENTSOF(properties); p++) {
+                const char *value = json_get_string(device, p->name);
+                char key[32];
+
+                (void) snprintf(key, sizeof(key), "has-%s", p->name);
+                if (p->kind == VALUE_SECRET)
+                        r = json_add_bool01(o, key, value);
+                else if (!value || judge_value(p->kind, value))
+                        continue;
+                else if (p->kind == VALUE_NUMBER || p->kind == VALUE_FLAG)
+                        r = json_add_uint(o, p->name, strtoull(value, NULL, 10));
+                else
+                        r = json_add_string(o, p->name, value);
+        }
+        if (r >= 0 && device_check(device, &why) < 0)
+                r = json_add_string(o, "error", why.text);
+        return r < 0 ? NULL : TAKE(o);
+}

@@ -1,0 +1,662 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A storage that fails does not stop the others, and the node counts as fenced for each storage that has proved it. A
+ * node is let in again only after a reboot: its guests and its page cache may hold writes for volumes that have a new
+ * owner by now.
+ */
+#include "modules/fencing/fence-node.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/foreign.h"
+#include "core/config/traits.h"
+#include "core/job/each.h"
+#include "core/job/record.h"
+#include "core/storage/action.h"
+#include "core/storage/group.h"
+#include "core/volume/held.h"
+#include "modules/fencing/cutoff-parts.h"
+#include "modules/fencing/follow-up.h"
+#include "modules/fencing/locks.h"
+#include "modules/fencing/rules.h"
+#include "modules/fencing/step.h"
+#include "modules/guest/inventory.h"
+#include "modules/ha-state/store.h"
+
+typedef struct FenceNode {
+        enum fence_node_work work;
+        char *node, *dead_nodes;
+} FenceNode;
+
+static void fence_node_free(void *data)
+{
+        FenceNode *f = data;
+
+        if (!f)
+                return;
+        free(f->node);
+        free(f->dead_nodes);
+        free(f);
+}
+
+/* --- fence */
+
+static bool has_volume_on(const StrList *volumes, const char *storage)
+{
+        for (size_t i = 0; i < volumes->n; i++)
+                if (str_skip(str_skip(volumes->items[i], storage) ?: "", ":"))
+                        return true;
+        return false;
+}
+
+/* Proxmox VE takes no lease on a whole LUN. */
+static bool has_guest_on(const Inventory *configs, const char *storage)
+{
+        INVENTORY_EACH (g, configs)
+                GUEST_EACH_NEED (n, g)
+                        if (need_is_current(n) && volid_is_on(n->volid, storage))
+                                return true;
+        return false;
+}
+
+/* Also storages that are disabled or no longer list the node: it may still have their volumes open. */
+static int list_storages(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        bool is_known = job_held_or_damaged(j, node, &held, &why) >= 0; /* if not, it may hold any volume */
+        bool are_guests_known = job_read_configs(j, node, &guests, &why) >= 0;
+        const Config *config = job_get_core(j)->config;
+
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+                bool is_listed = s->nodes.n == 0 || strlist_has(&s->nodes, node);
+                bool is_unused =
+                        is_known && are_guests_known && !has_volume_on(&held, s->id) && !has_guest_on(&guests, s->id);
+
+                if (!s->is_shared || (s->contents == STORAGED_CONTENT_NONE && is_unused))
+                        continue;
+                if (is_listed && s->nodes.n == 1)
+                        job_log(j, "%s: skipped, because no other node has it", s->id);
+                else if (!is_listed && is_known && !has_volume_on(&held, s->id))
+                        job_log(j, "%s: skipped, because node %s does not have it", s->id, node);
+                else if (strlist_adds(ret, s->id) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        if (ret->n == 0)
+                job_log(j, "node %s shares no storage with other nodes", node);
+        return 0;
+}
+
+typedef struct Sweep {
+        Roster *roster;
+        const char *node;
+        const StrList *storages;
+        void (*visit)(const Cutoff *x, const char *groups);
+        const char *groups;
+        StrList places; /* one for each storage */
+} Sweep;
+
+static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *err)
+{
+        const Sweep *s = data;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < s->places.n; i++) {
+                if (!str_eq(s->places.items[i], s->places.items[first]))
+                        continue;
+                if (i < first)
+                        return 0; /* that one visits them all */
+                s->visit(&(Cutoff) { j, s->roster, s->node, s->storages->items[i], 0 }, s->groups);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+/*
+ * Visits the storages in parallel. Those on one volume group share its reservation, and the hooks of one server may
+ * edit the same file, so these take turns.
+ */
+static int sweep(Job *j, Sweep *s, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < s->storages->n; i++) {
+                const char *id = s->storages->items[i];
+                const StorageConfig *config = config_find(job_get_core(j)->config, id);
+                const char *server = storage_get_traits(config)->cluster_id_length ? NULL : storage_get_server(config);
+
+                r = strlist_adds(&s->places, storage_get_volume_group(config) ?: server ?: id);
+        }
+        r = r < 0 ? error_oom(err) : job_each(j, s->places.n, FENCING_STEPS_AT_ONCE, sweep_place, s, err);
+        strlist_deinit(&s->places);
+        return r;
+}
+
+static bool is_group_without_locks(const Core *c, const char *storage)
+{
+        AUTO(vg_record_deinit) VgRecord group = { 0 };
+        const StorageConfig *s = config_find(c->config, storage);
+
+        if (storage_get_volume_group(s))
+                group_read_record(c, s, &group);
+        return vg_record_exists(&group) && !group.has_locks;
+}
+
+static void unlock_storage(const Cutoff *x, const char *groups)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (is_group_without_locks(job_get_core(x->job), x->storage))
+                return;
+        if (json_get(fenced_get_row(x->roster->fenced, x->node, x->storage), "params") &&
+            cutoff_unlock(x, groups, &why) < 0)
+                job_log(x->job, "%s: a takeover must wait for the node's locks: %s", x->storage, why.text);
+}
+
+/* The fence holds without this, so a failure only delays the takeover. */
+static void release_locks(Job *j, Roster *roster, const char *node, const StrList *storages)
+{
+        AUTO(strlist_deinit) StrList groups = STRLIST_INIT, types = STRLIST_INIT;
+        AUTO(freep) char *joined = NULL;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        for (size_t i = 0; i < storages->n; i++) {
+                const StorageConfig *s = config_find(job_get_core(j)->config, storages->items[i]);
+
+                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && strlist_adds(&types, s->type_name) >= 0)
+                        (void) strlist_adds(&groups, storage_get_volume_group(s));
+        }
+        /* DLM takes no locks from a member, so it has to give them up itself. */
+        for (size_t i = 0; i < groups.n && roster_is_online(job_get_core(j), node); i++) {
+                JobAction a = { .type = types.items[i],
+                                .action = "cut-off",
+                                .node = node,
+                                .args = { { VOLUME_GROUP_PROPERTY, groups.items[i] } } };
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                if (job_act(j, &a, &answers, &why) < 0)
+                        job_log(j, "node %s did not give up its locks of %s: %s", node, groups.items[i], why.text);
+        }
+        joined = strlist_join(&groups, ",");
+        if (joined)
+                (void) sweep(j, &(Sweep) { roster, node, storages, unlock_storage, joined }, &why);
+}
+
+/* Under its other locks the node may be changing any storage. A failure only makes the locks last until they expire. */
+static void break_locks(Job *j, const char *node, const StrList *proven, bool is_complete)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = is_complete ? job_locks_break(j, node, &why) : 0;
+
+        for (size_t i = 0; !is_complete && r >= 0 && i < proven->n; i++)
+                r = job_locks_break_storage(j, node, proven->items[i], &why);
+        if (r < 0)
+                job_log(j, "the cluster locks of node %s have to expire: %s", node, why.text);
+}
+
+static int set_state(Job *j, Roster *roster, const char *node, const char *state, struct storaged_error *err)
+{
+        int r = cutoff_enter(roster, node, state, err);
+
+        return r < 0 ? r : job_roster_save(j, roster, err);
+}
+
+/* Whether a storage refuses this side of the cluster. */
+static bool is_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
+                        struct storaged_error *ret_why)
+{
+        int r = 0;
+
+        for (size_t i = 0; r != -ESHUTDOWN && r != -ECANCELED && i < storages->n; i++) {
+                *ret_why = (struct storaged_error) STORAGED_ERROR_INIT;
+                r = cutoff_check_own_access(&(Cutoff) { j, roster, node, storages->items[i], 0 }, ret_why);
+        }
+        return r == -ESHUTDOWN;
+}
+
+/* Without a majority the other side may have quorum, too, and a record of its own. Then the storages are the judge. */
+static int check_not_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
+                              struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
+
+        if (membership_is_majority(c->members) || !is_shut_out(j, roster, node, storages, &why))
+                return job_check_stop(j, err);
+        return error_set(err, -EBUSY,
+                         "%.600s: this side has no majority, so nothing was changed. Repair the cluster's network, "
+                         "or the storage if it refuses all nodes. If the other nodes are lost, power them off and run "
+                         "`pvesm unfence %s --force`",
+                         why.text, c->node);
+}
+
+/* If both sides fenced at once, both would lose the storages. The side with the lowest id goes first. */
+static int break_tie(Job *j, const Roster *roster, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        if (membership_is_majority(c->members) || roster_is_online(c, roster->nodes.items[0]))
+                return 0;
+        job_log(j, "this side has no majority: waiting %u s, in case node %s fences first", roster->options.delay_s,
+                roster->nodes.items[0]);
+        return job_sleep(j, roster->options.delay_s * USEC_PER_SEC, err);
+}
+
+static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *storages, bool is_automatic,
+                       struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = break_tie(j, roster, err);
+
+        if (r >= 0)
+                r = check_not_shut_out(j, roster, node, storages, err);
+        if (r >= 0)
+                r = cutoff_enter(roster, node, "fencing", err);
+        if (r >= 0 &&
+            (json_add_string(json_get(roster->fenced, node), "by", c->node) < 0 ||
+             json_add_bool01(json_get(roster->fenced, node), "automatic", is_automatic) < 0 ||
+             json_add_bool01(json_get(roster->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return r < 0 ? r : job_roster_save(j, roster, err);
+}
+
+static void cut_off_storage(const Cutoff *x, const char *groups)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        CutoffProof proof;
+
+        (void) groups;
+        if (cutoff_run(x, &proof, &why) >= 0) {
+                job_log(x->job, "%s: fenced by %s: %s", x->storage, proof.method, proof.text);
+                return;
+        }
+        /* It may be the saving of its proof that has failed. */
+        (void) json_add_bool01(fenced_get_row(x->roster->fenced, x->node, x->storage), "fenced", false);
+        job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
+}
+
+static int filter_proven(const Roster *roster, const char *node, const StrList *storages, bool is_proven, StrList *ret,
+                         struct storaged_error *err)
+{
+        for (size_t i = 0; i < storages->n; i++)
+                if (fenced_is_proven(roster->fenced, node, storages->items[i]) == is_proven &&
+                    strlist_adds(ret, storages->items[i]) < 0)
+                        return error_oom(err);
+        return 0;
+}
+
+enum fence_kind {
+        FENCE_KIND_NEW,
+        FENCE_KIND_AUTOMATIC, /* a new one that HA makes */
+        FENCE_KIND_RETRY,     /* it leaves the proofs that exist alone, because takeovers may be using them */
+};
+
+static int fence(Job *j, Roster *roster, const char *node, enum fence_kind kind, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
+        const Membership *members = job_get_core(j)->members;
+        bool is_retry = kind == FENCE_KIND_RETRY;
+        int r = list_storages(j, node, &storages, err);
+
+        if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
+                job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
+        if (r >= 0)
+                r = is_retry ? filter_proven(roster, node, &storages, false, &open, err)
+                             : begin_fence(j, roster, node, &storages, kind == FENCE_KIND_AUTOMATIC, err);
+        if (r >= 0)
+                r = sweep(j, &(Sweep) { roster, node, is_retry ? &open : &storages, cut_off_storage }, err);
+        if (r >= 0)
+                r = filter_proven(roster, node, &storages, true, &done, err);
+        if (r < 0)
+                return r;
+        release_locks(j, roster, node, &done);
+        break_locks(j, node, &done, done.n == storages.n);
+        log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
+        r = set_state(j, roster, node, done.n == storages.n ? "fenced" : "incomplete", err);
+        if (r >= 0 && done.n < storages.n)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is not fenced from %zu of %zu shared storages: power it off%s, or "
+                                 "remove the cause and fence it again",
+                                 node, storages.n - done.n, storages.n,
+                                 (membership_is_majority(members) && !membership_get_split_option(members)) ||
+                                                 schema_is_beside_pve(job_get_core(j)->schema)
+                                         ? ""
+                                         : " and remove it with `pvecm delnode --force`");
+        return r;
+}
+
+/* --- unfence */
+
+/* A separated node has released the storages itself, so it needs no reboot: it only has to be a member again. */
+static int check_rejoined(Job *j, const Roster *roster, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+        int r;
+
+        if (!strlist_has(&roster->nodes, node))
+                return error_set(err, -EBUSY,
+                                 "node '%s' was cut off by a separation: use --force only if it can no longer "
+                                 "reach the storages",
+                                 node);
+        r = job_record_read(j, RECORD_SEPARATION, node, &journal, err);
+        if (journal && !str_eq(json_get_string(journal, "state"), "done"))
+                return error_set(err, -EBUSY, "node '%s' is being separated: finish or abort that first", node);
+        return r;
+}
+
+static int check_rebooted(const Roster *roster, const char *node, struct storaged_error *err)
+{
+        if (fenced_has_rebooted(roster->fenced, node, roster_get_text(roster, node, "boot")))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "node '%s' has not reported a reboot since it was fenced, and may still have writes "
+                         "pending: reboot it, or use --force if it is powered off",
+                         node);
+}
+
+/* From here on no takeover relies on the fence. */
+static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
+{
+        json_object *record = json_get(roster->records, node);
+        int r;
+
+        json_object_object_foreach (json_get(json_get(roster->fenced, node), "storages"), id, row)
+                if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
+                    json_add_string(row, "proof", "being unfenced") < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, roster, node, ret, err);
+        if (r >= 0 && roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
+                json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
+                r = job_record_write(j, RECORD_FENCE_NODE, node, record, NULL, err);
+        }
+        return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
+}
+
+/* The storages of a fenced node that its entry says nothing about. */
+static int list_unrecorded(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        int r = list_storages(j, node, &all, err);
+
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                if (!fenced_get_row(roster->fenced, node, all.items[i]) && strlist_adds(ret, all.items[i]) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return r < 0 || str_eq(node, job_get_core(j)->node) ? r : check_not_shut_out(j, roster, node, ret, err);
+}
+
+/*
+ * When a split heals, the record of one side is dropped, but its fences stay. Returns false if one is left. There may
+ * never have been one, so after a failure the node's own trial decides.
+ */
+static bool revert_unrecorded(const Cutoff *x, bool is_forced)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = cutoff_revert_unrecorded(x, &why), refused = r < 0 ? cutoff_is_refused(x) : 0;
+        bool is_left = refused > 0 || (refused < 0 && r != -EOPNOTSUPP && !is_forced);
+
+        if (r >= 0)
+                job_log(x->job, "%s: no fence is left", x->storage);
+        else if (is_left || r != -EOPNOTSUPP)
+                job_log(x->job, "%s: %s: %s", x->storage,
+                        is_left ? "NOT UNFENCED" : "can't remove a fence that may be left", why.text);
+        return !is_left;
+}
+
+static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        struct storaged_error refusal = STORAGED_ERROR_INIT;
+        size_t n_left = 0;
+        int r = list_unrecorded(j, roster, node, &storages, err);
+
+        if (r >= 0)
+                r = cutoff_enter(roster, node, "unfencing", err); /* for its addresses; it is not saved */
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                n_left += !revert_unrecorded(&(Cutoff) { j, roster, node, storages.items[i], 0 }, true);
+                r = job_check_stop(j, err);
+        }
+        if (r >= 0 && str_eq(node, job_get_core(j)->node) && is_shut_out(j, roster, node, &storages, &refusal))
+                return error_set(err, -EBUSY, "%.800s: check the storage and this node's hook, and unfence it again",
+                                 refusal.text);
+        if (r >= 0 && n_left > 0)
+                return error_set(err, -EBUSY,
+                                 "%zu of %zu storages still refuse node '%s': remove the cause and unfence it again",
+                                 n_left, storages.n, node);
+        return r;
+}
+
+/* The caller knows that the node has rebooted, unless it is forced. */
+static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, others = STRLIST_INIT;
+        size_t n_left = 0;
+        int r;
+
+        if (!json_get(roster->fenced, node)) {
+                job_log(j, "node %s is not fenced", node);
+                return is_forced ? unfence_unrecorded(j, roster, node, err) : 0;
+        }
+        r = fenced_has(roster->fenced, node) ? list_unrecorded(j, roster, node, &others, err) : 0;
+        if (r >= 0)
+                r = begin_unfence(j, roster, node, &storages, err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                bool is_left = cutoff_revert(&(Cutoff) { j, roster, node, storages.items[i], 0 }, &why) < 0;
+
+                job_log(j, "%s: %s%s", storages.items[i], is_left ? "NOT UNFENCED: " : "unfenced",
+                        is_left ? why.text : "");
+                n_left += is_left;
+                r = job_check_stop(j, err);
+        }
+        for (size_t i = 0; r >= 0 && i < others.n; i++) {
+                n_left += !revert_unrecorded(&(Cutoff) { j, roster, node, others.items[i], 0 }, is_forced);
+                r = job_check_stop(j, err);
+        }
+        if (r < 0)
+                return r;
+        if (n_left == 0)
+                json_object_object_del(roster->fenced, node);
+        r = job_roster_save(j, roster, err);
+        if (r >= 0 && n_left > 0)
+                return error_set(err, -EBUSY,
+                                 "node '%s' stays fenced, because %zu of %zu storages failed: remove the cause "
+                                 "and unfence it again",
+                                 node, n_left, storages.n + others.n);
+        return r;
+}
+
+/* This node's guests must be gone, so it has to reboot first. The entry is what shows that it has. */
+static int rescue(Job *j, Roster *roster, struct storaged_error *err)
+{
+        const char *self = job_get_core(j)->node;
+        int r = fenced_has(roster->fenced, self) ? 0 : set_state(j, roster, self, "unfencing", err);
+
+        if (r < 0)
+                return r;
+        if (check_rebooted(roster, self, NULL) < 0)
+                return error_set(err, -EBUSY,
+                                 "node '%s' may still have writes pending: reboot it first, and repeat this command",
+                                 self);
+        if (json_object_object_length(json_get(json_get(roster->fenced, self), "storages")) == 0)
+                r = unfence_unrecorded(j, roster, self, err);
+        return r < 0 ? r : unfence(j, roster, self, true, err);
+}
+
+static int advise_rescue(const Core *c, const Roster *roster, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf dead = STRBUF_INIT;
+
+        for (size_t i = 0; i < roster->nodes.n; i++)
+                if (!str_eq(roster->nodes.items[i], c->node) && !fenced_has(roster->fenced, roster->nodes.items[i]))
+                        strbuf_addf(&dead, "%s%s", dead.len > 0 ? "," : " --dead-node ", roster->nodes.items[i]);
+        if (strbuf_error(&dead) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return error_set(err, -EBUSY,
+                         "node '%s' is fenced itself, and no unfenced node is online: start one. If they are lost, "
+                         "power them all off, and run `pvesm unfence %s --force%s`",
+                         c->node, c->node, dead.data ?: "");
+}
+
+/* If no unfenced node is left, a fenced one may let itself in. */
+static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
+{
+        AUTO(freep) RescueFacts *members = calloc(roster->nodes.n + 1, sizeof(*members));
+        AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        bool is_own = f->work == FENCE_NODE_UNDO_FORCED && str_eq(f->node, c->node);
+        size_t n = roster->nodes.n, obstacle;
+
+        if (!members || strlist_split(&dead, f->dead_nodes, ",; ") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < n; i++)
+                members[i] = (RescueFacts) { .is_fenced = str_eq(roster->nodes.items[i], c->node) ||
+                                                          fenced_has(roster->fenced, roster->nodes.items[i]),
+                                             .is_online = roster_is_online(c, roster->nodes.items[i]),
+                                             .is_named = strlist_has(&dead, roster->nodes.items[i]) };
+        obstacle = fencing_find_rescue_obstacle(members, n);
+        if (!roster->is_cluster || (obstacle < n && members[obstacle].is_online))
+                return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
+        if (obstacle < n || !is_own)
+                return advise_rescue(c, roster, err);
+        return rescue(j, roster, err);
+}
+
+/* A node that was offline when it was fenced has no record of that. Only the storages can tell. */
+static int run_while_alone(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = list_storages(j, f->node, &storages, err);
+
+        if (r < 0)
+                return r;
+        if (is_shut_out(j, roster, f->node, &storages, &why))
+                return run_while_fenced(j, roster, f, err);
+        job_log(j, "no storage is known to refuse node %s; nothing was changed", f->node);
+        return job_check_stop(j, err);
+}
+
+static bool is_alone(const Core *c, const Roster *roster)
+{
+        for (size_t i = 0; i < roster->nodes.n; i++)
+                if (!str_eq(roster->nodes.items[i], c->node) && roster_is_online(c, roster->nodes.items[i]))
+                        return false;
+        return roster->is_cluster;
+}
+
+/* --- the task */
+
+/* Things may have changed while the task waited for the lock. */
+static bool is_needed(const Core *c, const Roster *roster, const FenceNode *f)
+{
+        if (f->work == FENCE_NODE_AGAIN)
+                return follow_up_is_retry_due(c, roster, f->node);
+        return f->work != FENCE_NODE_LOST || (!ha_is_used(c) && membership_is_majority(c->members) &&
+                                              !roster_is_online(c, f->node) && roster_has_watchdog(roster, f->node));
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const Core *c = job_get_core(j);
+        const FenceNode *f = data;
+        int r = f && f->node && f->dead_nodes ? job_roster_lock(j, &roster, err)
+                                              : error_set(err, -ENOMEM, "out of memory");
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+        if (fenced_has(roster.fenced, c->node))
+                return run_while_fenced(j, &roster, f, err);
+        if (str_eq(f->node, c->node) && f->work == FENCE_NODE_UNDO_FORCED && is_alone(c, &roster))
+                return run_while_alone(j, &roster, f, err);
+        if (str_eq(f->node, c->node))
+                return error_set(err, -EINVAL, "node '%s' is this node: run this on another one", c->node);
+        if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
+            !json_get(roster.fenced, f->node))
+                return error_set(err, -ENOENT, "no such node '%s': `pvesm fencing list` lists the nodes", f->node);
+        if (!is_needed(c, &roster, f)) {
+                job_log(j, "node %s no longer needs to be fenced", f->node);
+                return 0;
+        }
+        if (f->work < FENCE_NODE_UNDO)
+                return fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
+        if (f->work == FENCE_NODE_UNDO && json_get(roster.fenced, f->node))
+                r = fenced_has(roster.fenced, f->node) ? check_rebooted(&roster, f->node, err)
+                                                       : check_rejoined(j, &roster, f->node, err);
+        return r < 0 ? r : unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
+}
+
+void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)
+{
+        FenceNode *f = malloc(sizeof(*f));
+        JobSpec spec = { .name = request->work >= FENCE_NODE_UNDO ? "unfence" : "fence",
+                         .id = request->node,
+                         .has_task = true,
+                         .is_sync = request->work == FENCE_NODE_LOST || request->work == FENCE_NODE_AGAIN,
+                         .user = request->user,
+                         .run = run,
+                         .data = f,
+                         .free_data = fence_node_free };
+
+        if (f)
+                *f = (FenceNode) { request->work, strdup(request->node), strdup(request->dead_nodes ?: "") };
+        job_begin(c, &spec, fn, userdata);
+}
+
+/* --- for HA */
+
+/* 0 or FENCE_E_UNWANTED. */
+static int begin_order(Job *j, const FenceOrder *order, Roster *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = job_roster_lock(j, ret, err);
+
+        if (r >= 0)
+                r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+        if (fenced_has(ret->fenced, c->node) || str_eq(order->node, c->node))
+                return error_set(err, -EBUSY, "node '%s' can't fence or unfence node '%s': another one has to", c->node,
+                                 order->node);
+        r = order->is_wanted(j, order->node, order->data, err);
+        if (r > 0 && !membership_is_majority(c->members))
+                return error_set(err, -EROFS, "node '%s' is not part of a majority", c->node);
+        return r < 0 ? r : r == 0 ? FENCE_E_UNWANTED : 0;
+}
+
+int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const char *node = order->node;
+        int r = begin_order(j, order, &roster, err);
+
+        if (r != 0)
+                return r;
+        if (!fenced_has(roster.fenced, node))
+                return fence(j, &roster, node, FENCE_KIND_AUTOMATIC, err);
+        if (!str_eq(json_get_string(json_get(roster.fenced, node), "state"), "unfencing"))
+                return fence(j, &roster, node, FENCE_KIND_RETRY, err);
+        return fence(j, &roster, node, fenced_is_automatic(roster.fenced, node) ? FENCE_KIND_AUTOMATIC : FENCE_KIND_NEW,
+                     err);
+}
+
+int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = begin_order(j, order, &roster, err);
+
+        if (r != 0)
+                return r;
+        return fenced_is_automatic(roster.fenced, order->node) ? unfence(j, &roster, order->node, false, err)
+                                                               : FENCE_E_UNWANTED;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* `pvesm fence` and `pvesm unfence`: one node and all shared storages. */
+#include "modules/fencing/roster.h"
+
+enum fence_node_work {
+        FENCE_NODE,
+        FENCE_NODE_LOST,  /* automatically: only if it is still offline */
+        FENCE_NODE_AGAIN, /* automatically: only the storages that have failed */
+        FENCE_NODE_UNDO,
+        FENCE_NODE_UNDO_FORCED, /* although it has not rebooted */
+};
+
+typedef struct FenceRequest {
+        enum fence_node_work work;
+        const char *node;
+        const char *dead_nodes; /* for a node that unfences itself: those that are powered off; or NULL */
+        const char *user;       /* NULL: root@pam */
+} FenceRequest;
+
+/* The reply is a UPID; for automatic work it comes when the task has ended. */
+void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata);
+
+/* --- for HA, within the caller's job, whose task shows the proofs */
+
+typedef struct FenceOrder {
+        const char *node;
+        /* Called under the lock of fencing, before anything is changed. 1: go on; 0: it is no longer wanted. */
+        int (*is_wanted)(Job *j, const char *node, void *data, struct storaged_error *err);
+        void *data;
+} FenceOrder;
+
+enum {
+        FENCE_E_UNWANTED = 1, /* nothing was changed */
+};
+
+/*
+ * Fences the node, or completes its fence. A new one counts as automatic (fenced_is_automatic()). -EBUSY: a storage
+ * has not proved it; fenced_is_proven() tells which ones have, as soon as each has.
+ */
+int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err);
+/* Ends an automatic fence, and no other. `is_wanted` must have seen that the node has rebooted since. */
+int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err);

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A fence is a problem for as long as it lasts: the node runs no guests, and the LUNs stay reserved. */
+#include "modules/fencing/fence-status.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "modules/fencing/roster.h"
+
+/* --- the status */
+
+static int add_rows(json_object *rows, json_object *to)
+{
+        json_object_object_foreach (rows, id, row) {
+                json_object_object_del(row, "params");
+                json_object_object_del(row, "place");
+                if (json_add_string(row, "storage", id) < 0 || json_push(to, json_object_get(row)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int add_node(const Roster *roster, const char *node, json_object *to)
+{
+        AUTO_JSON *o = json_object_new_object(), *rows = json_object_new_array();
+        json_object *entry = json_get(roster->fenced, node);
+
+        if ((entry && add_rows(json_get(entry, "storages"), rows) < 0) || json_add_string(o, "node", node) < 0 ||
+            json_add_string(o, "state", entry ? json_get_string(entry, "state") : "unfenced") < 0 ||
+            json_add_string(o, "addresses", roster_get_text(roster, node, "addresses")) < 0 ||
+            json_add_bool01(o, "watchdog", roster_has_watchdog(roster, node)) < 0 ||
+            json_add_new(o, "storages", TAKE(rows)) < 0)
+                return -ENOMEM;
+        return json_push(to, TAKE(o));
+}
+
+static int query(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *o = json_object_new_object(), *nodes = json_object_new_array();
+        int r = job_roster_load(j, &roster, err);
+
+        (void) data;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r >= 0 && i < roster.nodes.n; i++)
+                r = add_node(&roster, roster.nodes.items[i], nodes);
+        json_object_object_foreach (roster.fenced, node, entry)
+                if (r >= 0 && entry && !strlist_has(&roster.nodes, node))
+                        r = add_node(&roster, node, nodes);
+        if (r < 0 || json_add_string(o, "mode", roster.options.is_automatic ? "auto" : "manual") < 0 ||
+            json_add_text(o, "error", roster.options.error) < 0 || json_add_new(o, "nodes", TAKE(nodes)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(o);
+        return 0;
+}
+
+void fence_status_query(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "fencestatus", .id = "cluster", .run = query }, fn, userdata);
+}
+
+/* --- the problems */
+
+static const char *find_failure(Problems *list, json_object *entry)
+{
+        json_object_object_foreach (json_get(entry, "storages"), id, row)
+                if (json_get_int(row, "fenced", 0) != 1)
+                        return problem_text(list, "storage '%s': %s", id, json_get_string(row, "proof"));
+        return "the task has not finished";
+}
+
+static bool has_returned(const Core *c, const Roster *roster, const char *node, json_object *entry)
+{
+        const char *boot = roster_get_text(roster, node, "boot");
+
+        return roster_is_online(c, node) && *boot && !str_eq(boot, json_get_string(entry, "boot"));
+}
+
+static void add_incomplete(Problems *list, const Roster *roster, const char *node, json_object *entry)
+{
+        Problem p = { "FENCE_INCOMPLETE", SEVERITY_ERROR, .member = node,
+                      .remedy = problem_text(list, "power it off, or remove the cause and run `pvesm fence %s`", node),
+                      .alarm = { "fence-incomplete", .is_shared = true } };
+
+        if (has_returned(list->core, roster, node, entry))
+                p.remedy = problem_text(list, "if it is repaired, run `pvesm unfence %s` on another node", node);
+        problem_add(list, &p, "node '%s' is not fenced from all storages, and may still write: %s", node,
+                    find_failure(list, entry));
+}
+
+static void add_fenced(Problems *list, const Roster *roster, const char *node, json_object *entry)
+{
+        bool is_back = has_returned(list->core, roster, node, entry);
+        Problem p = { is_back ? "NODE_STILL_FENCED" : "NODE_FENCED", .member = node,
+                      .alarm = { "node-fenced", .is_shared = true } };
+
+        if (str_eq(json_get_string(entry, "state"), "unfencing"))
+                p.remedy = problem_text(list, "`pvesm unfence %s` has not finished: repeat it", node);
+        else if (!strlist_has(&roster->nodes, node))
+                p.remedy =
+                        problem_text(list, "once it is reinstalled or scrapped, run `pvesm unfence %s --force`", node);
+        else
+                p.remedy = problem_text(list, "%s, run `pvesm unfence %s` on another node",
+                                        is_back ? "if it is repaired" : "after it was repaired and has rebooted", node);
+        problem_add(list, &p, "node '%s' %s fenced: the shared storages refuse it", node,
+                    is_back ? "has rebooted and rejoined, but is still" : "is");
+}
+
+static void check_majority(Problems *list)
+{
+        const Membership *m = list->core->members;
+        const Problem p = { "NO_MAJORITY",
+                            .remedy = "start the missing nodes; if they are lost, fence and remove them" };
+
+        if (membership_is_settled(m) && membership_is_quorate(m) && !membership_is_majority(m))
+                problem_add(list, &p,
+                            "this side has quorum without a majority of the votes: the missing nodes may be "
+                            "running with a quorum of their own");
+}
+
+static void check_record(Problems *list, const Roster *roster)
+{
+        const Problem off = {
+                "FENCING_NOT_AUTOMATIC", SEVERITY_ERROR, .object = "cluster.cfg",
+                .remedy = "correct /etc/pve/cluster.cfg; until then no node is fenced or reset automatically",
+                .alarm = { "fencing-off", .is_shared = true }
+        };
+
+        if (roster->options.error[0])
+                problem_add(list, &off, "%s", roster->options.error);
+        json_object_object_foreach (roster->fenced, node, entry) {
+                const char *state = json_get_string(entry, "state");
+
+                if (str_eq(state, "fencing") || str_eq(state, "incomplete"))
+                        add_incomplete(list, roster, node, entry);
+                else if (fenced_has(roster->fenced, node))
+                        add_fenced(list, roster, node, entry);
+        }
+}
+
+void problems_of_fences(Problems *list)
+{
+        static const char *const alarms[] = { "node-fenced", "fence-incomplete", "fencing-off" };
+        const Problem damaged = { "FENCE_RECORD_DAMAGED", SEVERITY_ERROR, .object = "state.json" };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (!membership_is_cluster(list->core->members))
+                return;
+        check_majority(list);
+        r = job_roster_load(list->job, &roster, &why);
+        if (r >= 0)
+                check_record(list, &roster);
+        else if (r == -EBADMSG)
+                problem_add(list, &damaged, "%s", why.text);
+        for (size_t i = 0; i < sizeof(alarms) / sizeof(alarms[0]); i++)
+                if (r < 0 || !membership_is_majority(list->core->members))
+                        problem_undecided(list, alarms[i], NULL);
+}

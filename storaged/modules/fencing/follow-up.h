@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What a fence needs after it was made. upkeep.c says when. */
+#include "modules/fencing/roster.h"
+
+/*
+ * Compares two readings of the record. Appends the entries that `self` made without a majority and that are gone to the
+ * array *dropped, which it creates if need be. Each gets the member "node".
+ */
+int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
+/* Puts such an entry back, if a storage confirms that it still refuses the node. */
+int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
+
+/* Whether this node has to repeat the fence of that one. */
+bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *node);
+
+/* Whether dlm_controld runs on this node. */
+bool dlm_wait_is_possible(const Core *c);
+/*
+ * Ends DLM's wait for the fencing of nodes that are fenced, or that were removed while they held no lock. Returns for
+ * how many nodes DLM was waiting.
+ */
+int job_dlm_wait_end(Job *j, struct storaged_error *err);

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The open descriptor is passed on, so the device is never without an owner. The guard's state says who that is. */
+#include "modules/fencing/guard-watchdog.h"
+
+#include <fcntl.h>
+
+#include "cluster/membership.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/ha-state/rules/guard.h"
+
+int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_timeout_s, struct storaged_error *err)
+{
+        const GuardRequest q = { .op = GUARD_OP_ARM, .device = (char *) device, .timeout_s = timeout_s };
+        Core *c = job_get_core(j);
+        AUTO(closep) int fd = -EBADF;
+        AUTO_JSON *answer = NULL;
+        int r = timeout_s > 0 ? ha_guard_check_timeout(timeout_s, membership_get_stall_usec(c->members), err) : 0;
+
+        if (r < 0)
+                return r;
+        if (fencing_get_fd_for_guard(c) >= 0 && (fd = fcntl(fencing_get_fd_for_guard(c), F_DUPFD_CLOEXEC, 3)) < 0)
+                return error_set(err, -errno, "can't pass the watchdog to storaged-guard: %m");
+        r = job_guard_call(j, &q, fd, &answer, err);
+        fencing_follow_guard(c);
+        if (r < 0)
+                return r;
+        *ret_timeout_s = (unsigned) json_get_uint(answer, "timeout", 0);
+        if (*ret_timeout_s > c->gone_after_s) /* a driver may round it up */
+                return error_set(err, -ERANGE,
+                                 "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", device,
+                                 *ret_timeout_s);
+        return 0;
+}
+
+int job_guard_retire(Job *j, struct storaged_error *err)
+{
+        int r = job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_RETIRE }, -EBADF, NULL, err);
+
+        fencing_follow_guard(job_get_core(j));
+        return r;
+}

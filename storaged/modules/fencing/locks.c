@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* clusterfs checks the holder, and removes only the version of a lock that it has checked. */
+#include "modules/fencing/locks.h"
+
+#include <errno.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/lock.h"
+#include "cluster/membership.h"
+#include "core/volume/lock.h"
+
+#define IDLE_S 5 /* a storaged that has just started may take a lock before it is heard */
+
+typedef struct Breaking {
+        uint32_t holder;
+        const char *only; /* or NULL */
+        bool is_dry_run;
+        StrList found;
+} Breaking;
+
+static void breaking_deinit(Breaking *b)
+{
+        strlist_deinit(&b->found);
+}
+
+static int visit_locks(Core *c, void *data, struct storaged_error *err)
+{
+        Breaking *b = data;
+        int r = cluster_locks_break(c->paths.cluster, b->holder, b->only, b->is_dry_run, &b->found);
+
+        return r < 0 ? error_set(err, r, "can't break cluster locks: %s", fs_strerror(r)) : 0;
+}
+
+static int job_visit(Job *j, const char *node, Breaking *b, struct storaged_error *err)
+{
+        const Membership *members = job_get_core(j)->members;
+        const Member *m = membership_find(members, node);
+
+        if (!m || m->is_online || m->id == 0 || !membership_is_majority(members))
+                return 0;
+        b->holder = m->id;
+        return job_aside(j, visit_locks, b, err);
+}
+
+int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r = 0;
+
+        for (size_t i = 0; i < n; i++)
+                if (!members[i].is_online && strlist_adds(&offline, members[i].name) < 0)
+                        return error_oom(err);
+        for (size_t i = 0; r >= 0 && i < offline.n; i++) {
+                AUTO(breaking_deinit) Breaking b = { .is_dry_run = true };
+
+                r = job_visit(j, offline.items[i], &b, err);
+                if (b.found.n > 0 && strlist_adds(ret, offline.items[i]) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+static void log_broken(Job *j, const char *node, const StrList *names)
+{
+        for (size_t i = 0; i < names->n; i++) {
+                log_warning("broke cluster lock '%s' of node '%s'", names->items[i], node);
+                job_log(j, "broke cluster lock %s of node %s", names->items[i], node);
+        }
+}
+
+static int job_break(Job *j, const char *node, const char *only, struct storaged_error *err)
+{
+        AUTO(breaking_deinit) Breaking b = { .only = only };
+        int r = job_visit(j, node, &b, err);
+
+        log_broken(j, node, &b.found);
+        return r;
+}
+
+int job_locks_break(Job *j, const char *node, struct storaged_error *err)
+{
+        return job_break(j, node, NULL, err);
+}
+
+int job_locks_break_storage(Job *j, const char *node, const char *storage, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL, *volumes = NULL;
+
+        if (str_printf(&name, "storage-%s", storage) < 0 ||
+            str_printf(&volumes, VOLUME_LOCK_PREFIX "%s:*", storage) < 0)
+                return error_oom(err);
+        return job_break(j, node, name, err) ?: job_break(j, node, volumes, err);
+}
+
+static int break_idle(Core *c, void *data, struct storaged_error *err)
+{
+        static const char *const names[] = { "storaged-ha", "storaged-fence" };
+        Breaking *b = data;
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(names); i++) {
+                r = cluster_lock_break_idle(c->paths.cluster, b->holder, names[i], IDLE_S);
+                if (r > 0)
+                        r = strlist_adds(&b->found, names[i]);
+        }
+        return r < 0 ? error_set(err, r, "can't break cluster locks: %s", fs_strerror(r)) : 0;
+}
+
+int job_locks_break_hung(Job *j, const char *node, struct storaged_error *err)
+{
+        const Membership *members = job_get_core(j)->members;
+        const Member *m = membership_find(members, node);
+        AUTO(breaking_deinit) Breaking b = { .holder = m ? m->id : 0 };
+        int r = b.holder != 0 && membership_is_majority(members) ? job_aside(j, break_idle, &b, err) : 0;
+
+        log_broken(j, node, &b.found);
+        return r;
+}

@@ -1,0 +1,321 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An agent gets its options on standard input, which no other user can read. */
+#include "modules/fencing/power.h"
+
+#include <errno.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/cluster-file.h"
+#include "core/job/each.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+
+#define AGENT_TIMEOUT_S 90u
+#define STATUS_OFF 2 /* the exit status of `status` */
+#define ON_PAUSE_MAX_S 32u
+#define CHECKS_AT_ONCE 4
+#define CHECK_PERIOD_USEC (3600 * USEC_PER_SEC)
+
+static const ClusterFileType devices_file = { .name = FENCE_DEVICES_FILE, .lock = "storaged-fence-devices" };
+
+static int read_devices(Job *j, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+        int r = job_read_file(j, &devices_file, &text, &len, err);
+
+        return r < 0 ? r : devices_parse(text, len, ret) < 0 ? error_oom(err) : 0;
+}
+
+static int read_device(Job *j, const char *node, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *devices = NULL;
+        int r = read_devices(j, &devices, err);
+
+        if (r < 0)
+                return r;
+        *ret = json_object_get(json_get(devices, node));
+        return *ret ? 0 : error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", node);
+}
+
+/* --- the agent */
+
+typedef struct AgentRun {
+        const char *program;
+        StrBuf input;
+        ProcResult result;
+} AgentRun;
+
+static void agent_run_deinit(AgentRun *a)
+{
+        strbuf_deinit(&a->input);
+        proc_result_deinit(&a->result);
+}
+
+static int is_set(void *flag)
+{
+        return *(atomic_bool *) flag;
+}
+
+static int run_in_thread(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        AUTO(closep) int fd = memfd_create("fence-agent", MFD_CLOEXEC);
+        AgentRun *a = data;
+        const ProcSpec spec = { .argv = (const char *const[]) { a->program, NULL },
+                                .stdin_fd = fd,
+                                .stdout_fd = -1,
+                                .deadline_ms = AGENT_TIMEOUT_S * UINT64_C(1000),
+                                .cancelled = is_set,
+                                .userdata = is_ending };
+        int r = fd < 0 ? -errno : fs_write_all(fd, a->input.data, a->input.len);
+
+        if (r >= 0 && lseek(fd, 0, SEEK_SET) < 0)
+                r = -errno;
+        if (r < 0)
+                return error_set(err, r, "can't prepare the input of %s: %s", a->program, strerror(-r));
+        return proc_run(&spec, &a->result, err);
+}
+
+/* Agents end a message with an empty line, or with advice about their command line. */
+static const char *get_reason(json_object *device, const ProcResult *result)
+{
+        bool is_advice = !result->last_error[0] || strstr(result->last_error, "for usage");
+        const char *reason = is_advice ? result->previous_error : result->last_error;
+
+        if (device_has_secret_in(device, reason))
+                return "its message is not shown, because it contains a secret";
+        return *reason ? reason : "it gives no reason";
+}
+
+/* Returns 0, or STATUS_OFF for `status`. */
+static int run_agent(Job *j, json_object *device, const char *action, struct storaged_error *err)
+{
+        AUTO(agent_run_deinit) AgentRun a = { json_get_string(device, "agent") };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = device_check(device, err) ?: job_check_stop(j, err);
+
+        if (r < 0)
+                return r;
+        device_format_input(device, action, &a.input);
+        if (strbuf_error(&a.input) < 0)
+                return error_oom(err);
+        r = job_thread(j, "running a fence agent", run_in_thread, &a, &why);
+        if (r == -ENOENT)
+                return error_set(err, -ENOPKG, "node '%s' has no program %s: install the package fence-agents",
+                                 job_get_core(j)->node, a.program);
+        if (r == -ETIMEDOUT)
+                return error_set(err, r, "%s %s did not finish within %u s", a.program, action, AGENT_TIMEOUT_S);
+        if (r < 0)
+                return error_set(err, r, "%s", why.text);
+        if (a.result.status == 0 || (a.result.status == STATUS_OFF && str_eq(action, "status")))
+                return a.result.status;
+        return error_set(err, -EIO, "%s %s failed with exit status %d: %s", a.program, action, a.result.status,
+                         get_reason(device, &a.result));
+}
+
+/* --- switching */
+
+int job_power_list_nodes(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO_JSON *devices = NULL;
+        int r = read_devices(j, &devices, err);
+
+        if (r < 0)
+                return r;
+        json_object_object_foreach (devices, node, device)
+                if (device_check(device, NULL) >= 0 && strlist_adds(ret, node) < 0)
+                        return error_oom(err);
+        return 0;
+}
+
+int job_power_off(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *device = NULL;
+        int r = read_device(j, node, &device, err) ?: run_agent(j, device, "off", err)
+                                                   ?: run_agent(j, device, "status", err);
+
+        if (r < 0)
+                return r;
+        if (r != STATUS_OFF)
+                return error_set(err, -EBUSY, "%s has switched node '%s' off, but reports that it is still on",
+                                 json_get_string(device, "agent"), node);
+        log_warning("node '%s' was switched off by %s", node, json_get_string(device, "agent"));
+        job_log(j, "%s has switched node %s off, and reports it as off", json_get_string(device, "agent"), node);
+        return 0;
+}
+
+static int switch_on(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *device = NULL;
+        int r = read_device(j, node, &device, err) ?: run_agent(j, device, "on", err);
+
+        if (r >= 0)
+                job_log(j, "%s has switched node %s on", json_get_string(device, "agent"), node);
+        return r;
+}
+
+/* A BMC may refuse commands for a while after it has cut the power. */
+int job_power_on(Job *j, const char *node, struct storaged_error *err)
+{
+        for (unsigned pause_s = 2;; pause_s *= 2) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r = switch_on(j, node, &why);
+
+                if (r >= 0)
+                        return 0;
+                if (r == -ECANCELED || r == -ENOENT || pause_s > ON_PAUSE_MAX_S)
+                        return error_set(err, r, "%s; switch node '%s' on by hand", why.text, node);
+                job_log(j, "%s; trying again in %u s", why.text, pause_s);
+                r = job_sleep(j, pause_s * USEC_PER_SEC, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+/* --- requests */
+
+int job_power_describe(Job *j, const char *node, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *found = NULL, *rows = json_object_new_array();
+        int r = node ? read_device(j, node, &found, err) : read_devices(j, &found, err);
+
+        if (r < 0)
+                return r;
+        if (node) {
+                *ret = device_to_json(node, found);
+                return *ret ? 0 : error_oom(err);
+        }
+        json_object_object_foreach (found, name, device)
+                if (json_push(rows, device_to_json(name, device)) < 0)
+                        return error_oom(err);
+        *ret = TAKE(rows);
+        return *ret ? 0 : error_oom(err);
+}
+
+static int apply_edit(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
+{
+        (void) j;
+        return devices_edit(data, text, len, to, err);
+}
+
+int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        if (edit->op == DEVICE_ADD && !membership_find(c->members, edit->node))
+                return error_set_param(err, -ENOENT, "member",
+                                       "no such node '%s': `pvesm fencing list` lists the nodes", edit->node);
+        return job_edit_file(j, &devices_file, apply_edit, (void *) edit, err);
+}
+
+/* The device of another machine would prove that a node is off while it runs. */
+int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *device = NULL, *o = json_object_new_object();
+        Core *c = job_get_core(j);
+        int r = read_device(j, node, &device, err) ?: run_agent(j, device, "status", err);
+        const Member *m = membership_find(c->members, node);
+
+        duty_want(c, &power_duty, 0);
+        if (r < 0)
+                return r;
+        if (r == STATUS_OFF && m && m->is_online)
+                return error_set(err, -EBUSY,
+                                 "%s reports that node '%s' is off, but it is online: correct the device's ip or plug",
+                                 json_get_string(device, "agent"), node);
+        if (json_add_string(o, "node", node) < 0 || json_add_string(o, "power", r == STATUS_OFF ? "off" : "on") < 0)
+                return error_oom(err);
+        *ret = TAKE(o);
+        return 0;
+}
+
+/* --- the hourly check */
+
+typedef struct Checks {
+        json_object *devices, *failures;
+        StrList nodes;
+} Checks;
+
+static void checks_deinit(Checks *k)
+{
+        json_object_put(k->devices);
+        json_object_put(k->failures);
+        strlist_deinit(&k->nodes);
+}
+
+static int check_one(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Checks *k = data;
+        const char *node = k->nodes.items[i];
+
+        if (run_agent(j, json_get(k->devices, node), "monitor", &why) < 0 &&
+            json_add_string(k->failures, node, why.text) < 0)
+                return error_oom(err);
+        return job_check_stop(j, err);
+}
+
+/* Any node may become the manager, so each checks that it reaches the devices of the others. */
+static int check_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(checks_deinit) Checks k = { .failures = json_object_new_object() };
+        Core *c = job_get_core(j);
+        int r = k.failures ? read_devices(j, &k.devices, err) : error_oom(err);
+
+        (void) data;
+        if (r < 0)
+                return r;
+        json_object_object_foreach (k.devices, node, device)
+                if (device && !str_eq(node, c->node) && membership_find(c->members, node) &&
+                    strlist_adds(&k.nodes, node) < 0)
+                        return error_oom(err);
+        r = job_each(j, k.nodes.n, CHECKS_AT_ONCE, check_one, &k, err);
+        if (r < 0)
+                return r;
+        if (json_object_object_length(k.devices) > 0)
+                duty_want(c, &power_duty, CHECK_PERIOD_USEC);
+        if (json_object_object_length(k.failures) == 0)
+                return record_remove(&c->paths, RECORD_DEVICE_FAILURES, NULL, NULL, err);
+        return record_store(&c->paths, RECORD_DEVICE_FAILURES, NULL, k.failures, NULL, err) ?: DUTY_E_AGAIN;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (membership_is_cluster(c->members))
+                duty_want(c, &power_duty, 0);
+}
+
+const Duty power_duty = {
+        .name = "fencing",
+        .id = "devices",
+        .wake_on = DUTY_ON_READY,
+        .files = DUTY_FILES(FENCE_DEVICES_FILE),
+        .on_event = on_event,
+        .run = check_all,
+        .retry_first_usec = 60 * USEC_PER_SEC,
+        .retry_max_usec = CHECK_PERIOD_USEC,
+};
+
+void problems_of_fence_devices(Problems *list)
+{
+        AUTO_JSON *failures = NULL;
+
+        if (record_load(&list->core->paths, RECORD_DEVICE_FAILURES, NULL, &failures, NULL) < 0)
+                problem_undecided(list, "fence-device", NULL);
+        if (!failures)
+                return;
+        json_object_object_foreach (failures, node, why) {
+                const Problem p = { "FENCE_DEVICE_FAILED", .member = node,
+                                    .remedy = problem_text(list, "repair it, then run `pvesm fence-device test %s`",
+                                                           node),
+                                    .alarm = { "fence-device" } };
+
+                problem_add(list, &p, "node '%s' can't use the fence device of node '%s': %s", list->core->node, node,
+                            json_object_get_string(why));
+        }
+}

@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A dead node can't be asked for its addresses, so each node keeps a record of them. */
+#include "modules/fencing/roster.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <net/if.h>
+#include <netdb.h>
+
+#include "base/boot-id.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/config/oversize.h"
+#include "core/job/aside.h"
+#include "core/job/record.h"
+#include "modules/fencing/rules.h"
+#include "modules/ha-state/store.h"
+#include "wire/config/datacenter.h"
+
+#define OPTIONS_MAX 65536
+#define LVM_KEY UINT64_C(0x1000000000000000)
+#define FIRST_GENERATION UINT64_C(0x10000)
+
+/* --- cluster.cfg */
+
+static bool take_seconds(const char *text, int64_t min, unsigned *ret)
+{
+        int64_t n = 0;
+
+        if (parse_i64(text, &n) < 0 || n < min || n > 3600)
+                return false;
+        *ret = (unsigned) n;
+        return true;
+}
+
+/* NULL, or what to use instead. */
+static const char *take_option(FencingOptions *o, const char *key, const char *value)
+{
+        const char *number = str_skip(value, "/dev/watchdog");
+
+        if (str_eq(key, "fencing")) {
+                o->is_automatic = str_eq(value, "auto");
+                return o->is_automatic || str_eq(value, "manual") ? NULL : "manual or auto";
+        }
+        if (str_eq(key, "fence-with-pve-ha")) {
+                o->follows_pve_ha = str_eq(value, "1");
+                return o->follows_pve_ha || str_eq(value, "0") ? NULL : "0 or 1";
+        }
+        if (str_eq(key, "fence-delay"))
+                return take_seconds(value, 1, &o->delay_s) ? NULL : "1 to 3600 seconds";
+        if (str_eq(key, "watchdog-timeout"))
+                return take_seconds(value, 5, &o->watchdog_s) ? NULL : "5 to 3600 seconds";
+        if (!str_eq(key, "watchdog"))
+                return NULL; /* it may be from a newer release, so it leaves fencing as it is */
+        if (!number || strlen(number) > 2 || number[strspn(number, "0123456789")])
+                return "/dev/watchdog or /dev/watchdogN";
+        (void) snprintf(o->watchdog, sizeof(o->watchdog), "%s", value);
+        return NULL;
+}
+
+static const char *check_option(const char *key, const char *value)
+{
+        if (!str_eq(key, "fencing") && !str_eq(key, "fence-delay") && !str_eq(key, "watchdog") &&
+            !str_eq(key, "watchdog-timeout") && !str_eq(key, "fence-with-pve-ha"))
+                return "the keys are fencing, fence-delay, fence-with-pve-ha, watchdog and watchdog-timeout";
+        return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
+}
+
+/* An indented line stays without effect: nodes of 0.4.0 skip it, and all nodes must agree. */
+static const OptionsFormat options_format = { .check = check_option };
+
+static int load_options(const Paths *p, FencingOptions *o)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
+        AUTO_JSON *lines = NULL;
+        size_t len = 0;
+        int r = str_printf(&path, "%s/cluster.cfg", p->cluster);
+
+        *o = (FencingOptions) { .watchdog = "/dev/watchdog" };
+        if (r >= 0)
+                r = file_cache_read(path, OPTIONS_MAX, &text, &len);
+        (void) oversize_note("cluster.cfg", r, OPTIONS_MAX, NULL);
+        if (r >= 0 || r == -ENOENT)
+                r = datacenter_parse(text ?: "", len, &options_format, &lines, &ignored);
+        if (r < 0)
+                return r;
+        ignored_report("cluster.cfg", &ignored);
+        json_object_object_foreach (lines, key, item) {
+                const char *value = json_object_get_string(item), *remedy = take_option(o, key, value);
+                char shown[64];
+
+                if (remedy)
+                        (void) snprintf(o->error, sizeof(o->error), "cluster.cfg: invalid %.32s '%s': use %s", key,
+                                        str_show(value, strlen(value), shown, sizeof(shown)), remedy);
+        }
+        o->is_automatic &= !o->error[0];
+        return 0;
+}
+
+static void check_options(Aside *work)
+{
+        (void) load_options(&work->core->paths, &(FencingOptions) { 0 }); /* whoever needs them gets the error */
+}
+
+static void on_file(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (!c->is_late)
+                aside_detach(c, check_options);
+}
+
+const Duty fencing_options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILES("cluster.cfg"), .on_event = on_file };
+
+/* --- loading and saving */
+
+/* A damaged record counts as missing, and its node replaces it. */
+static int load_records(const Paths *p, Roster *r)
+{
+        r->records = json_object_new_object();
+        for (size_t i = 0; i < r->nodes.n + r->removed.n; i++) {
+                const char *node = i < r->nodes.n ? r->nodes.items[i] : r->removed.items[i - r->nodes.n].name;
+                json_object *record = NULL;
+                int e = record_load(p, RECORD_FENCE_NODE, node, &record, NULL);
+
+                if (record)
+                        e = json_add(r->records, node, record);
+                if (e < 0)
+                        return e;
+        }
+        return 0;
+}
+
+/* Every node does this every few seconds, with a record for each node. */
+static int load_nodes(Core *c, Roster *r, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+        AUTO(freep) char *nodes = NULL;
+        int e = record_load(&c->paths, RECORD_HOST_IDS, NULL, &r->host_ids, err);
+
+        if (e < 0)
+                return e;
+        if (!r->is_cluster) {
+                e = str_printf(&nodes, "%s/nodes", c->paths.cluster) ?: fs_list_dir(nodes, &r->nodes);
+                strlist_sort(&r->nodes);
+        }
+        if (e >= 0 || e == -ENOENT)
+                e = load_records(&c->paths, r) ?: load_options(&c->paths, &r->options);
+        if (e < 0)
+                return error_set(err, e, "can't read the records of fencing in %s: %s", c->paths.cluster,
+                                 fs_strerror(e));
+        return 0;
+}
+
+static int load(Core *c, void *data, struct storaged_error *err)
+{
+        Roster *r = data;
+        int e = removed_load(&c->paths, &r->removed, err) ?: load_nodes(c, r, err);
+
+        return e ?: fenced_load(&c->paths, &r->fenced, err);
+}
+
+static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
+{
+        AutomaticFacts facts = { .gone_after_s = c->gone_after_s,
+                                 .stall_usec = membership_get_stall_usec(c->members),
+                                 .split_option = membership_get_split_option(c->members),
+                                 .has_ha = has_ha };
+
+        fencing_fill_defaults(facts.has_ha, facts.stall_usec, &o->watchdog_s, &o->delay_s);
+        facts.watchdog_s = o->watchdog_s;
+        o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
+}
+
+int job_roster_load_as(Job *j, bool has_ha, Roster *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r;
+
+        if (c->is_stopping) /* a file system that hangs must not delay the stop */
+                return error_set(err, -ECANCELED, "storaged is stopping");
+        ret->is_cluster = membership_is_cluster(c->members);
+        for (size_t i = 0; ret->is_cluster && i < n; i++)
+                if (strlist_adds(&ret->nodes, members[i].name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        r = job_aside(j, load, ret, err);
+        complete_options(c, has_ha, &ret->options);
+        return r;
+}
+
+int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
+{
+        return job_roster_load_as(j, ha_is_used(job_get_core(j)), ret, err);
+}
+
+int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err)
+{
+        int r = job_lock(j, "storaged-fence", false, LOCK_WAIT_EXPIRY_USEC, &ret->lock, err);
+
+        return r < 0 ? r : job_roster_load(j, ret, err);
+}
+
+void roster_deinit(Roster *r)
+{
+        if (r->lock)
+                (void) cluster_lock_release(r->lock);
+        strlist_deinit(&r->nodes);
+        removed_deinit(&r->removed);
+        json_object_put(r->fenced);
+        json_object_put(r->records);
+        json_object_put(r->host_ids);
+}
+
+int job_roster_save(Job *j, const Roster *r, struct storaged_error *err)
+{
+        AUTO_JSON *file = json_object_new_object();
+
+        if (json_add_int(file, "version", record_kinds[RECORD_FENCED].version) < 0 ||
+            json_add(file, "nodes", json_object_get(r->fenced)) < 0)
+                return error_oom(err);
+        return job_record_write(j, RECORD_FENCED, NULL, file, r->lock, err);
+}
+
+/* --- questions */
+
+/* As in lvmpersist(8): with sanlock a generation and the host id, otherwise just a number for the host. */
+const char *roster_get_key(const Roster *r, const Core *c, const char *node, char ret[static ROSTER_KEY_SIZE])
+{
+        const Member *m = membership_find(c->members, node);
+        uint64_t host_id = json_get_uint(r->host_ids, node, 0);
+        uint64_t number = host_id ? FIRST_GENERATION | host_id : m ? m->id : 0;
+
+        ret[0] = '\0';
+        if (number)
+                (void) snprintf(ret, ROSTER_KEY_SIZE, "0x%016" PRIx64, LVM_KEY | number);
+        return ret;
+}
+
+uint32_t roster_get_id(const Roster *r, const Core *c, const char *node)
+{
+        const Member *m = membership_find(c->members, node);
+        const RemovedNode *former = removed_find(&r->removed, node);
+
+        return m ? m->id : former ? former->id : 0;
+}
+
+const char *roster_get_text(const Roster *r, const char *node, const char *key)
+{
+        const char *text = json_get_string(json_get(r->records, node), key);
+
+        return text ? text : "";
+}
+
+bool roster_has_watchdog(const Roster *r, const char *node)
+{
+        return json_get_int(json_get(r->records, node), "watchdog", 0) == 1;
+}
+
+bool roster_is_out(const Roster *r, const char *node, const char *storage)
+{
+        return fenced_has(r->fenced, node) || fenced_get_row(r->fenced, node, storage);
+}
+
+bool roster_is_online(const Core *c, const char *node)
+{
+        const Member *m = membership_find(c->members, node);
+
+        return str_eq(node, c->node) || (m && m->is_online);
+}
+
+/* --- this node's record */
+
+/* All but loopback and link-local ones, which don't identify a machine. */
+static int list_addresses(StrList *ret)
+{
+        struct ifaddrs *all = NULL;
+        int r = 0;
+
+        if (getifaddrs(&all) < 0)
+                return -errno;
+        for (const struct ifaddrs *a = all; r >= 0 && a; a = a->ifa_next) {
+                int family = a->ifa_addr ? a->ifa_addr->sa_family : AF_UNSPEC;
+                socklen_t len = family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+                char ip[INET6_ADDRSTRLEN + IF_NAMESIZE];
+
+                if ((family != AF_INET && family != AF_INET6) ||
+                    getnameinfo(a->ifa_addr, len, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) != 0)
+                        continue;
+                if (!str_skip(ip, "127.") && !str_eq(ip, "::1") && !strchr(ip, '%') && !strlist_has(ret, ip))
+                        r = strlist_adds(ret, ip);
+        }
+        freeifaddrs(all);
+        strlist_sort(ret);
+        return r;
+}
+
+int roster_make_record(bool has_watchdog, json_object **ret)
+{
+        AUTO(strlist_deinit) StrList list = STRLIST_INIT;
+        AUTO(freep) char *nvme_host = NULL, *addresses = NULL;
+        AUTO_JSON *o = json_object_new_object();
+        char boot[BOOT_ID_SIZE];
+        int r = boot_id_read(boot);
+
+        if (r >= 0)
+                r = list_addresses(&list);
+        if (r < 0)
+                return r;
+        if (fs_read_file("/etc/nvme/hostid", LINE_MAX, &nvme_host, NULL) >= 0)
+                nvme_host[strspn(nvme_host, "0123456789abcdefABCDEF-")] = '\0';
+        addresses = strlist_join(&list, ",");
+        if (!addresses || json_add_string(o, "boot", boot) < 0 || json_add_string(o, "addresses", addresses) < 0 ||
+            json_add_string(o, "nvme-host", nvme_host) < 0 || json_add_bool01(o, "watchdog", has_watchdog) < 0)
+                return -ENOMEM;
+        /* For core/nodes/releases.c, and for nodes of 0.4.0. Older releases rewrite this record without it. */
+        if (json_add_bool01(o, "volume-locks", true) < 0)
+                return -ENOMEM;
+        if (json_add_bool01(o, "volume-types", true) < 0) /* for core/storage/definition.c */
+                return -ENOMEM;
+        *ret = TAKE(o);
+        return 0;
+}

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each of these asks for positive evidence: what is not known counts against acting. */
+#include "modules/fencing/rules.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <storaged/types.h>
+
+#include "base/clock.h"
+#include "base/str.h"
+#include "core/nodes/fenced.h"
+#include "modules/ha-state/rules/guard.h"
+
+#define RECENT_USEC (3 * USEC_PER_SEC)
+#define STALL_MARGIN_S 2
+#define WATCHDOG_S 60u
+#define DELAY_S 20u
+#define HA_WATCHDOG_S 15u
+#define HA_FENCE_LEAD_S 2u /* so the fence is made while the manager waits for the watchdog */
+
+/* The survivors stall, too, while Corosync drops a node. The guard acts earlier than the watchdog does. */
+static unsigned get_least_timeout(bool has_ha, uint64_t stall_usec)
+{
+        return (unsigned) ((stall_usec + USEC_PER_SEC - 1) / USEC_PER_SEC) +
+               (has_ha ? HA_PAUSE_LEAD_S + 1 : STALL_MARGIN_S);
+}
+
+void fencing_fill_defaults(bool has_ha, uint64_t stall_usec, unsigned *watchdog_s, unsigned *delay_s)
+{
+        unsigned least_s = get_least_timeout(has_ha, stall_usec);
+
+        if (*watchdog_s == 0)
+                *watchdog_s = !has_ha ? WATCHDOG_S : least_s > HA_WATCHDOG_S ? least_s : HA_WATCHDOG_S;
+        if (*delay_s == 0)
+                *delay_s = has_ha ? *watchdog_s - HA_FENCE_LEAD_S : DELAY_S;
+}
+
+bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t size)
+{
+        unsigned least_s = get_least_timeout(f->has_ha, f->stall_usec);
+
+        if (f->split_option)
+                (void) snprintf(ret_why, size,
+                                "cluster.cfg: fencing can't be automatic, because with %s in corosync.conf both sides "
+                                "of a split can have quorum: use a third node or a quorum device instead",
+                                f->split_option);
+        else if (f->watchdog_s > f->gone_after_s)
+                (void) snprintf(ret_why, size,
+                                "cluster.cfg: invalid watchdog-timeout '%u': use at most the %u seconds of storaged's "
+                                "--gone-after, or a lost node's volumes could be taken over before its reset",
+                                f->watchdog_s, f->gone_after_s);
+        else if (f->watchdog_s < least_s)
+                (void) snprintf(ret_why, size,
+                                "cluster.cfg: invalid watchdog-timeout '%u': use at least %u seconds, or all nodes "
+                                "could be reset while Corosync waits for one that has failed",
+                                f->watchdog_s, least_s);
+        else
+                return true;
+        return false;
+}
+
+uint64_t fencing_get_probe_interval_usec(unsigned timeout_s)
+{
+        return timeout_s * USEC_PER_SEC / 6;
+}
+
+const char *fencing_judge_watchdog(const WatchdogFacts *f)
+{
+        if (f->is_fenced)
+                return "is fenced";
+        if (!f->is_majority)
+                return "is not part of a majority";
+        if (f->pulse_age_usec > RECENT_USEC)
+                return "gets no messages through Corosync";
+        /* Then it would not learn that it is fenced. */
+        if (f->files_age_usec > fencing_get_probe_interval_usec(f->timeout_s) + RECENT_USEC)
+                return "has no working cluster file system";
+        return NULL;
+}
+
+bool fencing_explains_reservation(json_object *fenced, const char *vg)
+{
+        json_object_object_foreach (fenced, node, entry) {
+                json_object_object_foreach (json_get(entry, "storages"), id, row)
+                        if (*node && *id && json_get(row, "params") && str_eq(json_get_string(row, "place"), vg))
+                                return true;
+        }
+        return false;
+}
+
+enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f)
+{
+        if (f->is_online)
+                return AWAITED_WAIT;
+        if (!f->is_member && f->has_left_cleanly)
+                return AWAITED_TELL;
+        if (!str_eq(f->state, "fenced") && !str_eq(f->state, "incomplete"))
+                return AWAITED_WAIT;
+        if (f->n_groups > 0)
+                return AWAITED_BY_GROUPS;
+        return str_eq(f->state, "fenced") ? AWAITED_IF_UNUSED : AWAITED_WAIT;
+}
+
+/* An armed watchdog shows that storaged runs there. Otherwise the author is most likely to have the hooks. */
+size_t fencing_pick_keeper(const KeeperFacts *members, size_t n)
+{
+        size_t best = n;
+        int best_rank = 0;
+
+        for (size_t i = 0; i < n; i++) {
+                const KeeperFacts *m = &members[i];
+                int rank = !m->is_online || m->is_fenced ? 0 : m->has_watchdog ? 3 : m->is_author ? 2 : 1;
+
+                if (rank > best_rank) {
+                        best = i;
+                        best_rank = rank;
+                }
+        }
+        return best;
+}
+
+/* A member that runs and has no watchdog would lose its guests at a time that nobody has chosen. */
+bool fencing_wants_retry(const RetryFacts *f)
+{
+        if (f->is_online && !f->is_automatic)
+                return false;
+        return str_eq(f->state, "fencing") || (str_eq(f->state, "incomplete") && f->has_failed_storage);
+}
+
+/* Where guests have their disks, a read-only export may be this node's own fence. */
+bool fencing_may_be_read_only(uint32_t contents, const char *options)
+{
+        for (const char *at = options; at && *at; at += strcspn(at, ","), at += strspn(at, ","))
+                if (str_eq(at, "ro") || str_skip(at, "ro,"))
+                        return true;
+        return !(contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
+}
+
+size_t fencing_find_rescue_obstacle(const RescueFacts *members, size_t n)
+{
+        size_t found = n;
+
+        for (size_t i = 0; i < n; i++) {
+                if (!members[i].is_fenced && members[i].is_online)
+                        return i;
+                if (!members[i].is_fenced && !members[i].is_named && found == n)
+                        found = i;
+        }
+        return found;
+}
+
+bool fencing_is_refusal(int code)
+{
+        return code == -EOPNOTSUPP || code == -ENOTBLK || code == -ENOTTY || code == -EINVAL || code == -EOVERFLOW ||
+               code == -EPERM || code == -EACCES || code == -EBUSY;
+}

@@ -1,0 +1,667 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Several duties, each a job that events start and that is repeated after a failure. They are separate because each may
+ * wait for a long time: a dead SAN must not keep a node from noticing that it is fenced. Without a shared storage that
+ * can fence, nothing runs.
+ */
+#include "modules/fencing/upkeep.h"
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <sys/socket.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/pve-features.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/nodes/releases.h"
+#include "core/storage/action.h"
+#include "host/uevents.h"
+#include "modules/fencing/auto-fence.h"
+#include "modules/fencing/fence-node.h"
+#include "modules/fencing/follow-up.h"
+#include "modules/fencing/idle-watchdog.h"
+#include "modules/fencing/roster.h"
+#include "modules/fencing/rules.h"
+#include "modules/fencing/step.h"
+#include "modules/fencing/watchdog.h"
+#include "modules/ha-state/store.h"
+#include "wire/json-rows.h"
+#include "wire/protocol/guard-protocol.h"
+
+#define RETRY_USEC (5 * USEC_PER_SEC)
+#define DLM_PAUSE_MAX_USEC (32 * USEC_PER_SEC)
+#define RETRY_MAX_USEC (320 * USEC_PER_SEC)
+
+#define FENCING_DUTY(what, function)                                                    \
+        .name = "fencing", .id = what, .run = function, .retry_first_usec = RETRY_USEC, \
+        .retry_max_usec = RETRY_MAX_USEC, .failure = "fencing"
+
+static const Duty keys_duty, losses_duty, probe_duty, restore_duty, dlm_duty, retries_duty;
+
+typedef struct Fencing {
+        Core *core;
+        size_t n_unfinished; /* fences that this node has to repeat */
+        uint64_t dlm_pause_usec;
+        FencingOptions options;
+        Watchdog *watchdog;
+        IdleWatchdog idle;
+        bool is_guarded; /* storaged-guard is in charge of the watchdog */
+        bool is_guard_armed;
+        bool is_watchdog_busy; /* another program has it */
+        bool is_recorded;      /* the cluster has this node's present record */
+        bool has_enabled_keys; /* in multipathd */
+        json_object *fenced;   /* as it was read last */
+        json_object *dropped;  /* its entries that this node made without a majority, and that have vanished; or NULL */
+        char key[ROSTER_KEY_SIZE];
+        Uevents *paths;
+        sd_event_source *addresses;
+} Fencing;
+
+static int load_roster(Job *j, Roster *ret, struct storaged_error *err)
+{
+        int r = job_roster_load(j, ret, err);
+
+        return r < 0 ? r : job_check_stop(j, err);
+}
+
+static bool has_fences(const Fencing *f)
+{
+        return f->fenced && json_object_object_length(f->fenced) > 0;
+}
+
+/* --- DLM */
+
+/*
+ * dlm_controld reports nothing by itself, and may notice a loss later than we do. So it is asked with growing pauses
+ * after each event, and for as long as a node is fenced: it may start later, and then wait for all that are missing.
+ */
+static int serve_dlm(Job *j, void *data, struct storaged_error *err)
+{
+        Fencing *f = job_get_core(j)->fencing;
+        int r = dlm_wait_is_possible(f->core) ? job_dlm_wait_end(j, err) : 0;
+
+        (void) data;
+        if (f->dlm_pause_usec < DLM_PAUSE_MAX_USEC)
+                f->dlm_pause_usec *= 2;
+        else if (r == 0 && !has_fences(f))
+                return 0;
+        duty_want(f->core, &dlm_duty, f->dlm_pause_usec);
+        return r < 0 ? r : 0;
+}
+
+static void look_at_dlm(Fencing *f)
+{
+        if (!membership_is_cluster(f->core->members) || (!has_fences(f) && !dlm_wait_is_possible(f->core)))
+                return;
+        f->dlm_pause_usec = USEC_PER_SEC;
+        duty_want(f->core, &dlm_duty, f->dlm_pause_usec);
+}
+
+/* --- the key on the LUNs */
+
+static int act(Job *j, const Fencing *f, const char *storage, const char *action, bool is_admitted,
+               struct storaged_error *err)
+{
+        AUTO_JSON *params = json_object_new_object();
+
+        if (json_add_string(params, "key", f->key) < 0 ||
+            json_add_string(params, "admitted", is_admitted ? "1" : "0") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_fencing_step(j, &(FencingStep) { f->core->node, storage, action, params }, NULL, err);
+}
+
+static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *storage, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster current = { 0 };
+        const StorageConfig *s;
+        int r;
+
+        if (roster_is_out(roster, f->core->node, storage))
+                return 0;
+        r = act(j, f, storage, "fence-register", false, err);
+        if (!has_fences(f) || r == -ENOTBLK || r == -EOPNOTSUPP)
+                return 0; /* nothing depends on the key */
+        if (r != -ESHUTDOWN)
+                return r;
+        /* Our copy of the record may be from before we were fenced. With the majority's lock it is current. */
+        r = job_roster_lock(j, &current, err);
+        if (r < 0 || roster_is_out(&current, f->core->node, storage))
+                return r;
+        s = config_find(f->core->config, storage);
+        if (!s || !membership_is_majority(f->core->members) ||
+            !fencing_explains_reservation(current.fenced, storage_get_volume_group(s)))
+                return error_set(err, -ESHUTDOWN,
+                                 "its LUNs are reserved without this node's key, and another part of the cluster may "
+                                 "have fenced this node");
+        return act(j, f, storage, "fence-register", true, err);
+}
+
+/*
+ * On a reserved LUN, writes over a new path fail until it has the key. Only multipathd can register it before it uses
+ * the path. It learns the key from the next registration.
+ */
+static void enable_keys(Job *j, Fencing *f)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_act_here(j, &(ActionCall) { LUN_PLUGIN, "config-keys" }, NULL, &why);
+
+        if (r < 0)
+                log_warning("set `reservation_key file` in multipath.conf: %s", why.text);
+        f->has_enabled_keys = true;
+        duty_want(f->core, &keys_duty, 0);
+}
+
+static int keep_keys(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        Fencing *f = job_get_core(j)->fencing;
+        int r = load_roster(j, &roster, err);
+        const Config *config = f->core->config;
+
+        (void) data;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; f->key[0] && i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (s->is_shared && fencing_step_is_offered(s, "fence-register") &&
+                    (has_fences(f) || storage_config_is_enabled_on(s, f->core->node)) &&
+                    strlist_adds(&storages, s->id) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        for (size_t i = 0; r != -ECANCELED && i < storages.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (keep_key(j, f, &roster, storages.items[i], &why) < 0)
+                        r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
+        }
+        if (r != -ECANCELED && storages.n > 0 && has_fences(f) && !f->has_enabled_keys)
+                enable_keys(j, f);
+        return r;
+}
+
+static void on_uevent(void *userdata, const Uevent *e)
+{
+        Fencing *f = userdata;
+
+        /* A map changes when it gets a new path. */
+        if (!e || (str_skip(e->name, "dm-") && str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED")) ||
+            (str_skip(e->name, "sd") && str_eq(e->action, "add")))
+                duty_want(f->core, &keys_duty, 0);
+}
+
+/* The LVM plugin registers the key in this file when it starts a group's locks. `key` "": none. */
+static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
+{
+        const Paths *p = &f->core->paths;
+        int r;
+
+        if (f->fenced && str_eq(key, f->key))
+                return 0;
+        r = *key ? record_store_text(p, RECORD_RESERVATION_KEY, NULL, key, NULL, err)
+                 : record_remove(p, RECORD_RESERVATION_KEY, NULL, NULL, err);
+        if (r < 0)
+                return r;
+        (void) snprintf(f->key, sizeof(f->key), "%s", key);
+        if (*key)
+                duty_want(f->core, &keys_duty, 0);
+        return 0;
+}
+
+static int restore_dropped(Job *j, void *data, struct storaged_error *err)
+{
+        Fencing *f = job_get_core(j)->fencing;
+        int r = 0;
+
+        (void) data;
+        while (r >= 0 && json_count_rows(f->dropped) > 0) {
+                r = job_follow_up_restore(j, json_get_row(f->dropped, 0), err);
+                if (r >= 0)
+                        (void) json_object_array_del_idx(f->dropped, 0, 1);
+        }
+        return r;
+}
+
+/* Paths matter only while a LUN may be reserved: before that, all nodes register again. */
+static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        const Core *c = f->core;
+        char key[ROSTER_KEY_SIZE];
+        bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node);
+        int r = publish_key(f, fenced_has(roster->fenced, c->node) ? "" : roster_get_key(roster, c, c->node, key), err);
+
+        if (follow_up_find_dropped(c->node, f->fenced, roster->fenced, &f->dropped) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (json_count_rows(f->dropped) > 0)
+                duty_want(f->core, &restore_duty, 0);
+        json_object_put(f->fenced);
+        f->fenced = json_object_get(roster->fenced);
+        if (has_fences(f))
+                look_at_dlm(f);
+        if (has_fences(f) && !ha_is_used(c) && duty_get_pause(c, &auto_fence_duty) == 0)
+                duty_want(f->core, &auto_fence_duty, 0);
+        if (had_fences != has_fences(f) || was_out || duty_get_pause(c, &keys_duty) > 0)
+                duty_want(f->core, &keys_duty, 0);
+        if (!has_fences(f))
+                f->paths = uevents_free(f->paths);
+        else if (r >= 0 && !f->paths)
+                r = uevents_new(&f->paths, c->event, on_uevent, f, err);
+        return r;
+}
+
+/* --- fences that have failed */
+
+static int run_fence(Job *j, enum fence_node_work work, const char *node, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "fencing node %s", node);
+
+        if (!call)
+                return err->code;
+        fence_node_begin(job_get_core(j), &(FenceRequest) { .work = work, .node = node }, job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
+}
+
+/* The lock makes it wait for a fence that is still running. */
+static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = job_roster_lock(j, &roster, err);
+
+        if (r < 0)
+                return r;
+        json_object_object_foreach (roster.fenced, node, entry)
+                if (entry && follow_up_is_retry_due(job_get_core(j), &roster, node) && strlist_adds(ret, node) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+static int retry_fences(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        Fencing *f = job_get_core(j)->fencing;
+        int r = f->n_unfinished > 0 ? list_unfinished(j, &nodes, err) : 0;
+
+        (void) data;
+        for (size_t i = 0; r != -ECANCELED && i < nodes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (run_fence(j, FENCE_NODE_AGAIN, nodes.items[i], &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        }
+        return r;
+}
+
+/* Each attempt changes the record, so only a new failure may cut the pause short. */
+static void plan_retries(Fencing *f, const Roster *roster)
+{
+        size_t n = 0;
+
+        json_object_object_foreach (roster->fenced, node, entry)
+                n += entry && follow_up_is_retry_due(f->core, roster, node);
+        if (n > f->n_unfinished) {
+                duty_reset_pause(f->core, &retries_duty);
+                duty_want(f->core, &retries_duty, RETRY_USEC);
+        }
+        f->n_unfinished = n;
+}
+
+/* --- the record and the watchdog */
+
+/* A member keeps its record even if no storage can fence, because unfence needs it as proof of a reboot. */
+static void look(Core *c)
+{
+        bool is_needed = c->fencing->watchdog || c->fencing->is_guarded;
+
+        for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
+                is_needed =
+                        c->config->storages[i]->is_shared &&
+                        (membership_is_cluster(c->members) || fencing_step_is_offered(c->config->storages[i], "fence"));
+        if (is_needed)
+                duty_want(c, &fencing_duty, 0);
+}
+
+static int on_address(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        char byte;
+
+        (void) source;
+        (void) events;
+        (void) recv(fd, &byte, 1, MSG_DONTWAIT); /* drops the rest of the message */
+        look(userdata);
+        return 0;
+}
+
+static int watch_addresses(Fencing *f)
+{
+        const struct sockaddr_nl groups = { .nl_family = AF_NETLINK,
+                                            .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };
+        AUTO(closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+        int r;
+
+        if (fd < 0 || bind(fd, (const struct sockaddr *) &groups, sizeof(groups)) < 0)
+                return -errno;
+        r = sd_event_add_io(f->core->event, &f->addresses, fd, EPOLLIN, on_address, f->core);
+        if (r < 0)
+                return r;
+        (void) TAKE_FD(fd);
+        return sd_event_source_set_io_fd_own(f->addresses, true);
+}
+
+typedef struct Probe {
+        bool is_in_step;
+        json_object *fenced; /* NULL: it can't be read */
+} Probe;
+
+/* Whether the cluster file system's own status says so. An answer that we can't parse must not reset all nodes. */
+static bool has_quorum(const char *text, size_t len)
+{
+        AUTO_JSON *status = NULL;
+        int r = json_parse(text, len, &status);
+
+        if (r == -ENOMEM)
+                return false;
+        return !json_object_is_type(status, json_type_object) ||
+               json_get_int(json_get(status, "cluster"), "quorate", 0) == 1;
+}
+
+/* It only reads: a write would make storaged unkillable for as long as Corosync hangs. */
+static int probe_files(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *options = NULL, *members = NULL, *text = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Probe *p = data;
+        size_t len = 0;
+        int r;
+
+        if (str_printf(&options, "%s/cluster.cfg", c->paths.cluster) < 0 ||
+            str_printf(&members, "%s/.members", c->paths.cluster) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = fs_read_file(members, RECORD_SIZE_MAX, &text, &len);
+        if (r == -ENOENT || r == -ENOTDIR) /* a plain directory; or an empty mount point, which has no cluster.cfg */
+                p->is_in_step = fs_exists(options) > 0;
+        else
+                p->is_in_step = r >= 0 ? has_quorum(text, len) : r == -EFBIG;
+        if (p->is_in_step)
+                (void) fenced_load(&c->paths, &p->fenced, &ignored); /* a damaged record must not reset all nodes */
+        return 0;
+}
+
+/* A node learns from the cluster file system that it is fenced, so that must be in step. The watchdog logs failures. */
+static int keep_in_step(Job *j, void *data, struct storaged_error *err)
+{
+        Fencing *f = job_get_core(j)->fencing;
+        Probe p = { 0 };
+        int r = f->watchdog ? job_aside(j, probe_files, &p, err) : 0;
+
+        (void) data;
+        if (p.fenced && !json_object_equal(p.fenced, f->fenced))
+                duty_want(f->core, &fencing_duty, 0);
+        json_object_put(p.fenced);
+        if (f->watchdog && p.is_in_step)
+                watchdog_note_files(f->watchdog);
+        if (f->watchdog)
+                duty_want(f->core, &probe_duty,
+                          p.is_in_step ? fencing_get_probe_interval_usec(f->options.watchdog_s) : USEC_PER_SEC);
+        return r;
+}
+
+/* The watchdog has one owner. If the guard's state can't be read, that stays who it was. */
+static int follow_guard(Fencing *f, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState s = { 0 };
+        int r = guard_state_read(f->core->paths.root, &s, err);
+
+        if (r < 0)
+                return r;
+        if (f->is_guarded && !s.is_in_charge && s.device) /* the guard has just closed its device */
+                idle_watchdog_record(f->core, s.device);
+        f->is_guarded = s.is_in_charge;
+        f->is_guard_armed = s.timeout_s > 0;
+        if (!f->is_guarded) {
+                idle_watchdog_adopt(&f->idle, f->core);
+                return 0;
+        }
+        if (f->watchdog) /* the guard learns the device's name only if it arms the device */
+                idle_watchdog_record(f->core, f->options.watchdog);
+        f->watchdog = watchdog_leave(f->watchdog);
+        idle_watchdog_deinit(&f->idle);
+        return 0;
+}
+
+static int arm_watchdog(Fencing *f, struct storaged_error *err)
+{
+        const FencingOptions *o = &f->options;
+        int r;
+
+        if (f->idle.device && !str_eq(f->idle.device, o->watchdog))
+                return error_set(err, -EPERM, "the watchdog %s can't be stopped: reboot this node to use %s",
+                                 f->idle.device, o->watchdog);
+        idle_watchdog_deinit(&f->idle); /* a device can be opened only once */
+        r = watchdog_new(&f->watchdog, f->core, o->watchdog, o->watchdog_s, err);
+        if (r < 0)
+                idle_watchdog_adopt(&f->idle, f->core);
+        else
+                idle_watchdog_hand_over(&f->idle, f->core);
+        return r;
+}
+
+/*
+ * It is first armed in a majority, so that a node that boots alone is not reset again and again. A storaged that
+ * restarts without quorum arms it all the same if the node's record says so, because the others rely on that record.
+ * Where no node can be replaced, it would only reset the survivor.
+ */
+static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, struct storaged_error *err)
+{
+        json_object *entry = json_get(roster->fenced, f->core->node);
+        const FencingOptions *o = &roster->options;
+        bool is_wanted = o->is_automatic && roster->is_cluster && !membership_needs_all(f->core->members);
+        bool is_promised = roster_has_watchdog(roster, f->core->node) &&
+                           str_eq(roster_get_text(roster, f->core->node, "boot"), boot);
+        int r = follow_guard(f, err);
+
+        if (o->error[0] && !str_eq(o->error, f->options.error))
+                log_error("%s; nodes are not fenced automatically", o->error);
+        if (!is_wanted || !str_eq(o->watchdog, f->options.watchdog) || o->watchdog_s != f->options.watchdog_s)
+                f->watchdog = watchdog_free(f->watchdog);
+        if (!f->watchdog && !f->is_guarded)
+                idle_watchdog_adopt(&f->idle, f->core);
+        f->options = *o;
+        f->is_watchdog_busy = false;
+        if (r >= 0 && is_wanted && !f->watchdog && !f->is_guarded &&
+            (is_promised || membership_is_majority(f->core->members))) {
+                r = arm_watchdog(f, err);
+                f->is_watchdog_busy = r == -EBUSY;
+                duty_want(f->core, &probe_duty, 0);
+        }
+        if (f->watchdog)
+                watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
+                                                         str_eq(json_get_string(entry, "boot"), boot));
+        return r;
+}
+
+static int update_record(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+        const Core *c = f->core;
+        bool is_member = strlist_has(&roster->nodes, c->node), is_quorate = membership_is_quorate(c->members);
+        int armed, r = is_member && !f->addresses ? watch_addresses(f) : 0;
+
+        if (r >= 0)
+                r = roster_make_record(false, &record);
+        if (r < 0)
+                return error_set(err, r, "can't read this node's addresses: %s", strerror(-r));
+        armed = keep_watchdog(f, roster, json_get_string(record, "boot"), err);
+        if (f->options.is_automatic)
+                duty_want(f->core, &losses_duty, 0);
+        plan_retries(f, roster);
+        r = follow_fences(f, roster, err);
+        if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog || f->is_guard_armed) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && pve_manages_multipath(c) && json_add_bool01(record, PVE_MULTIPATH_ABILITY, true) < 0)
+                r = error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (job_record_write(j, RECORD_FENCE_NODE, c->node, record, NULL, &why) < 0)
+                        return error_set(err, why.code, "%s", why.text);
+        }
+        f->is_recorded = r >= 0 && is_quorate && is_member && roster->is_cluster;
+        return r < 0 ? r : armed;
+}
+
+static int keep_record(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Core *c = job_get_core(j);
+        int r = load_roster(j, &roster, err);
+
+        (void) data;
+        json_object_put(c->node_records);
+        c->node_records = r < 0 ? NULL : json_object_get(roster.records);
+        if (r >= 0 && !releases_are_announced(c))
+                duty_want(c, &releases_duty, releases_duty.delay_usec);
+        return r < 0 ? r : update_record(j, c->fencing, &roster, err);
+}
+
+/* --- lost nodes */
+
+/* Of the nodes whose storaged is known to run, the one with the lowest id fences. */
+static bool is_in_charge(const Core *c, const Roster *roster)
+{
+        for (size_t i = 0; membership_is_majority(c->members) && i < roster->nodes.n; i++) {
+                const char *node = roster->nodes.items[i];
+
+                if (roster_is_online(c, node) &&
+                    (roster_has_watchdog(roster, node) || membership_needs_all(c->members)) &&
+                    !fenced_has(roster->fenced, node))
+                        return str_eq(node, c->node);
+        }
+        return false;
+}
+
+/* A node that was shut down has disarmed its watchdog, and is not lost. With HA, its manager fences. */
+static int fence_lost(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Core *c = job_get_core(j);
+        int r = load_roster(j, &roster, err);
+
+        (void) data;
+        if (r < 0 || ha_is_used(c))
+                return r;
+        for (size_t i = 0; roster.options.is_automatic && is_in_charge(c, &roster) && i < roster.nodes.n; i++) {
+                const char *node = roster.nodes.items[i];
+                const Member *m = membership_find(c->members, node);
+                uint64_t due, now = now_usec();
+
+                if (!m || m->is_online || !m->gone_usec || !roster_has_watchdog(&roster, node) ||
+                    json_get(roster.fenced, node))
+                        continue;
+                due = m->gone_usec + roster.options.delay_s * USEC_PER_SEC;
+                if (due > now) {
+                        duty_want(c, &losses_duty, due - now);
+                        continue;
+                }
+                r = run_fence(j, FENCE_NODE_LOST, node, err);
+        }
+        return r;
+}
+
+/* --- events */
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        Fencing *f = c->fencing;
+
+        if (!f || c->is_stopping)
+                return;
+        if (e->trigger == DUTY_ON_START || e->trigger == DUTY_ON_MEMBERS)
+                look_at_dlm(f);
+        /* When members change, the cluster file system is slow, so it is read only if something depends on them. */
+        if (e->trigger != DUTY_ON_MEMBERS || !f->is_recorded || duty_get_pause(c, &fencing_duty) > 0 ||
+            f->options.is_automatic || f->options.error[0] || has_fences(f))
+                look(c);
+}
+
+const Duty fencing_duty = {
+        FENCING_DUTY("record", keep_record),
+        .wake_on = DUTY_ON_START | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids", "ha/resources.cfg"),
+        .on_event = on_event,
+};
+static const Duty keys_duty = { FENCING_DUTY("keys", keep_keys) };
+static const Duty losses_duty = { FENCING_DUTY("losses", fence_lost) };
+static const Duty probe_duty = { FENCING_DUTY("probe", keep_in_step), .is_vital = true };
+static const Duty restore_duty = { FENCING_DUTY("restore", restore_dropped) };
+static const Duty dlm_duty = { FENCING_DUTY("dlm", serve_dlm) };
+static const Duty retries_duty = { FENCING_DUTY("retries", retry_fences) };
+
+bool fencing_is_automatic(const Core *c)
+{
+        return c->fencing && c->fencing->options.is_automatic;
+}
+
+bool fencing_is_watchdog_busy(Core *c)
+{
+        if (!c->fencing || !c->fencing->is_watchdog_busy)
+                return false;
+        duty_want(c, &fencing_duty, 0);
+        return true;
+}
+
+int fencing_get_watchdog_fd(const Core *c)
+{
+        return c->fencing && c->fencing->watchdog ? watchdog_get_fd(c->fencing->watchdog) : -EBADF;
+}
+
+int fencing_get_fd_for_guard(const Core *c)
+{
+        if (c->fencing && c->fencing->idle.device)
+                return c->fencing->idle.fd;
+        return fencing_get_watchdog_fd(c);
+}
+
+void fencing_follow_guard(Core *c)
+{
+        if (!c->fencing || c->is_stopping)
+                return;
+        (void) follow_guard(c->fencing, NULL); /* the duty reports it */
+        duty_want(c, &fencing_duty, 0);
+}
+
+int fencing_open(Core *c)
+{
+        c->fencing = calloc(1, sizeof(*c->fencing));
+        if (!c->fencing)
+                return -ENOMEM;
+        c->fencing->core = c;
+        c->fencing->idle = IDLE_WATCHDOG_INIT;
+        (void) follow_guard(c->fencing, NULL); /* an idle watchdog can't wait for the duty, which reports failures */
+        return 0;
+}
+
+void fencing_close(Core *c)
+{
+        Fencing *f = TAKE(c->fencing);
+        AUTO_JSON *record = NULL;
+
+        if (!f)
+                return;
+        (void) follow_guard(f, NULL);
+        if ((f->watchdog || (f->is_guarded && !f->is_guard_armed)) &&
+            (roster_make_record(false, &record) < 0 ||
+             record_store(&c->paths, RECORD_FENCE_NODE, c->node, record, FENCE_NONE, NULL) < 0))
+                log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
+        (void) watchdog_free(f->watchdog);
+        idle_watchdog_deinit(&f->idle);
+        (void) sd_event_source_disable_unref(f->addresses);
+        (void) uevents_free(f->paths);
+        json_object_put(f->fenced);
+        json_object_put(f->dropped);
+        json_object_put(TAKE(c->node_records));
+        free(f);
+}

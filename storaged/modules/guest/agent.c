@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each call gets a process of its own, so a guest that hangs delays no other. */
+#include "modules/guest/agent.h"
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/macro.h"
+#include "core/job/helper.h"
+#include "core/nodes/releases.h"
+#include "wire/json-rows.h"
+#include "wire/json.h"
+
+#define TIMEOUT_USEC (90 * USEC_PER_SEC) /* longer than the agents' own timeouts */
+#define IDLE_USEC (3 * USEC_PER_SEC)
+
+struct GuestAgents {
+        Helper of[AGENT_MAX];
+};
+
+static const char *const programs[AGENT_MAX] = { "storaged-guest", "storaged-libvirt" };
+
+static int open_agent(Core *c, enum guest_agent agent, struct storaged_error *err)
+{
+        static const WorkerLimits limits = { .max_workers = 128, .max_abandoned = 32 };
+        AUTO(freep) char *program = NULL;
+        int r;
+
+        c->agents = c->agents ?: calloc(1, sizeof(*c->agents));
+        if (!c->agents)
+                return error_oom(err);
+        if (c->agents->of[agent].pool)
+                return 0;
+        program = core_locate_file(c, programs[agent]);
+        if (program && access(program, X_OK) < 0)
+                return error_set(err, -ENOPKG, "%s is not installed", programs[agent]);
+        r = program ? helper_init(&c->agents->of[agent], c->event, program, &limits, IDLE_USEC) : -ENOMEM;
+        return r < 0 ? error_set(err, r, "can't start %s: %s", programs[agent], strerror(-r)) : 0;
+}
+
+void guest_agents_end(Core *c)
+{
+        for (size_t i = 0; c->agents && i < AGENT_MAX; i++)
+                helper_deinit(&c->agents->of[i]);
+        free(TAKE(c->agents));
+}
+
+/* Its needs are left out: they may be many, and the agents know them best. */
+static int add_guest(json_object *call, const Guest *guest)
+{
+        Guest bare = *guest;
+
+        bare.needs.n = 0;
+        return json_add_new(call, "guest", guest_to_json(&bare));
+}
+
+/* A job that is stopped need not wait for these, as it would for a libvirtd that hangs. */
+static bool only_reads(enum guest_agent agent, const char *op)
+{
+        return agent == AGENT_LIBVIRT && (str_eq(op, "domain-get") || str_skip(op, "domain-read") ||
+                                          str_eq(op, "describe") || str_eq(op, "read-firmware") || str_eq(op, "fit"));
+}
+
+/* `call` has the operation, its own arguments and its timeout. */
+static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, HelperCall call, json_object **ret,
+                      struct storaged_error *err)
+{
+        AUTO_JSON *all = json_object_new_object();
+        AUTO(freep) char *subject = NULL, *step = NULL;
+        const char *id = guest ? guest->id : NULL;
+        Core *c = job_get_core(j);
+        int r = open_agent(c, agent, err);
+
+        if (r < 0)
+                return r;
+        if (json_add_string(all, "root", c->paths.root) < 0 || (guest && add_guest(all, guest) < 0) ||
+            json_add(all, "args", json_object_get(call.args)) < 0 ||
+            (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
+                return error_oom(err);
+        if (agent == AGENT_LIBVIRT && json_add_bool01(all, "has-older-nodes", releases_find_older(c) != NULL) < 0)
+                return error_oom(err);
+        call.label = programs[agent];
+        call.step = step ?: "looking for guests";
+        call.subject = subject;
+        call.args = all;
+        call.is_stoppable = only_reads(agent, call.op);
+        return job_helper_call(j, &c->agents->of[agent], &call, ret, err);
+}
+
+int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,
+              struct storaged_error *err)
+{
+        return call_agent(j, agent, guest, (HelperCall) { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC }, ret,
+                          err);
+}
+
+int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest, json_object *args,
+                   json_object **ret, struct storaged_error *err)
+{
+        const HelperCall call = { .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = &hold->worker };
+
+        return call_agent(j, agent, guest, call, ret, err);
+}
+
+static int pass_fault_point(const Guest *guest, const char *when, const char *op, struct storaged_error *err)
+{
+        char point[64];
+        int r;
+
+        (void) snprintf(point, sizeof(point), "guest.%s.%s.%s", guest_owners[guest->owner].name, when, op);
+        r = fault_point(point);
+        return r < 0 ? error_set(err, r, "failed at the fault point %s: %s", point, strerror(-r)) : 0;
+}
+
+int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
+                    struct storaged_error *err)
+{
+        const HelperCall call = {
+                .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
+        };
+        AUTO_JSON *owned = args;
+        int r = !owned || (hold && json_add_bool01(owned, "hold", true) < 0) ? error_oom(err) : 0;
+
+        r = r ?: pass_fault_point(guest, "before", op, err);
+        r = r ?: call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, call, ret, err);
+        (void) pass_fault_point(guest, "done", op, NULL);
+        return r;
+}
+
+int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
+                     struct storaged_error *err)
+{
+        return call_agent(j, AGENT_QEMU, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec },
+                          ret, err);
+}
+
+int job_libvirt_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
+                       struct storaged_error *err)
+{
+        return call_agent(j, AGENT_LIBVIRT, NULL, (HelperCall) { .op = op, .args = args, .timeout_usec = timeout_usec },
+                          ret, err);
+}
+
+int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
+            struct storaged_error *err)
+{
+        AUTO_JSON *request = json_object_new_object();
+        const HelperCall call = {
+                .op = "qmp", .args = request, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
+        };
+
+        if (json_add_string(request, "command", command) < 0 || json_add_bool01(request, "hold", hold) < 0 ||
+            json_add(request, "arguments", json_object_get(args)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return call_agent(j, AGENT_QEMU, guest, call, ret, err);
+}
+
+void qmp_hold_deinit(QmpHold *h)
+{
+        h->worker = worker_free(h->worker);
+}

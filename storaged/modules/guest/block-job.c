@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each owner has one driver: block-job.c of helpers/guest and of its folder libvirt. They never wait. */
+#include "modules/guest/block-job.h"
+
+#include "base/clock.h"
+#include "modules/guest/places.h"
+#include "wire/json-struct.h"
+#include "wire/json.h"
+
+#define PATIENCE_USEC (60 * USEC_PER_SEC)
+
+static const char *const states[] = { "none", "running", "ready", "standby", "pending", "concluded" };
+
+static const JsonField fields[] = {
+        JSON_ENUM(BlockJobStatus, state, "state", states, JSON_REQUIRED),
+        JSON_UINT(BlockJobStatus, done, "done"),
+        JSON_UINT(BlockJobStatus, total, "total"),
+        JSON_UINT(BlockJobStatus, speed, "speed"),
+        JSON_UINT(BlockJobStatus, target_end, "target-end"),
+        JSON_BOOL(BlockJobStatus, is_mirror, "mirror"),
+        JSON_BOOL(BlockJobStatus, is_full, "full"),
+        JSON_BOOL(BlockJobStatus, is_refused, "refused"),
+        JSON_STRING(BlockJobStatus, error, "error"),
+        { 0 },
+};
+
+void block_job_status_deinit(BlockJobStatus *s)
+{
+        json_struct_deinit(fields, s);
+}
+
+static int call(Job *j, const BlockJob *b, const char *op, uint64_t speed, BlockJobStatus *ret,
+                struct storaged_error *err)
+{
+        AUTO_JSON *args = b->target_volid ? places_make_args(job_get_core(j)) : json_object_new_object(),
+                  *answer = NULL;
+        int r;
+
+        if (json_add_string(args, "id", b->id) < 0 || json_add_string(args, "disk", b->disk) < 0 ||
+            json_add_string(args, "target", b->target_volid ?: b->target_path) < 0 ||
+            json_add_uint(args, "speed", speed) < 0)
+                return error_oom(err);
+        r = job_guest_agent(j, b->guest, b->monitor, op, TAKE(args), &answer, err);
+        block_job_status_deinit(ret);
+        return r < 0 ? r : json_struct_read(fields, answer, ret, err);
+}
+
+int job_block_job_read(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)
+{
+        return call(j, b, "job", 0, ret, err);
+}
+
+int job_block_job_set_speed(Job *j, const BlockJob *b, uint64_t speed, BlockJobStatus *ret, struct storaged_error *err)
+{
+        return call(j, b, "speed", speed, ret, err);
+}
+
+int job_block_job_abort(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)
+{
+        return call(j, b, "abort", 0, ret, err);
+}
+
+int job_block_job_linger(Job *j, const BlockJob *b, uint64_t begun_usec, struct storaged_error *err)
+{
+        uint64_t usec = now_usec() - begun_usec;
+
+        if (usec > PATIENCE_USEC)
+                return error_set(err, -ETIMEDOUT, "guest %s: the block job on its disk %s hangs: check the storages",
+                                 b->guest->id, b->disk);
+        return job_sleep(j, USEC_PER_MSEC + usec / 32, err);
+}
+
+/* QEMU must not accept this twice, or it aborts. */
+int job_block_job_pivot(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)
+{
+        for (uint64_t begun = now_usec();;) {
+                int r = call(j, b, "pivot", 0, ret, err);
+
+                if (r < 0 || !ret->is_refused || ret->is_full || ret->state == BLOCK_JOB_PENDING ||
+                    block_job_has_ended(ret))
+                        return r;
+                r = job_block_job_linger(j, b, begun, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+int job_block_job_await(Job *j, const BlockJob *b, enum block_job_state state, BlockJobStatus *ret,
+                        struct storaged_error *err)
+{
+        for (uint64_t begun = now_usec();;) {
+                int r = job_block_job_read(j, b, ret, err);
+
+                if (r < 0 || ret->state == state || block_job_has_ended(ret))
+                        return r;
+                r = job_block_job_linger(j, b, begun, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+int job_block_job_end(Job *j, const BlockJob *b, struct storaged_error *err)
+{
+        AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
+
+        for (uint64_t begun = now_usec();;) {
+                int r = job_block_job_abort(j, b, &s, err);
+
+                if (r < 0 || s.state == BLOCK_JOB_NONE)
+                        return r == -ESRCH ? 0 : r;
+                r = job_block_job_linger(j, b, begun, err);
+                if (r < 0)
+                        return r;
+        }
+}

@@ -1,0 +1,373 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Getting a volume that something is in the way of. Each round clears one obstacle (claim_next()), and then looks
+ * again, so a round that is interrupted or overtaken by another node does no harm.
+ */
+#include "modules/guest/claim/claim-parts.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <sys/param.h>
+
+#include "base/boot-id.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
+#include "core/volume/access.h"
+#include "core/volume/lapse.h"
+#include "core/volume/migrate.h"
+#include "core/volume/volume-job.h"
+#include "modules/ha-state/survivor.h"
+#include "wire/json-rows.h"
+
+#define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
+#define BOOT_WAIT_USEC (30 * USEC_PER_SEC)
+#define UNFENCE_WAIT_USEC (90 * USEC_PER_SEC)
+#define RETRY_USEC (30 * USEC_PER_SEC) /* of a takeover whose holder does not count as gone yet */
+#define CLEARINGS_MAX 8                /* another node may take the volume again and again */
+
+/* Results of a round. */
+enum { ROUND_DONE, ROUND_CLEARED, ROUND_WAITED };
+
+static bool is_online(const Core *c, const char *node)
+{
+        const Member *m = membership_find(c->members, node);
+
+        return m && m->is_online && !m->is_local;
+}
+
+static uint64_t elapsed_usec(const Claim *c)
+{
+        return now_usec() - c->begin_usec;
+}
+
+static int wait_round(Job *j, struct storaged_error *err)
+{
+        int r;
+
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = job_sleep(j, USEC_PER_SEC, err);
+        return r < 0 ? r : ROUND_WAITED;
+}
+
+/* A node that HA has reset may be back in Corosync, with its storaged still starting, just when its guest starts here.
+ */
+static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
+{
+        int r;
+
+        v->lock = cluster_lock_release(v->lock);
+        r = claim_ask(j, c, volume_get_holder(v->records), "release", NULL, err);
+        if (r != -EHOSTDOWN)
+                return r < 0 ? r : ROUND_CLEARED;
+        if (inventory_find_configured(&v->configs, c->volid, c->core->node) && elapsed_usec(c) < BOOT_WAIT_USEC)
+                return wait_round(j, err);
+        return err->code = -EBUSY;
+}
+
+/* Whether another attempt could end differently. It only reads, so waiting starts leave the cluster directory alone. */
+static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *fences = NULL;
+
+        if (is_online(c->core, holder) || job_check_gone_from(j, holder, c->volid, &ignored) >= 0 ||
+            job_claim_judge_ha(j, holder) == HA_FENCED)
+                return true;
+        return job_record_read(j, RECORD_FENCED, NULL, &fences, &ignored) < 0 ||
+               fenced_has(json_get(fences, "nodes"), holder);
+}
+
+/* Unless HA has fenced the holders, the takeover has its own rules, and refuses until they count as gone. */
+static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
+{
+        const char *holders[2];
+        size_t n = volume_list_other_holders(v->records, c->core->node, holders);
+        AUTO_JSON *args = json_object_new_object();
+        json_object *reset = json_ensure(args, "reset_nodes", json_object_new_object);
+        int r = reset ? json_add_bool01(args, "force", true) : -ENOMEM;
+        uint64_t end_usec = MIN(now_usec() + RETRY_USEC, c->begin_usec + CLAIM_WAIT_USEC);
+
+        assert(n > 0);
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                if (job_claim_judge_ha(j, holders[i]) == HA_FENCED)
+                        r = json_add_bool01(reset, holders[i], true);
+        if (r < 0)
+                return error_oom(err);
+        r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
+        if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
+                return r < 0 ? r : ROUND_DONE; /* the new lease has made any ticket void */
+        v->lock = cluster_lock_release(v->lock);
+        do
+                r = wait_round(j, err);
+        while (r >= 0 && now_usec() < end_usec && !is_worth_retrying(j, c, holders[0]));
+        return r;
+}
+
+static enum claim_step look(const Claim *c, const ClaimView *v)
+{
+        const VolumeRecords *r = v->records;
+
+        return claim_next(&(ClaimFacts) {
+                .records = r,
+                .here = c->core->node,
+                .target = c->options.kind == CLAIM_HANDOFF ? c->peer : NULL,
+                .guest = volume_is_migrating(r) ? claim_locate(&v->configs, &r->ticket) : TICKET_GUEST_STAYED,
+                .is_configured_here = inventory_find_configured(&v->configs, c->volid, c->core->node),
+                .is_other_online = is_online(c->core, volume_get_holder(r) ?: "") ||
+                                   is_online(c->core, volume_get_target(r) ?: ""),
+        });
+}
+
+static int clear_one(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(claim_view_deinit) ClaimView v = { 0 };
+        int r = claim_view_open(j, c, &v, err);
+
+        if (r < 0)
+                return r;
+        switch (look(c, &v)) {
+        case CLAIM_PROCEED:
+                return ROUND_DONE;
+        case CLAIM_TAKE_OVER:
+                return take_over(j, c, &v, err);
+        case CLAIM_DECIDE:
+                r = claim_decide_ticket(j, c, &v, err);
+                break;
+        case CLAIM_ASK:
+                return ask_holder(j, c, &v, err);
+        case CLAIM_AWAIT:
+                v.lock = cluster_lock_release(v.lock);
+                r = job_await_ticket(j, c->volid, SETTLE_WAIT_USEC, err);
+                if (r == MIGRATE_E_UNSETTLED)
+                        return ROUND_DONE;
+                break;
+        }
+        return r < 0 ? r : ROUND_CLEARED;
+}
+
+static int clear(Job *j, const Claim *c, struct storaged_error *err)
+{
+        int r = ROUND_CLEARED;
+
+        for (unsigned n = 0; r > ROUND_DONE && n < CLEARINGS_MAX; n += r == ROUND_CLEARED)
+                r = clear_one(j, c, err);
+        return r < 0 ? r : 0;
+}
+
+/* Has the other nodes deactivate the volume, which they may have active without a lease. */
+static int release_elsewhere(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const StorageConfig *s = config_find(c->core->config, c->storage);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->core->members, &n);
+        int r = 0;
+
+        for (size_t i = 0; s && i < n; i++)
+                if (is_online(c->core, members[i].name) && storage_config_is_enabled_on(s, members[i].name) &&
+                    strlist_adds(&nodes, members[i].name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < nodes.n && r != -ECANCELED; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                r = claim_ask(j, c, nodes.items[i], "release", NULL, &why);
+                if (r < 0) /* it may not have it active at all; the storage will tell */
+                        log_info("%s", why.text);
+        }
+        return job_check_stop(j, err);
+}
+
+/* Our own move marks the disk, and then runs `qm disk move`, which activates it once more. 1: that is the case. */
+static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *err)
+{
+        InventoryQuery q = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(freep) VolumeRecords *marked = NULL, *records = NULL;
+        int r = job_read_mark(j, c->volid, &marked, err);
+
+        if (r < 0 || !marked->is_moving)
+                return r;
+        r = job_read_records(j, c->volid, &records, err);
+        if (r < 0 || !records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE)
+                return r < 0 ? r : 0;
+        r = job_inventory_here(j, &q, &guests, err);
+        return r < 0 ? r : inventory_find_user(&guests, c->volid, c->core->node) != NULL;
+}
+
+static bool is_about_to_be_unfenced(Job *j, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *fences = NULL;
+        char boot[BOOT_ID_SIZE];
+
+        return job_record_read(j, RECORD_FENCED, NULL, &fences, &ignored) >= 0 &&
+               fenced_is_automatic(json_get(fences, "nodes"), node) && boot_id_read(boot) >= 0 &&
+               fenced_has_rebooted(json_get(fences, "nodes"), node, boot);
+}
+
+/* Proxmox VE tries each guest once, as soon as the node has quorum. Only then do the others learn of its reboot. */
+static int await_unfence(Job *j, const Claim *c, struct storaged_error *err)
+{
+        int r = 0;
+
+        while (r >= 0 && elapsed_usec(c) < UNFENCE_WAIT_USEC && is_about_to_be_unfenced(j, c->core->node))
+                r = job_sleep(j, USEC_PER_SEC, err);
+        return r;
+}
+
+static int acquire(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *records = NULL;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int r = await_unfence(j, c, err) ?: clear(j, c, err);
+
+        if (r < 0)
+                return r;
+        r = claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || !volume_is_free(records))
+                return r;
+        /* No lease is in the way, so it is the storage that refuses: LVM, if a volume was activated without us. */
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = release_elsewhere(j, c, err);
+        return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+}
+
+/*
+ * 1: the source has prepared a ticket. 0: the volume does not come from there. It was allocated here for a local disk,
+ * or the source is in another cluster.
+ */
+static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        int r = job_inventory_of_configs(j, c->volid, &configs, err);
+
+        if (r < 0 || str_eq(c->peer, c->core->node) || !inventory_find_configured(&configs, c->volid, c->peer))
+                return r < 0 ? r : 0;
+        r = claim_ask(j, c, c->peer, "handoff", c->core->node, err);
+        return r < 0 ? r : 1;
+}
+
+int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Claim *c = data;
+        int r = c->refusal.code < 0 ? is_moving_under_guest(j, c, err) : ask_source(j, c, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        if (r > 0)
+                return c->refusal.code < 0 ? 0 : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        if (c->options.reclaim && c->is_shared)
+                return acquire(j, c, err);
+        r = c->is_shared && c->refusal.code < 0 ? job_lapse_ask(j, c->volid, err) : 0;
+        if (r != 0)
+                return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        *err = c->refusal;
+        return err->code;
+}
+
+int claim_handoff(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Claim *c = data;
+        int r = job_read_records(j, c->volid, &records, err);
+
+        (void) ret;
+        /* A guest that was started before its storage became managed has no lease yet. */
+        if (r >= 0 && (volume_get_place(records, c->core->node) != HELD_HERE || records->ticket.state != TICKET_NONE))
+                r = acquire(j, c, err);
+        if (r < 0)
+                return r;
+        if (json_add_string(args, "step", "prepare") < 0 || json_add_string(args, "target", c->peer) < 0 ||
+            json_add_uint(args, "life", TICKET_RENEWAL_S) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return claim_run(j, c, NULL, VOLUME_HANDOVER, args, err);
+}
+
+static bool may_have_obstacle(const Claim *c, const VolumeRecords *v)
+{
+        return c->is_shared && !volume_is_free(v) &&
+               (volume_get_place(v, c->core->node) != HELD_HERE || v->ticket.state != TICKET_NONE);
+}
+
+/* The node that holds the volume together with this one, if it is offline; or NULL. */
+static const char *find_lost_partner(const Claim *c, const VolumeRecords *v)
+{
+        const char *others[2];
+
+        if (!volume_is_held_by(v, c->core->node) || volume_list_other_holders(v, c->core->node, others) == 0)
+                return NULL;
+        return is_online(c->core, others[0]) ? NULL : others[0];
+}
+
+/* The takeover itself has to wait until the guest is stopped: its fence could hit that guest. */
+static int check_lost_partner(Job *j, const Claim *c, const char *node, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (is_worth_retrying(j, c, node) || job_check_gone_from(j, node, c->volid, &why) >= 0)
+                return 0;
+        return error_set(err, -EBUSY, "volume '%s' is part of an interrupted migration: %.700s", c->volid, why.text);
+}
+
+int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Claim *c = data;
+        const VolumeAccess change = { TO_CHANGE, c->core->node };
+        const char *partner;
+        int r = job_read_records(j, c->volid, &v, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        partner = find_lost_partner(c, v);
+        if (partner)
+                return volume_access_check_holds(&v->holds, c->volid, &change, err)
+                               ?: check_lost_partner(j, c, partner, err);
+        if (may_have_obstacle(c, v)) {
+                free(TAKE(v));
+                r = clear(j, c, err) ?: job_read_records(j, c->volid, &v, err);
+        }
+        return r < 0 ? r : volume_access_next(v, &change, err);
+}
+
+/* A takeover under a running guest: only where no fence could hit that guest. */
+static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
+{
+        const StorageConfig *s = config_find(c->core->config, c->storage);
+        const char *node = find_lost_partner(c, v);
+
+        return node && s && s->type && !type_has_op(s->type, SCHEMA_OP_FENCE) && is_worth_retrying(j, c, node);
+}
+
+int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Claim *c = data;
+        int r;
+
+        (void) ret;
+        if (!c->options.reclaim) {
+                r = job_read_lease(j, c->volid, &records, err);
+                if (r >= 0 && volume_op_has(&volume_ops[c->call.op], OP_LIVE) && may_drop_partner(j, c, records))
+                        return clear(j, c, err);
+                if (r >= 0 && records->ticket.state != TICKET_NONE)
+                        r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
+                if (r >= 0 && volume_may_have_lapsed(records, NULL))
+                        r = job_lapse_ask(j, c->volid, err);
+                return r < 0 ? r : 0;
+        }
+        r = job_read_records(j, c->volid, &records, err);
+        if (r < 0 || !may_have_obstacle(c, records))
+                return r;
+        r = clear(j, c, err);
+        if (r < 0)
+                log_info("%s", err->text);
+        return r;
+}

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What nodes ask each other to get a volume (modules/guest/claim/claim.h), shared disks, and room on thin ones. */
+#include <errno.h>
+
+#include "api/routes/volume-api.h"
+#include "api/visible.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/thin/loan.h"
+#include "wire/json.h"
+
+static void claim(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        ClaimOptions options = { .kind = (enum claim_kind) r->route->op,
+                                 .peer = request_get(r, "target"),
+                                 .if_lapsed = params_get_bool(&r->params, "if-lapsed", false) };
+        VolumeCall call = { .storage = request_get(r, "storage"),
+                            .volname = request_get_volname(r, &err),
+                            .args = args,
+                            .user = r->user };
+
+        if (!call.volname)
+                request_fail(r, -EINVAL, &err);
+        else if (!args)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                claim_call(r->core, &call, &options, request_on_reply, r);
+}
+
+static void room(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const char *storage = request_get(r, "storage"), *volname = request_get_volname(r, &err);
+
+        if (!volname)
+                request_fail(r, -EINVAL, &err);
+        else if (str_eq(r->route->method, "POST"))
+                loan_begin(r->core, storage, volname, request_on_reply, r);
+        else
+                loan_end(r->core, storage, volname, request_on_reply, r);
+}
+
+static void list_shared(Request *r)
+{
+        claim_list_shared(r->core, request_get(r, "storage"), request_on_volumes, r);
+}
+
+static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };
+static const ParamSpec release_params[] = {
+        VOLUME_PARAM,
+        { .name = "if-lapsed",
+          .type = PARAM_BOOLEAN,
+          .description = "Only if the node has rebooted since it activated the volume." },
+        { 0 },
+};
+static const ParamSpec handoff_params[] = {
+        VOLUME_PARAM,
+        { .name = "target",
+          .type = PARAM_NAME,
+          .flags = PARAM_REQUIRED,
+          .max_length = 63,
+          .description = "Target node." },
+        { 0 },
+};
+
+#define BASE "/nodes/{node}/storage/{storage}"
+#define ROW(name, table, kind, what)                                           \
+        { "POST",                                                              \
+          BASE name,                                                           \
+          table,                                                               \
+          .op = kind,                                                          \
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE), \
+          .description = what,                                                 \
+          .handler = claim }
+
+const Route claim_routes[] = {
+        ROW("/release", release_params, CLAIM_RELEASE,
+            "Deactivates the volume, unless a guest or process on this node needs it."),
+        ROW("/handoff", handoff_params, CLAIM_HANDOFF,
+            "Prepares a migration, after clearing what earlier ones have left behind."),
+        ROW("/prepare-rollback", volume_params, CLAIM_PREPARE_ROLLBACK,
+            "Clears unused leases, and fails if a task or another node would prevent a rollback."),
+        ROW("/share", volume_params, CLAIM_SHARE,
+            "Lets guests on several nodes use the volume at once, without a lease."),
+        ROW("/unshare", volume_params, CLAIM_UNSHARE, "Limits the volume to one node again."),
+        { "POST", BASE "/room", volume_params, .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Lends room on a thin disk to the process that has activated it, until that ends.",
+          .handler = room },
+        { "DELETE", BASE "/room", volume_params, .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
+          .description = "Returns the unused part of that room at once.", .handler = room },
+        { "GET", BASE "/shared-disks", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
+          .description = "The volumes that take no lease, because guests share them.", .handler = list_shared },
+        { 0 },
+};

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Refuses a guest the disk of another guest that runs on the same node. A lease can't do that, because it belongs to
+ * the node. Processes are examined only if a second configuration on this node names the volume.
+ */
+#include "modules/guest/claim/claim-parts.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "core/volume/lock.h"
+#include "modules/guest/claim/double-use.h"
+
+#define ID_SIZE 24
+
+static bool is_running_on(const Inventory *running, const char *guest, const char *volid)
+{
+        INVENTORY_EACH (g, running) {
+                const Need *n = str_eq(g->id, guest) ? guest_find_need(g, volid) : NULL;
+
+                if (n && need_is_in_use(g, n))
+                        return true;
+        }
+        return false;
+}
+
+/* Appends the other guests of this node that must not run on the volume together with `guest`. */
+static int find_rivals(Job *j, const Claim *c, const char *guest, StrList *ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        const Need *own = NULL;
+        int r = job_inventory_of_configs(j, c->volid, &configs, err);
+
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, &configs)
+                if (str_eq(g->id, guest))
+                        own = guest_find_need(g, c->volid);
+        INVENTORY_EACH (g, &configs) {
+                const Need *theirs = guest_find_need(g, c->volid);
+
+                if (!theirs || str_eq(g->id, guest) || !str_eq(g->node, c->core->node) ||
+                    !double_use_conflicts(own, theirs))
+                        continue;
+                r = job_double_use_is_recorded(j, c->volid, guest, g->id, err);
+                if (r < 0)
+                        return r;
+                if (r == 0 && strlist_adds(ret, g->id) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+static int check_rivals(Job *j, const Claim *c, const StrList *rivals, struct storaged_error *err)
+{
+        const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
+        AUTO(inventory_deinit) Inventory running = { 0 };
+        const char *user = NULL;
+        int r = 0;
+
+        /* The tasks come first: one that ends in between has left a process. */
+        VEC_EACH (rival, rivals)
+                if (claim_is_starting(c, strtoull(*rival, NULL, 10)))
+                        user = *rival;
+        if (!user)
+                r = job_inventory_here(j, &query, &running, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (rival, rivals)
+                if (is_running_on(&running, *rival, c->volid))
+                        user = *rival;
+        return claim_check_release(&(ReleaseFacts) { .user = user }, c->volid, c->core->node, err);
+}
+
+int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList rivals = STRLIST_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Claim *c = data;
+        char guest[ID_SIZE];
+        int r;
+
+        (void) ret;
+        (void) snprintf(guest, sizeof(guest), "%" PRIu64, c->options.guest);
+        r = find_rivals(j, c, guest, &rivals, err);
+        if (r < 0 || rivals.n == 0)
+                return r;
+        r = job_lock_volume(j, c->volid, LOCK_ACTIVATION, LOCK_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = job_read_records(j, c->volid, &records, err);
+        if (r < 0 || records->is_shared_disk)
+                return r;
+        r = check_rivals(j, c, &rivals, err);
+        if (r < 0)
+                return r;
+        /* The next guest must find this start as soon as it has the lock. */
+        return claim_note_activation(c) < 0 ? error_oom(err) : 0;
+}

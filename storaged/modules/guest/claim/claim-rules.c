@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest/claim/claim-rules.h"
+
+#include <errno.h>
+
+#define HA_STATUS_AGE_S 60 /* an agent writes its status every 10 s, and Corosync needs some time to miss a node */
+#define HA_LOCK_LIFE_S 100 /* 120 s from its last renewal, which comes up to a round before the status */
+
+#define HELD "volume '%s' is active on node '%s', "
+
+int claim_check_release(const ReleaseFacts *f, const char *volid, const char *here, struct storaged_error *err)
+{
+        if (f->user)
+                return error_set(
+                        err, -EBUSY,
+                        HELD "where guest %s is running on it: stop that guest, or use `pvesm shared-volume add` if "
+                             "the guests are meant to share the disk",
+                        volid, here, f->user);
+        if (f->is_migrating || f->is_moving)
+                return error_set(err, -EBUSY, HELD "and is being %s: wait for that to end", volid, here,
+                                 f->is_moving ? "moved" : "migrated");
+        if (f->pid > 0)
+                return error_set(err, -EBUSY, HELD "where process %u has activated it: wait for that process to end",
+                                 volid, here, f->pid);
+        if (f->configured)
+                return error_set(err, -EBUSY,
+                                 HELD "where the configuration of guest %s names it: deactivate it there, or use "
+                                      "`pvesm shared-volume add` if the guests are meant to share the disk",
+                                 volid, here, f->configured);
+        return 0;
+}
+
+/* A volume that was activated by hand stays active for as long as possible, because somebody may be about to use it. */
+bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
+{
+        if (occasion == IDLE_SHUTDOWN)
+                return true;
+        if (occasion == IDLE_STOP)
+                return f->was_taken_by_task || f->has_guest_left;
+        return f->was_taken_by_task && f->has_guest_left;
+}
+
+/*
+ * A node's agent feeds the watchdog only while it renews its lock. The manager takes that lock when it has expired,
+ * long after the watchdog has reset the node. But it gets the lock at once from an agent that was idle or shutting
+ * down, and had closed its watchdog; and the node's state is "unknown" both before and after. So none of the three is
+ * enough.
+ */
+enum ha_verdict claim_judge_ha(const HaFacts *f)
+{
+        const char *state = json_get_string(json_get(f->manager, "node_status"), f->node);
+        uint64_t last_s = json_get_uint(f->agent, "timestamp", 0);
+
+        if (!str_eq(json_get_string(f->agent, "state"), "active") ||
+            !str_eq(json_get_string(f->agent, "mode"), "active") || last_s + HA_STATUS_AGE_S < f->left_s)
+                return HA_UNARMED;
+        if (f->lock_s <= f->left_s || f->lock_s < last_s + HA_LOCK_LIFE_S)
+                return HA_PENDING;
+        return str_eq(state, "unknown") || str_eq(state, "gone") ? HA_FENCED : HA_PENDING;
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Turning a volume into a shared disk (core/volume/shared-disk.h) and back, with its guest running. The node that has
+ * the volume does it, because the storage's own lock changes there.
+ */
+#include "modules/guest/claim/claim-parts.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/volume/shared-disk.h"
+#include "wire/json-rows.h"
+
+int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *records = NULL;
+        const Claim *c = data;
+        int r = c->is_unleased ? error_set_param(err, -EINVAL, "volume",
+                                                 "volume '%s' is not a disk that guests write to, so it can be used on "
+                                                 "all nodes anyway",
+                                                 c->volid)
+                               : job_read_records(j, c->volid, &records, err);
+
+        (void) ret;
+        if (r >= 0 && volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
+                return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
+        /* No plugin examines a disk that was named by hand. */
+        if (r >= 0 && !volume_is_lease_only(c->core, c->volid))
+                r = claim_run(j, c, NULL, VOLUME_STAT, NULL, err);
+        return r < 0 ? r : claim_run_step(j, c, NULL, "share", err);
+}
+
+/* The only node on which guests use it, or NULL. */
+static int find_user(const Claim *c, const Inventory *guests, const char **ret, struct storaged_error *err)
+{
+        const Guest *first = inventory_find_user(guests, c->volid, NULL);
+
+        for (size_t i = 0; first && i < guests->guests.n; i++) {
+                const char *node = guests->guests.items[i].node;
+                const Guest *other = str_eq(node, first->node) ? NULL : inventory_find_user(guests, c->volid, node);
+
+                if (other)
+                        return error_set(err, -EBUSY,
+                                         "volume '%s' is used by guest %s on node '%s' and by guest %s on node '%s': "
+                                         "stop one of them first",
+                                         c->volid, first->id, first->node, other->id, other->node);
+        }
+        *ret = first ? first->node : NULL;
+        return 0;
+}
+
+int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(claim_view_deinit) ClaimView v = { 0 };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Claim *c = data;
+        const char *node = NULL;
+        int r = claim_view_open(j, c, &v, err);
+
+        (void) ret;
+        if (r < 0 || !v.records->is_shared_disk)
+                return r;
+        r = job_inventory(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err);
+        if (r >= 0)
+                r = find_user(c, &guests, &node, err);
+        if (r < 0)
+                return r;
+        if (!node || str_eq(node, c->core->node))
+                return claim_run_step(j, c, &v, node ? "unshare-and-hold" : "unshare", err);
+        v.lock = cluster_lock_release(v.lock);
+        return claim_ask(j, c, node, "unshare", NULL, err);
+}
+
+static int read_list(Core *c, void *volumes, struct storaged_error *err)
+{
+        return shared_disk_list(&c->paths, volumes, err);
+}
+
+static int list_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        AUTO_JSON *rows = json_object_new_array();
+        int r = rows && storage ? job_aside(j, read_list, &volumes, err) : error_set(err, -ENOMEM, "out of memory");
+
+        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
+                const char *rest = str_skip(volumes.items[i], storage);
+
+                if (rest && *rest == ':' && json_add_string(json_push_object(rows), "volume", volumes.items[i]) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
+        }
+        if (r >= 0)
+                *ret = TAKE(rows);
+        return r;
+}
+
+void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (!core_find_usable(c, storage, &err))
+                fn(userdata, NULL, &err);
+        else
+                job_begin(c,
+                          &(JobSpec) { .name = "list",
+                                       .id = "shared disks",
+                                       .run = list_run,
+                                       .data = strdup(storage),
+                                       .free_data = free },
+                          fn, userdata);
+}

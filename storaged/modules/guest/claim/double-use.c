@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A node's record is {"version": 1, "volumes": {VOLID: [VMID, ...]}}. It is written once, and counts on all nodes, so
+ * that the guests may move. It also covers the nodes that have no record yet, because they may run the older release.
+ * Any node removes a guest from it whose configuration no longer names the disk, because that VMID may be used again.
+ */
+#include "modules/guest/claim/double-use.h"
+
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/job/record.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+#define PERIOD_USEC (10 * USEC_PER_SEC) /* while any guests are recorded */
+#define SECOND_LOOK_USEC USEC_PER_SEC
+
+bool double_use_conflicts(const Need *a, const Need *b)
+{
+        return !a || !b || need_is_unshared(a) || need_is_unshared(b);
+}
+
+static bool is_own_drive(const Guest *g, const Need *n)
+{
+        return g->vmid > 0 && !g->is_template && n->volid && n->is_configured && need_is_drive(n);
+}
+
+const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const Need *drive)
+{
+        if (!is_own_drive(g, drive))
+                return NULL;
+        for (const Guest *other = g + 1; other < guests->guests.items + guests->guests.n; other++) {
+                if (!str_eq(other->node, g->node) || other->vmid == g->vmid)
+                        continue;
+                GUEST_EACH_NEED (n, other)
+                        if (is_own_drive(other, n) && need_is_on(n, drive->volid) && double_use_conflicts(drive, n))
+                                return other;
+        }
+        return NULL;
+}
+
+static bool has_record(const RecordList *records, const char *node)
+{
+        VEC_EACH (record, records)
+                if (str_eq(record->name, node))
+                        return true;
+        return false;
+}
+
+static int add_guests(json_object *volumes, const Inventory *configs, const Guest *g)
+{
+        GUEST_EACH_NEED (n, g) {
+                const Guest *other = double_use_find_next(configs, g, n);
+                json_object *ids = other ? json_ensure(volumes, n->volid, json_object_new_array) : NULL;
+
+                if (other && (!ids || json_push_unique(ids, g->id) < 0 || json_push_unique(ids, other->id) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int write_record_once(Job *j, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        AUTO_JSON *record = json_object_new_object();
+        json_object *volumes = json_ensure(record, "volumes", json_object_new_object);
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!schema_is_beside_pve(c->schema) || !membership_is_quorate(c->members))
+                return 0;
+        r = volumes ? job_record_list(j, RECORD_DOUBLE_USE, &records, err) : error_oom(err);
+        if (r < 0 || has_record(&records, c->node))
+                return r;
+        r = job_inventory_of_configs(j, NULL, &configs, err);
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, &configs)
+                if (!has_record(&records, g->node) && add_guests(volumes, &configs, g) < 0)
+                        return error_oom(err);
+        return job_record_write(j, RECORD_DOUBLE_USE, c->node, record, NULL, err);
+}
+
+static bool has_volume(const Inventory *configs, const char *guest, const char *volid)
+{
+        INVENTORY_EACH (g, configs)
+                if (str_eq(g->id, guest) && guest_find_need(g, volid))
+                        return true;
+        return false;
+}
+
+/* Copies to `kept` the volumes that two of their recorded guests still have, with those guests. 0 or -ENOMEM. */
+static int keep_current(json_object *volumes, const Inventory *configs, json_object *kept)
+{
+        json_object_object_foreach (volumes, volid, ids) {
+                AUTO_JSON *current = json_object_new_array();
+
+                if (!current)
+                        return -ENOMEM;
+                JSON_EACH (id, ids) {
+                        const char *guest = json_object_get_string(id);
+
+                        if (has_volume(configs, guest, volid) && json_push_unique(current, guest) < 0)
+                                return -ENOMEM;
+                }
+                if (json_count_rows(current) >= 2 && json_add(kept, volid, TAKE(current)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* Adds the guests' configurations to `configs`. 1: some of `volumes` are outdated, and *ret is the new record. */
+static int find_outdated(Job *j, json_object *volumes, Inventory *configs, json_object **ret,
+                         struct storaged_error *err)
+{
+        AUTO_JSON *record = json_object_new_object();
+        json_object *kept = json_ensure(record, "volumes", json_object_new_object);
+        int r = kept ? job_inventory_of_configs(j, NULL, configs, err) : error_oom(err);
+
+        if (r < 0)
+                return r;
+        if (keep_current(volumes, configs, kept) < 0)
+                return error_oom(err);
+        if (json_object_equal(volumes, kept))
+                return 0;
+        if (ret)
+                *ret = TAKE(record);
+        return 1;
+}
+
+/* A guest must be missing twice, because one listing can overlook a configuration that is moving to another node. */
+static int prune_record(Job *j, const char *node, json_object *volumes, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        AUTO_JSON *record = NULL;
+        int r = find_outdated(j, volumes, &configs, NULL, err);
+
+        if (r <= 0)
+                return r;
+        r = job_sleep(j, SECOND_LOOK_USEC, err);
+        if (r < 0)
+                return r;
+        r = find_outdated(j, volumes, &configs, &record, err);
+        if (r <= 0)
+                return r;
+        return job_record_write(j, RECORD_DOUBLE_USE, node, record, NULL, err);
+}
+
+static int update_records(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        if (!schema_is_beside_pve(c->schema) || !membership_is_quorate(c->members))
+                return 0;
+        r = write_record_once(j, err);
+        if (r >= 0)
+                r = job_record_list(j, RECORD_DOUBLE_USE, &records, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (record, &records) {
+                json_object *volumes = json_get(record->data, "volumes");
+
+                if (!json_object_is_type(volumes, json_type_object) || json_object_object_length(volumes) == 0)
+                        continue;
+                duty_want(c, &double_use_duty, PERIOD_USEC);
+                r = prune_record(j, record->name, volumes, err);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+const Duty double_use_duty = {
+        .name = "record",
+        .id = "double-use",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .run = update_records,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "can't record the disks that two guests have",
+};
+
+static bool has_id(json_object *ids, const char *guest)
+{
+        JSON_EACH (id, ids)
+                if (str_eq(json_object_get_string(id), guest))
+                        return true;
+        return false;
+}
+
+static bool names_both(json_object *volumes, const char *volid, const char *guest, const char *other)
+{
+        if (!json_object_is_type(volumes, json_type_object))
+                return false;
+        json_object_object_foreach (volumes, recorded, ids)
+                if (volid_is_same(recorded, volid) && has_id(ids, guest) && has_id(ids, other))
+                        return true;
+        return false;
+}
+
+int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, const char *other,
+                               struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        int r = write_record_once(j, err); /* the first start after the upgrade may come before the duty */
+
+        if (r >= 0)
+                r = job_record_list(j, RECORD_DOUBLE_USE, &records, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (record, &records)
+                if (names_both(json_get(record->data, "volumes"), volid, guest, other))
+                        return 1;
+        return 0;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * Disks that two guests of Proxmox VE on one node have. Up to release 0.4.0 both could run, so each node records those
+ * that it finds when this release first runs there. These guests may still run together.
+ */
+#include "modules/guest/inventory.h"
+
+extern const Duty double_use_duty;
+
+/* Whether both guests may not have the volume at once, because one of them writes to it. NULL: that is not known. */
+bool double_use_conflicts(const Need *a, const Need *b);
+/* The next guest after `g` on the same node that has this drive of `g`, too. Borrowed, or NULL. Pure. */
+const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const Need *drive);
+/* 1 if the two guests already had the volume at the upgrade, else 0. */
+int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, const char *other,
+                               struct storaged_error *err);

@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The texts are kept in memory. pmxcfs and clusterfs count changes in .version, and give each guest a version in
+ * .vmlist, so only what has changed is read. That happens in small batches, because leases wait for the same thread. A
+ * text is at least as new as its version, since the list is read first.
+ */
+#include "modules/guest/configs.h"
+
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "base/guard.h"
+#include "base/macro.h"
+#include "base/strmap.h"
+#include "core/config/guest-files.h"
+#include "wire/config/guestconf.h"
+
+#define BATCH 32
+#define UNUSED_USEC (600 * USEC_PER_SEC)
+#define KEY_SIZE (GUEST_NODE_MAX + 16)
+
+typedef struct Text {
+        char *data; /* NULL: there is none */
+        size_t len;
+} Text;
+
+typedef struct Cached {
+        StrMapEntry entry;
+        LIST_ENTRY(Cached) others;
+        char *key;
+        char *node; /* it may have migrated since it was listed */
+        Text text;
+        GuestStamp stamp;
+        uint64_t version, used_usec;
+} Cached;
+
+/* Jobs share it, and may go on with one that is no longer the latest. */
+typedef struct SharedList {
+        unsigned n_users;
+        GuestStamp stamp;
+        GuestFiles files;
+} SharedList;
+
+struct GuestCache {
+        StrMap by_key;
+        LIST_HEAD(, Cached) all;
+        SharedList *list; /* or NULL */
+};
+
+typedef struct Item {
+        GuestFile file;
+        char node[GUEST_NODE_MAX];
+        Text text;
+        int result;
+} Item;
+
+typedef struct Batch {
+        Item items[BATCH];
+        size_t n;
+} Batch;
+
+typedef struct Reading {
+        const char *node;  /* only its guests; or NULL */
+        SharedList *list;  /* at first the latest one, or NULL */
+        SharedList *newer; /* from the thread */
+        Text mappings;
+} Reading;
+
+/* --- the cache */
+
+static SharedList *list_share(SharedList *l)
+{
+        if (l)
+                l->n_users++;
+        return l;
+}
+
+static void list_release(SharedList *l)
+{
+        if (!l || --l->n_users > 0)
+                return;
+        guest_files_deinit(&l->files);
+        free(l);
+}
+
+static void forget_unused(struct GuestCache *cache, uint64_t before_usec)
+{
+        for (Cached *next, *e = LIST_FIRST(&cache->all); e; e = next) {
+                next = LIST_NEXT(e, others);
+                if (e->used_usec + UNUSED_USEC > before_usec)
+                        continue;
+                strmap_remove(&cache->by_key, &e->entry);
+                LIST_REMOVE(e, others);
+                free(e->text.data);
+                free(e->node);
+                free(e->key);
+                free(e);
+        }
+}
+
+void inventory_end(Core *c)
+{
+        if (!c->guests)
+                return;
+        forget_unused(c->guests, UINT64_MAX);
+        strmap_deinit(&c->guests->by_key);
+        list_release(c->guests->list);
+        free(TAKE(c->guests));
+}
+
+static Cached *find(struct GuestCache *cache, const GuestFile *file, char key[static KEY_SIZE])
+{
+        (void) snprintf(key, KEY_SIZE, "%" PRIu32 "/%d/%s", file->vmid, file->is_container, file->node);
+        return strmap_get(&cache->by_key, key);
+}
+
+static bool is_current(struct GuestCache *cache, const SharedList *l, const GuestFile *file, uint64_t now)
+{
+        char key[KEY_SIZE];
+        Cached *e = find(cache, file, key);
+
+        if (e)
+                e->used_usec = now;
+        return e && file->version > 0 && e->version == file->version && e->stamp.started == l->stamp.started &&
+               e->stamp.tree == l->stamp.tree;
+}
+
+/* Takes the item's text. */
+static int remember(struct GuestCache *cache, const SharedList *l, Item *item)
+{
+        char key[KEY_SIZE];
+        Cached *e = find(cache, &item->file, key);
+
+        if (!e) {
+                e = calloc(1, sizeof(*e));
+                if (!e || str_set(&e->key, key) < 0) {
+                        free(e);
+                        return -ENOMEM;
+                }
+                strmap_add(&cache->by_key, &e->entry, e->key, e);
+                LIST_INSERT_HEAD(&cache->all, e, others);
+        }
+        if (str_set(&e->node, item->node[0] ? item->node : item->file.node) < 0)
+                return -ENOMEM;
+        free(e->text.data);
+        e->text = (Text) { TAKE(item->text.data), item->text.len };
+        e->stamp = l->stamp;
+        e->version = e->text.data && !item->node[0] ? item->file.version : 0;
+        e->used_usec = now_usec();
+        return 0;
+}
+
+/* --- in a thread */
+
+static int list_files(const Paths *p, Reading *g)
+{
+        GuestStamp stamp;
+        int r = guest_files_get_stamp(p, &stamp);
+
+        if (r < 0 || (g->list && memcmp(&stamp, &g->list->stamp, sizeof(stamp)) == 0))
+                return r;
+        g->newer = list_share(calloc(1, sizeof(*g->newer)));
+        if (!g->newer)
+                return -ENOMEM;
+        r = stamp.changes > 0 ? guest_files_list_versions(p, &stamp, &g->newer->files) : -EOPNOTSUPP;
+        if (r == -EOPNOTSUPP)
+                return guest_files_list(p, g->node, &g->newer->files);
+        g->newer->stamp = stamp;
+        return r;
+}
+
+static int list_run(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Reading *g = data;
+        int r = list_files(&c->paths, g);
+
+        if (r < 0)
+                return error_set(err, r, "can't list the guests in %s/nodes: %s", c->paths.cluster, fs_strerror(r));
+        if ((g->newer ?: g->list)->files.files.n == 0)
+                return 0;
+        r = str_printf(&path, "%s/mapping/directory.cfg", c->paths.cluster);
+        if (r >= 0)
+                r = fs_read_file(path, GUESTCONF_SIZE_MAX, &g->mappings.data, &g->mappings.len);
+        return r < 0 && r != -ENOENT ? error_set(err, r, "can't read %s: %s", path ?: "a file", fs_strerror(r)) : 0;
+}
+
+static int read_text(const Paths *p, const GuestFile *file, Text *t)
+{
+        AUTO(freep) char *path = NULL;
+
+        return guest_file_path(p, file, &path) ?: fs_read_file(path, GUESTCONF_SIZE_MAX, &t->data, &t->len);
+}
+
+static int read_item(const Paths *p, Item *item)
+{
+        GuestFile moved = item->file;
+        int r = read_text(p, &item->file, &item->text);
+
+        if (r != -ENOENT)
+                return r;
+        moved.node = item->node;
+        return guests_find_node(p, GUESTS_READ, moved.vmid, NULL, item->node, NULL)
+                       ?: read_text(p, &moved, &item->text);
+}
+
+static int read_run(Core *c, void *data, struct storaged_error *err)
+{
+        Batch *b = data;
+
+        (void) err;
+        for (size_t i = 0; i < b->n; i++) {
+                bool is_hanging = i > 0 && b->items[i - 1].result == -ETIMEDOUT;
+
+                b->items[i].result = is_hanging ? -ETIMEDOUT : read_item(&c->paths, &b->items[i]);
+        }
+        return 0;
+}
+
+/* --- guests */
+
+static int report(const GuestFile *file, int r, struct storaged_error *err)
+{
+        return error_set(err, r, "can't read the configuration of guest %u on node '%s': %s", file->vmid, file->node,
+                         fs_strerror(r));
+}
+
+static bool is_wanted(const Reading *g, const char *node)
+{
+        return !g->node || str_eq(g->node, node);
+}
+
+static void batch_freep(Batch **b)
+{
+        for (size_t i = 0; *b && i < (*b)->n; i++)
+                free((*b)->items[i].text.data);
+        free(*b);
+}
+
+/* Reads the next few files that have changed, beginning at *next. */
+static int read_batch(Job *j, const Reading *g, size_t *next, struct storaged_error *err)
+{
+        AUTO(batch_freep) Batch *b = calloc(1, sizeof(*b));
+        struct GuestCache *cache = job_get_core(j)->guests;
+        uint64_t now = now_usec();
+        int r;
+
+        if (!b)
+                return error_oom(err);
+        for (; b->n < BATCH && *next < g->list->files.files.n; ++*next) {
+                const GuestFile *file = &g->list->files.files.items[*next];
+
+                if (is_wanted(g, file->node) && !is_current(cache, g->list, file, now))
+                        b->items[b->n++].file = *file;
+        }
+        r = b->n > 0 ? job_aside(j, read_run, b, err) : 0;
+        for (Item *item = b->items; r >= 0 && item < b->items + b->n; item++) {
+                r = item->result < 0 && item->result != -ENOENT ? item->result : remember(cache, g->list, item);
+                if (r < 0)
+                        return report(&item->file, r, err);
+        }
+        return r;
+}
+
+static int resolve_mappings(const Text *mappings, Guest *g)
+{
+        GUEST_EACH_NEED (n, g) {
+                const char *id = n->path && mappings->data ? str_skip(n->path, GUESTCONF_MAPPING) : NULL;
+                char *path = NULL;
+                int r = id ? guestconf_find_mapping(mappings->data, mappings->len, id, g->node, &path) : -ENOENT;
+
+                if (r == -ENOENT)
+                        continue;
+                if (r < 0)
+                        return r;
+                free(n->path);
+                n->path = path;
+        }
+        return 0;
+}
+
+static int add_guest(const Text *mappings, const GuestFile *file, const Cached *e, bool is_pve, Inventory *v)
+{
+        AUTO(guest_deinit)
+        Guest g = { .vmid = file->vmid,
+                    .node = strdup(e->node),
+                    .is_container = file->is_container,
+                    .owner = is_pve || file->is_container ? GUEST_PVE : GUEST_QEMU };
+        int r = g.node ? str_printf(&g.id, "%u", file->vmid) : -ENOMEM;
+
+        if (r >= 0)
+                r = guestconf_read(e->text.data, e->text.len, &g);
+        if (r >= 0)
+                r = resolve_mappings(mappings, &g);
+        return r < 0 ? r : inventory_add(v, &g);
+}
+
+/* A directory that is mapped for virtiofs has its path in another file. */
+static bool may_name(const Text *t, const char *volid)
+{
+        const char *name = volid_get_file_name(volid);
+
+        return strlen(t->data) < t->len || strcasestr(t->data, name) || strstr(t->data, "virtiofs");
+}
+
+static int add_guests(Core *c, const Reading *g, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        bool is_pve = inventory_has_file(c, GUEST_QM);
+
+        VEC_EACH (file, &g->list->files.files) {
+                char key[KEY_SIZE];
+                const Cached *e;
+                int r;
+
+                if (!is_wanted(g, file->node))
+                        continue;
+                e = find(c->guests, file, key);
+                if (e && (!e->text.data || !is_wanted(g, e->node) || (volid && !may_name(&e->text, volid))))
+                        continue;
+                r = e ? add_guest(&g->mappings, file, e, is_pve, ret) : -ETIMEDOUT; /* unused for too long */
+                if (r < 0)
+                        return report(file, r, err);
+        }
+        return 0;
+}
+
+static void reading_deinit(Reading *g)
+{
+        list_release(g->list);
+        list_release(g->newer);
+        free(g->mappings.data);
+}
+
+int job_read_configs_naming(Job *j, const char *node, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(reading_deinit) Reading g = { .node = node };
+        Core *c = job_get_core(j);
+        int r;
+
+        if (!c->guests && !(c->guests = calloc(1, sizeof(*c->guests))))
+                return error_oom(err);
+        g.list = list_share(c->guests->list);
+        r = job_aside(j, list_run, &g, err);
+        if (r < 0)
+                return r;
+        if (g.newer) {
+                list_release(g.list);
+                g.list = TAKE(g.newer);
+                list_release(c->guests->list);
+                c->guests->list = g.list->stamp.changes > 0 ? list_share(g.list) : NULL;
+        }
+        for (size_t next = 0; r >= 0 && next < g.list->files.files.n;)
+                r = read_batch(j, &g, &next, err);
+        if (r >= 0 && ret)
+                r = add_guests(c, &g, volid, ret, err);
+        if (!node)
+                forget_unused(c->guests, now_usec());
+        return r;
+}
+
+int job_read_configs(Job *j, const char *node, Inventory *ret, struct storaged_error *err)
+{
+        return job_read_configs_naming(j, node, NULL, ret, err);
+}
+
+static int read_ahead(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return guard_covers(job_get_core(j)->paths.cluster) ? job_read_configs_naming(j, NULL, NULL, NULL, err) : 0;
+}
+
+const Duty configs_duty = {
+        .name = "read", .id = "guests", .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS, .run = read_ahead
+};

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The other side of these calls is control.c of helpers/guest and of its folder libvirt. */
+#include "modules/guest/control.h"
+
+#include <assert.h>
+
+#include "base/clock.h"
+#include "cluster/lock.h"
+#include "wire/json-build.h"
+#include "wire/json.h"
+
+#define RELEASE_POLL_USEC (250 * USEC_PER_MSEC)
+#define RELEASE_WAIT_USEC (10 * USEC_PER_SEC) /* other guests are waiting, and the next look continues it */
+
+static const struct {
+        const char *state; /* of QEMU, from which it is resumed */
+        unsigned wait_s;   /* for the turn */
+} reasons[] = {
+        [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
+        [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_LOAN] = { "paused", 1 },
+        [PAUSE_MIGRATION] = { "paused", 60 },  [PAUSE_FREEZE] = { "paused", 1 },
+};
+
+void guest_control_deinit(GuestControl *c)
+{
+        c->turn = cluster_lock_release(c->turn);
+}
+
+int job_guest_await_turn(Job *j, GuestControl *c, struct storaged_error *err)
+{
+        char name[64];
+
+        if (c->turn)
+                return 0;
+        if (c->guest->owner == GUEST_LIBVIRT)
+                (void) snprintf(name, sizeof(name), "pause-%s", c->guest->uuid ?: "");
+        else
+                (void) snprintf(name, sizeof(name), "pause-%ju", (uintmax_t) c->guest->pid);
+        return job_lock(j, name, true, reasons[c->reason].wait_s * USEC_PER_SEC, &c->turn, err);
+}
+
+int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_guest_agent(j, c->guest, c->monitor, "state", json_object_new_object(), &answer, err);
+        const char *status = json_get_string(answer, "status");
+
+        if (r < 0)
+                return r;
+        if (str_eq(status, "io-error"))
+                return RUN_STALLED;
+        return str_eq(status, "running") ? RUN_RUNNING : str_eq(status, "paused") ? RUN_PAUSED : RUN_OTHER;
+}
+
+int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err)
+{
+        int r = job_guest_await_turn(j, c, err) ?: job_guest_get_state(j, c, err);
+
+        assert(c->reason != PAUSE_IO_ERROR);
+        if (r != RUN_RUNNING)
+                return r < 0 ? r : 0;
+        r = note ? note(j, data, err) : 0;
+        return r < 0 ? r : job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
+}
+
+static int ask_to_resume(Job *j, const GuestControl *c, json_object **ret, struct storaged_error *err)
+{
+        json_object *args = TEXTS("from", reasons[c->reason].state);
+
+        if (c->reason == PAUSE_IO_ERROR && c->guest->owner == GUEST_PVE) {
+                args = json_with(args, "vmid", json_object_new_uint64(c->guest->vmid));
+                args = json_with(args, "release", json_object_new_boolean(guest_state_is_after_save(c->guest->state)));
+        }
+        return job_guest_agent(j, c->guest, c->monitor, "resume", args, ret, err);
+}
+
+int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err)
+{
+        const char *from = reasons[c->reason].state, *found;
+        AUTO_JSON *answer = NULL;
+        int r = job_guest_await_turn(j, c, err) ?: ask_to_resume(j, c, &answer, err);
+        uint64_t end_usec = now_usec() + RELEASE_WAIT_USEC;
+
+        while (r >= 0 && str_eq(json_get_string(answer, "status"), "releasing") && now_usec() < end_usec) {
+                json_object_put(TAKE(answer));
+                r = job_sleep(j, RELEASE_POLL_USEC, err) ?: ask_to_resume(j, c, &answer, err);
+        }
+        guest_control_deinit(c);
+        found = json_get_string(answer, "status");
+        if (r < 0 || str_eq(found, from))
+                return r;
+        if (str_eq(found, "migrating"))
+                return error_set(err, -EBUSY, "it is being migrated");
+        if (str_eq(found, "saving"))
+                return error_set(err, -EBUSY, "Proxmox VE is changing its snapshots, or hibernating it");
+        if (str_eq(found, "releasing"))
+                return error_set(err, -EBUSY, "QEMU has to read its memory once more: wait for that");
+        return error_set(err, -EALREADY, "its state has changed meanwhile");
+}

@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node's record is {"guests": […]}, in the JSON form of wire/guest.h, without what changes while a guest runs. */
+#include "modules/guest/domain/definitions.h"
+
+#include <glob.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+
+#include "base/macro.h"
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/guest/places.h"
+#include "wire/volname.h"
+
+#define DIRECTORY "/etc/libvirt/qemu"
+#define SILENCE_USEC (30 * USEC_PER_SEC)
+#define DELAY_USEC USEC_PER_SEC /* after a change of the cluster or its storages */
+
+/* A daemon in another place shows by what it has created since the boot. */
+static bool has_daemon(const Core *c)
+{
+        static const char *const signs[] = {
+                "/usr/sbin/libvirtd",        "/usr/sbin/virtqemud",       "/usr/local/sbin/libvirtd",
+                "/usr/local/sbin/virtqemud", "/run/libvirt/libvirt-sock", "/run/libvirt/virtqemud-sock",
+                "/run/libvirt/qemu",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(signs); i++)
+                if (inventory_has_file(c, signs[i]))
+                        return true;
+        return false;
+}
+
+bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
+{
+        AUTO(freep) char *pattern = NULL;
+        AUTO(globfree) glob_t found = { 0 };
+        struct stat st;
+
+        if (!has_daemon(c))
+                return false;
+        (void) snprintf(ret_path, DEFINITION_PATH_SIZE, DIRECTORY);
+        if (str_printf(&pattern, "%s" DIRECTORY "/*.xml", c->paths.root) < 0 ||
+            glob(pattern, GLOB_NOSORT, NULL, &found) == GLOB_NOSPACE)
+                return true;
+        for (size_t i = 0; i < found.gl_pathc; i++)
+                if (stat(found.gl_pathv[i], &st) < 0 || st.st_size > 0) {
+                        (void) snprintf(ret_path, DEFINITION_PATH_SIZE, "%s", found.gl_pathv[i]);
+                        return true;
+                }
+        return false;
+}
+
+/* --- this node's record */
+
+static int add_row(json_object *rows, const Guest *g)
+{
+        json_object *row = json_push_object(rows);
+        int r = json_add_text(row, "id", g->id) ?: json_add_text(row, "name", g->name) ?: json_add_string(row, "uuid", g->uuid);
+
+        GUEST_EACH_NEED (n, g) {
+                const Need kept = { n->role,
+                                    n->slot,
+                                    n->section,
+                                    n->volid,
+                                    n->aliases,
+                                    n->path,
+                                    n->format,
+                                    .is_drive = n->is_drive,
+                                    .is_configured = n->is_configured,
+                                    .is_in_snapshot = n->is_in_snapshot,
+                                    .is_readonly = n->is_readonly,
+                                    .is_cdrom = n->is_cdrom,
+                                    .is_shareable = n->is_shareable,
+                                    .has_fixed_chain = n->has_fixed_chain };
+
+                if (r >= 0 &&
+                    (n->is_configured || (n->volid && (n->role == NEED_BACKING || n->role == NEED_DATA_FILE))))
+                        r = json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept));
+        }
+        return r;
+}
+
+/* Adds to the need at `index` what `old` has known of it. 1 if that has the same file, else 0; or -ENOMEM. */
+static int recall(Guest *g, size_t index, const Guest *old)
+{
+        int r = 0, is_known = 0;
+
+        GUEST_EACH_NEED (then, old) {
+                Need *now = &g->needs.items[index];
+                AUTO(need_deinit) Need layer = { 0 };
+                AUTO_JSON *row = NULL;
+
+                if (r < 0 || !str_eq(then->slot, now->slot))
+                        continue;
+                if (str_eq(then->path, now->path)) {
+                        is_known = 1;
+                        r = then->volid ? str_set(&now->volid, then->volid) : 0;
+                } else if (then->volid && !then->is_configured && !guest_find_need(g, then->volid)) {
+                        row = need_to_json(old, then);
+                        r = row ? need_from_json(row, &layer) ?: guest_add_need(g, &layer) : -ENOMEM;
+                }
+        }
+        return r < 0 ? r : is_known;
+}
+
+/* A change waits for its own storage, and then reads the headers of all images there. */
+static bool is_on_same_storage(const char *volid, const char *other)
+{
+        return volid && !volid_is_loose(volid) && strncmp(volid, other, strcspn(other, ":") + 1) == 0;
+}
+
+/* `doomed`: the volume that is about to lose its data; or NULL. */
+static int recall_guest(Guest *g, const Inventory *published, const char *doomed, struct storaged_error *err)
+{
+        const Guest *old = g->is_persistent && g->uuid ? inventory_find_named(published, g->uuid) : NULL;
+
+        for (size_t i = 0; i < g->needs.n; i++) {
+                int r = old && g->needs.items[i].is_unresolved ? recall(g, i, old) : 0;
+                Need *n = &g->needs.items[i];
+
+                if (r < 0)
+                        return error_oom(err);
+                if (r == 0 && n->is_unresolved && doomed && g->owner == GUEST_LIBVIRT && n->role == NEED_DISK &&
+                    !n->is_attached && !is_on_same_storage(n->volid, doomed))
+                        return error_set(err, -EBUSY,
+                                         "can't tell whether guest %s needs '%s', because the storage of its disk %s "
+                                         "does not answer: try again when it is back",
+                                         g->id, doomed, n->path);
+                n->is_unresolved = false;
+        }
+        return 0;
+}
+
+int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory published = { 0 };
+        AUTO_JSON *record = NULL;
+        int r;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        v->lacks_layers |= n->is_unresolved;
+        if (!v->lacks_layers)
+                return 0;
+        (void) job_record_read(j, RECORD_DEFINITIONS, job_get_core(j)->node, &record, &ignored);
+        r = inventory_add_json(&published, json_get(record, "guests"));
+        INVENTORY_EACH (g, v)
+                r = r ?: recall_guest(g, &published, q->with_layers ? q->volid : NULL, err);
+        return r;
+}
+
+static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)
+{
+        (void) source;
+        if (event->len == 0 || (event->mask & IN_ISDIR) || str_ends_with(event->name, ".xml"))
+                duty_want(core, &definitions_duty, 0); /* if this node dies first, nothing protects the new disks */
+        return 0;
+}
+
+/* Until libvirt is installed, a directory above is watched. */
+static int watch(Core *c, struct storaged_error *err)
+{
+        const char *dir = inventory_has_file(c, DIRECTORY)        ? DIRECTORY
+                          : inventory_has_file(c, "/etc/libvirt") ? "/etc/libvirt"
+                                                                  : "/etc";
+        AUTO(freep) char *path = NULL;
+        sd_event_source *source = NULL;
+        int r = str_printf(&path, "%s%s", c->paths.root, dir);
+
+        if (r >= 0)
+                r = sd_event_add_inotify(c->event, &source, path, IN_CREATE | IN_MOVE | IN_DELETE, on_change, c);
+        if (r < 0)
+                return error_set(err, r, "%s: %s", dir, strerror(-r));
+        (void) sd_event_source_disable_unref(c->definitions_watch);
+        c->definitions_watch = source;
+        return 0;
+}
+
+static bool has_volume(const Guest *g)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->volid && !n->is_cdrom)
+                        return true;
+        return false;
+}
+
+/* Their start is none of our business, so the hook allows it while storaged is down. */
+static void note_unleased_guests(const Core *c, const Inventory *v)
+{
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (g->is_persistent && g->uuid && n->is_drive && n->path && !has_volume(g))
+                                (void) json_push_unique(json_ensure(record, g->uuid, json_object_new_array), n->path);
+        (void) record_load(&c->paths, RECORD_UNLEASED_GUESTS, NULL, &old, NULL);
+        if (record && (old ? !json_object_equal(record, old) : json_object_object_length(record) > 0) &&
+            record_store(&c->paths, RECORD_UNLEASED_GUESTS, NULL, record, FENCE_NONE, NULL) < 0)
+                (void) record_remove(&c->paths, RECORD_UNLEASED_GUESTS, NULL, NULL, NULL);
+}
+
+static int publish(Job *j, void *data, struct storaged_error *err)
+{
+        /* No other node can read what lies below a local image. */
+        const InventoryQuery query = { INVENTORY_ALL, .with_layers = true, .part = INVENTORY_BEFORE_LOCK };
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+        json_object *rows = json_ensure(record, "guests", json_object_new_array);
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        Core *c = job_get_core(j);
+        char file[DEFINITION_PATH_SIZE];
+        int r;
+
+        (void) data;
+        r = watch(c, err);
+        if (r >= 0 && definitions_find(c, file)) {
+                duties_notify(c, &(DutyEvent) { DUTY_ON_DOMAINS });
+                r = job_inventory_here(j, &query, &v, err);
+        }
+        INVENTORY_EACH (g, &v)
+                if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
+                        r = error_oom(err);
+        if (r >= 0 && !v.lacks_layers && !c->is_config_unknown)
+                note_unleased_guests(c, &v);
+        if (r >= 0 && v.lacks_layers)
+                duty_want(c, &definitions_duty, SILENCE_USEC);
+        if (r < 0 || !membership_is_cluster(c->members) || !membership_is_quorate(c->members))
+                return r;
+        r = job_record_read(j, RECORD_DEFINITIONS, c->node, &old, err);
+        JSON_EACH (row, json_get(old, "guests")) {
+                const char *uuid = json_get_string(row, "uuid");
+
+                if (r >= 0 && uuid && !json_find_row(rows, "uuid", uuid))
+                        r = job_domain_withdraw(j, uuid, err);
+        }
+        if (r >= 0 && json_count_rows(rows) > 0)
+                duty_want(c, &publish_domains_duty, 0);
+        if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
+                return r;
+        if (json_count_rows(rows) > 0)
+                return job_record_write(j, RECORD_DEFINITIONS, c->node, record, NULL, err);
+        return old ? job_record_remove(j, RECORD_DEFINITIONS, c->node, NULL, err) : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (!c->is_stopping)
+                duty_want(c, &definitions_duty, DELAY_USEC);
+}
+
+const Duty definitions_duty = {
+        .name = "publish",
+        .id = "definitions",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .on_event = on_event,
+        .run = publish,
+        .is_paced = true, /* a script may define many guests */
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = 300 * USEC_PER_SEC,
+        .failure = "can't publish the volumes of libvirt's guests",
+};
+
+/* --- the records of others */
+
+/* `except`: UUIDs. */
+static int add_domains(json_object *rows, const char *node, const StrList *except, Inventory *v)
+{
+        AUTO(inventory_deinit) Inventory found = { 0 };
+        int r = inventory_add_json(&found, rows);
+
+        INVENTORY_EACH (g, &found) {
+                g->owner = GUEST_LIBVIRT;
+                if (r >= 0 && !strlist_has(except, g->uuid ?: ""))
+                        r = str_set(&g->node, node) ?: str_set(&g->pinned, "its definition can't be changed until that node is back") ?: inventory_add(v, g);
+        }
+        return r;
+}
+
+int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
+        int r = silent->n > 0 ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
+
+        if (r >= 0 && records.n > 0)
+                r = job_list_ha_domains(j, &under_ha, err);
+        VEC_EACH (record, &records)
+                if (r >= 0 && strlist_has(silent, record->name) &&
+                    add_domains(json_get(record->data, "guests"), record->name, &under_ha, v) < 0)
+                        r = error_oom(err);
+        return r;
+}
+
+typedef struct Search {
+        const char *uuid;
+        StrList *nodes;
+} Search;
+
+static int drop_other_nodes(Core *c, void *search, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
+        const Search *s = search;
+
+        for (size_t i = s->nodes->n; i-- > 0;) {
+                AUTO(freep) char *text = NULL;
+
+                if (record_load_text(&c->paths, RECORD_DEFINITIONS, s->nodes->items[i], &text, err) < 0)
+                        return err->code;
+                if (text && strstr(text, s->uuid))
+                        continue;
+                free(s->nodes->items[i]);
+                VEC_REMOVE(s->nodes, i);
+        }
+        return 0;
+}
+
+int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct storaged_error *err)
+{
+        return job_aside(j, drop_other_nodes, &(Search) { uuid, nodes }, err);
+}
+
+int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        const Core *c = job_get_core(j);
+        int r = membership_is_cluster(c->members) ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
+
+        VEC_EACH (record, &records) {
+                const Member *m = membership_find(c->members, record->name);
+
+                if (r >= 0 && m && (with_own || !m->is_local) &&
+                    add_domains(json_get(record->data, "guests"), record->name, &STRLIST_INIT, v) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* then what we have published counts */
+        AUTO_JSON *args = NULL, *own = NULL;
+        const Core *c = job_get_core(j);
+        char file[DEFINITION_PATH_SIZE];
+
+        if (definitions_find(c, file) && (args = places_make_args(c)))
+                (void) job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &own, &ignored);
+        if (add_domains(own, c->node, &STRLIST_INIT, v) < 0)
+                return error_oom(err);
+        return job_add_members_domains(j, !own, v, err);
+}
+
+bool job_has_other_clone(Job *j, const Guest *g, const Need *layer)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        AUTO(inventory_deinit) Inventory all = { 0 };
+
+        (void) job_record_list(j, RECORD_DEFINITIONS, &records, &ignored);
+        VEC_EACH (record, &records)
+                (void) inventory_add_json(&all, json_get(record->data, "guests"));
+        INVENTORY_EACH (other, &all) {
+                const Need *n = guest_find_need(other, layer->volid);
+                const Need *overlay = n && n->role == NEED_BACKING ? guest_find_slot(other, n) : NULL;
+
+                if (overlay && !str_eq(other->uuid, g->uuid) && !guest_find_drive(g, overlay->path))
+                        return true;
+        }
+        return false;
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* libvirt keeps its definitions on the node. Each node publishes their volumes, for the time when it can't be asked. */
+#include "core/job/duty.h"
+#include "modules/guest/inventory.h"
+
+#define DEFINITION_PATH_SIZE 320
+
+extern const Duty definitions_duty;
+
+/*
+ * Whether libvirt has a definition on this node, and where; also true if that can't be found out. Empty files don't
+ * count, nor those that a removed libvirt has left.
+ */
+bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE]);
+/* Appends the guests that the `silent` nodes have published, except those of HA: ha-volumes.h follows them to their
+ * next node. */
+int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);
+/*
+ * A storage that does not answer hides where links lead and what lies below images. This completes our own guests from
+ * what we have published. -EBUSY if an image that was never published may be built on the volume of the query.
+ */
+int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
+/* Removes the nodes whose record lacks that UUID. It parses none of them, so it is cheap among thousands of guests. */
+int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct storaged_error *err);
+/* Appends the domains that the other members have published, and `with_own` also those that this node has. */
+int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged_error *err);
+/* Appends the domains of all members: ours from libvirt's files, the others as their nodes have published them. */
+int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err);
+/* Whether another guest is defined, on any node, with an overlay of its own on this layer of `g`. */
+bool job_has_other_clone(Job *j, const Guest *g, const Need *layer);

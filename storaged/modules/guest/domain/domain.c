@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The other side of these calls is helpers/guest/libvirt/lifecycle.c. */
+#include "modules/guest/domain/domain.h"
+
+#include <fcntl.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "modules/guest/agent.h"
+#include "wire/domain-xml.h"
+
+static const char *const ends[] = {
+        [DOMAIN_END_SHUTDOWN] = "shutdown", [DOMAIN_END_DESTROYED] = "destroyed", [DOMAIN_END_CRASHED] = "crashed",
+        [DOMAIN_END_MIGRATED] = "migrated", [DOMAIN_END_SAVED] = "saved",
+};
+
+static const JsonField domain_fields[] = {
+        JSON_STRING(Domain, uuid, "uuid", JSON_REQUIRED),
+        JSON_STRING(Domain, xml, "xml"),
+        JSON_BOOL(Domain, is_active, "active", JSON_REQUIRED),
+        JSON_BOOL(Domain, is_running, "running"),
+        JSON_BOOL(Domain, is_persistent, "persistent"),
+        JSON_BOOL(Domain, has_autostart, "autostart"),
+        JSON_ENUM(Domain, end, "end", ends),
+        JSON_UINT(Domain, memory, "memory"),
+        { 0 },
+};
+
+void domain_deinit(Domain *d)
+{
+        json_struct_deinit(domain_fields, d);
+}
+
+FsSeen domain_look(const Core *c, const char *top, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        FsSeen seen = { 0 };
+
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
+                (void) fs_look(path, &seen);
+        return seen;
+}
+
+FsSeen domain_look_history(const Core *c, const char *folder, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        FsSeen seen = { 0 };
+
+        if (str_printf(&path, "%s/var/lib/libvirt/qemu/%s/%s", c->paths.root, folder, name) >= 0)
+                (void) fs_look(path, &seen);
+        return seen;
+}
+
+FsSeen domain_look_all(const Core *c, const char *name)
+{
+        static const char *const folders[] = { "snapshot", "checkpoint" };
+        FsSeen all = domain_look(c, "etc", name);
+
+        for (size_t i = 0; all.inode != 0 && i < ELEMENTSOF(folders); i++)
+                all.mtime_ns += domain_look_history(c, folders[i], name).mtime_ns;
+        return all;
+}
+
+int domain_list_names(const Core *c, const char *top, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "%s/%s/libvirt/qemu", c->paths.root, top) ?: fs_list_dir(dir, &files);
+
+        VEC_EACH (file, &files)
+                if (r >= 0 && str_ends_with(*file, ".xml"))
+                        r = strlist_add(ret, *file, strlen(*file) - strlen(".xml"));
+        return r < 0 && r != -ENOENT ? error_set(err, r, "can't list /%s/libvirt/qemu: %s", top, strerror(-r)) : 0;
+}
+
+char *domain_read_file(const Core *c, const char *top, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        char *xml = NULL;
+
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, name) >= 0)
+                (void) fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL);
+        return xml;
+}
+
+char *domain_find_status(const Core *c, const char *text)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) domain_list_names(c, "run", &names, NULL);
+        VEC_EACH (name, &names) {
+                AUTO(freep) char *status = domain_read_file(c, "run", *name);
+
+                if (status && strstr(status, text))
+                        return TAKE(status);
+        }
+        return NULL;
+}
+
+bool domain_is_staying(const Core *c, const char *uuid)
+{
+        AUTO(freep) char *element = NULL, *status = NULL;
+
+        if (str_printf(&element, "<uuid>%s</uuid>", uuid) >= 0)
+                status = domain_find_status(c, element);
+        return status && !strstr(status, "async='migration out'");
+}
+
+static bool has_hook_file(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s/etc/libvirt/hooks/%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+}
+
+bool domain_has_managed_save(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, name) >= 0 &&
+               fs_exists(path) > 0;
+}
+
+bool domain_has_hook(const Core *c)
+{
+        return has_hook_file(c, "qemu") || has_hook_file(c, "qemu.d/storaged");
+}
+
+/* QEMU inherits a lock on its pid file, so a stale file can't name the wrong process. */
+int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged_error *err)
+{
+        struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+        AUTO(freep) char *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (str_printf(&path, "%s/run/libvirt/qemu/%s.pid", c->paths.root, name) < 0)
+                return error_oom(err);
+        fd = open(path, O_RDONLY | O_CLOEXEC);
+        if (fd < 0 ? errno != ENOENT : fcntl(fd, F_GETLK, &lock) < 0)
+                return error_set(err, -errno, "can't tell whether guest %s runs: %s: %m", name, path);
+        *ret = fd >= 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
+        return 0;
+}
+
+bool domain_may_start_later(int code)
+{
+        return code == -ETIMEDOUT || code == -EAGAIN || code == -EROFS || code == -ESTALE;
+}
+
+int job_domain_call(Job *j, const char *op, const char *name, json_object *args, json_object **ret,
+                    struct storaged_error *err)
+{
+        AUTO_JSON *all = args ? json_object_get(args) : json_object_new_object();
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *keyrings = NULL;
+        int r;
+
+        if (str_printf(&keyrings, "%s/priv/ceph", job_get_core(j)->paths.cluster) < 0 ||
+            json_add_string(all, "keyrings", keyrings) < 0 || json_add_string(all, "name", name) < 0)
+                return error_oom(err);
+        r = job_agent(j, AGENT_LIBVIRT, op, NULL, all, ret, name ? &why : err);
+        return r < 0 && name ? error_set(err, r, "guest %s: %s", name, why.text) : r;
+}
+
+static int fetch(Job *j, const char *op, const char *name, Domain *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_domain_call(j, op, name, NULL, &answer, err);
+
+        domain_deinit(ret);
+        return r < 0 ? r : json_struct_read(domain_fields, answer, ret, err);
+}
+
+int job_domain_get(Job *j, const char *name, Domain *ret, struct storaged_error *err)
+{
+        return fetch(j, "domain-get", name, ret, err);
+}
+
+int job_domain_read(Job *j, const char *name, Domain *ret, struct storaged_error *err)
+{
+        return fetch(j, "domain-read", name, ret, err);
+}
+
+int job_domain_do(Job *j, const char *name, enum domain_action action, struct storaged_error *err)
+{
+        static const char *const ops[] = {
+                [DOMAIN_START] = "domain-start",
+                [DOMAIN_SHUTDOWN] = "domain-shutdown",
+                [DOMAIN_KILL] = "domain-kill",
+
+                [DOMAIN_UNDEFINE] = "domain-undefine",
+                [DOMAIN_AUTOSTART_ON] = "domain-autostart-on",
+                [DOMAIN_AUTOSTART_OFF] = "domain-autostart-off",
+        };
+
+        return job_domain_call(j, ops[action], name, NULL, NULL, err);
+}
+
+int job_domain_define(Job *j, const char *xml, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (json_add_string(args, "xml", xml) < 0)
+                return error_oom(err);
+        return job_domain_call(j, "domain-define", NULL, args, NULL, err);
+}

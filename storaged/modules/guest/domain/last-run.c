@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The record is written when the guest starts, so its file already has a block when the disk fills up. */
+#include "modules/guest/domain/last-run.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "core/job/record.h"
+
+static const JsonField fields[] = {
+        JSON_BOOL(LastRun, has_run, "has-run"),
+        JSON_UINT(LastRun, commit_ns, "commit"),
+        JSON_UINT(LastRun, doubted_ns, "doubted"),
+        JSON_STRUCT(LastRun, outdated, "outdated", domain_disks_fields),
+        JSON_STRUCT(LastRun, current, "current", domain_disks_fields),
+        JSON_UINT(LastRun, revert, "revert"),
+        { 0 },
+};
+
+void last_run_deinit(LastRun *run)
+{
+        json_struct_deinit(fields, run);
+}
+
+void last_run_clear_images(LastRun *run)
+{
+        domain_disks_deinit(&run->outdated);
+        domain_disks_deinit(&run->current);
+        run->revert = 0;
+}
+
+void last_run_load(const Core *c, const char *uuid, LastRun *ret)
+{
+        AUTO_JSON *record = NULL;
+
+        if (record_load(&c->paths, RECORD_GUEST_RUN, uuid, &record, NULL) >= 0 && record)
+                (void) json_struct_read(fields, record, ret, NULL); /* a damaged record counts as missing */
+}
+
+/* Replaces the record's text within the blocks that its file has. Spaces cover the rest of a longer old text. */
+static int overwrite(const Core *c, const char *uuid, const char *text)
+{
+        AUTO(freep) char *path = NULL, *padded = NULL;
+        AUTO(closep) int fd = -EBADF;
+        struct stat st;
+        int r;
+
+        if (!text || record_path(&c->paths, RECORD_GUEST_RUN, uuid, &path) < 0)
+                return -ENOMEM;
+        fd = open(path, O_WRONLY | O_DSYNC | O_CLOEXEC);
+        if (fd < 0 || fstat(fd, &st) < 0)
+                return -errno;
+        if (strlen(text) > (size_t) st.st_blocks * S_BLKSIZE)
+                return -ENOSPC;
+        r = str_printf(&padded, "%-*s", (int) st.st_size, text);
+        if (r < 0)
+                return r;
+        return fs_write_all(fd, padded, strlen(padded));
+}
+
+int last_run_store(const Core *c, const char *uuid, const LastRun *run, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+        int r;
+
+        if (!run->has_run && run->outdated.all.n == 0)
+                return record_remove(&c->paths, RECORD_GUEST_RUN, uuid, NULL, err);
+        record = json_struct_new(fields, run);
+        if (!record)
+                return error_oom(err);
+        r = record_store(&c->paths, RECORD_GUEST_RUN, uuid, record, FENCE_NONE, err);
+        if (r == -ENOSPC && overwrite(c, uuid, json_text(record)) >= 0)
+                return 0;
+        return r;
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Nothing polls a healthy libvirtd: the lists that others ask for show its state. A duty runs while it is silent. */
+#include "modules/guest/domain/libvirtd.h"
+
+#include "base/macro.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/definitions.h"
+
+#define BRIEF_USEC (2 * USEC_PER_SEC)
+#define URGENT_USEC (10 * USEC_PER_SEC)
+#define PATIENT_USEC (90 * USEC_PER_SEC)
+
+/* The ids of that duty. */
+#define DOWN "libvirtd-down"
+#define HUNG "libvirtd-hung"
+
+static int probe(Job *j, void *error, struct storaged_error *err)
+{
+        char file[DEFINITION_PATH_SIZE];
+        int r = job_libvirt_within(j, PATIENT_USEC, "list", NULL, NULL, err);
+
+        if (r != *(int *) error || (r == -ECONNREFUSED && !definitions_find(job_get_core(j), file)))
+                return 0;
+        return DUTY_E_AGAIN;
+}
+
+static const Duty silence_duty = {
+        .name = "watch",
+        .run = probe,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 10 * USEC_PER_SEC,
+};
+
+/* Late is not yet a problem. This finds out whether it hangs. */
+static int await_answer(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        (void) job_libvirtd_list(j, NULL, LIBVIRTD_URGENT, NULL, err);
+        return job_check_stop(j, err);
+}
+
+static const Duty lateness_duty = { .name = "await", .id = "libvirtd", .run = await_answer };
+
+int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience, json_object **ret,
+                      struct storaged_error *err)
+{
+        static const uint64_t timeouts[] = { BRIEF_USEC, URGENT_USEC, PATIENT_USEC };
+        static int down = -ECONNREFUSED, hung = -ETIMEDOUT;
+        Core *c = job_get_core(j);
+        int r;
+
+        if ((patience != LIBVIRTD_PATIENT && duty_has(c, &silence_duty, HUNG)) ||
+            (patience == LIBVIRTD_BRIEF && duty_is_running(c, &lateness_duty)))
+                return error_set(err, -ETIMEDOUT, "libvirtd does not answer on node '%s'", c->node);
+        r = job_libvirt_within(j, timeouts[patience], "list", args, ret, err);
+        if (r == hung && patience == LIBVIRTD_BRIEF)
+                duty_begin(c, &lateness_duty);
+        else if ((r == down || r == hung) && !duty_has(c, &silence_duty, r == down ? DOWN : HUNG))
+                (void) duty_add(c, &silence_duty, r == down ? DOWN : HUNG,
+                                r == down ? &down : &hung); /* else the next list does */
+        return r;
+}
+
+void problems_of_libvirtd(Problems *list)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const Core *c = list->core;
+        const Problem p = { "LIBVIRT_SILENT", SEVERITY_ERROR, .member = c->node,
+                            .remedy = "start or restart libvirtd; its guests keep running",
+                            .alarm.name = "libvirt-silent" };
+        bool is_silent = duty_has(c, &silence_duty, DOWN) || duty_has(c, &silence_duty, HUNG);
+        char file[DEFINITION_PATH_SIZE];
+
+        if (list->use == PROBLEMS_EXAMINED && definitions_find(c, file)) {
+                int r = job_libvirtd_list(list->job, NULL, LIBVIRTD_URGENT, NULL, &ignored);
+
+                is_silent = r == -ECONNREFUSED || r == -ETIMEDOUT;
+        }
+        if (is_silent)
+                problem_add(list, &p, "libvirtd does not answer on node '%s'", c->node);
+}

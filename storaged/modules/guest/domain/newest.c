@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt calls no hook for a snapshot or a pivot, so a node may always die before it has published one. */
+#include "modules/guest/domain/newest.h"
+
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "base/macro.h"
+#include "base/mounts.h"
+#include "core/config/config.h"
+#include "core/storage/storage.h"
+#include "core/volume/volume.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/places.h"
+#include "modules/guest/volumes.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+#define PUBLISH_S 10 /* covers a publication, the pause between two signs of life, and clocks that differ */
+#define LINGER_S 60  /* for how long the guests of a lost node may run on */
+#define QUICK_USEC (10 * USEC_PER_SEC)
+#define PATIENT_USEC (80 * USEC_PER_SEC)
+
+static bool is_until_end(const KnownLayers *known, json_object *found)
+{
+        return MAX(known->published_s, json_get_uint(found, "written", 0)) + PUBLISH_S >= known->lost_s;
+}
+
+/* Whether an image that a quick search has missed can't matter. */
+static bool is_accounted_for(const KnownLayers *known, json_object *found)
+{
+        return !known->was_taking_snapshot && is_until_end(known, found);
+}
+
+/* The image to which the disk may have been switched. Borrowed, or NULL. */
+static const char *find_mirror(const KnownLayers *known, const Need *disk)
+{
+        for (size_t i = 0; i + 1 < known->mirrors->n; i += 2)
+                if (str_eq(known->mirrors->items[i], disk->volid) || str_eq(known->mirrors->items[i], disk->path))
+                        return known->mirrors->items[i + 1];
+        return NULL;
+}
+
+/* *ret_missing: the path of a storage for images that is not active here. */
+static int add_trees(Core *c, json_object *args, const char **ret_missing)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+                const char *path = storage_config_get(s, "path");
+
+                if (!s->is_shared || !path || !core_find_usable(c, s->id, NULL))
+                        continue;
+                if (storage_get_status(c, s)->state == STORAGE_ACTIVE)
+                        r = json_push_unique(json_ensure(args, "trees", json_object_new_array), path);
+                else if (s->contents & STORAGED_CONTENT_IMAGES)
+                        *ret_missing = path;
+        }
+        return r;
+}
+
+static int search(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const bool is_patient = json_get_bool(args, "patient", false);
+        const char *missing = NULL;
+        AUTO(freep) char *unsearched = NULL;
+        int r = add_trees(job_get_core(j), args, &missing) ?: str_set(&unsearched, missing);
+
+        if (r < 0)
+                return error_oom(err);
+        r = job_agent_within(j, is_patient ? PATIENT_USEC : QUICK_USEC, "newer-overlay", args, ret, err);
+        json_object_object_del(args, "trees");
+        if (r == -ETIMEDOUT)
+                r = str_set(&unsearched, "the shared storages")
+                            ?: job_agent_within(j, PATIENT_USEC, "newer-overlay", args, ret, err);
+        return r < 0 ? r : json_add_string(*ret, "unsearched", unsearched) < 0 ? error_oom(err) : 0;
+}
+
+/* 0 if its storage can't tell. */
+static uint64_t get_size(Job *j, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { VOLUME_STAT, storage, .is_part = true };
+        AUTO_JSON *row = NULL;
+
+        if (volid && volid_split(volid, storage, &call.volname, NULL) >= 0)
+                (void) job_volume(j, &call, &row, &ignored);
+        return json_get_uint(row, "size", 0);
+}
+
+/* Any file of the same size looks like a copy, such as a backup. So that guess serves only without better evidence. */
+static bool may_have_unknown_copy(const KnownLayers *known)
+{
+        if (known->is_vouched_for)
+                return false;
+        return known->lost_s > 0 && !(known->has_guards_note && known->published_s + PUBLISH_S >= known->lost_s);
+}
+
+/* If its node was publishing until the end, only the last seconds are in doubt, and a quick search will do. */
+static int find_newer(Job *j, const Need *disk, const KnownLayers *known, json_object **ret, struct storaged_error *err)
+{
+        const uint64_t silent_s = known->published_s - MIN(known->published_s, PUBLISH_S);
+        AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format, "mirror", find_mirror(known, disk));
+        int r = json_add_uint(args, "after", known->time_s) ?: json_add_bool01(args, "idle-base", known->are_bases_idle) ?: json_add_uint(args, "written-after", silent_s) ?: json_add_uint(args, "born-after", silent_s) ?: json_add_uint(args, "born-before", may_have_unknown_copy(known) ? known->lost_s + LINGER_S : 0);
+
+        for (size_t i = 0; r >= 0 && i < known->scratch->n; i++)
+                r = json_add_bool01(json_ensure(args, "except", json_object_new_object),
+                                    volid_get_file_name(known->scratch->items[i]), true);
+        r = r < 0 ? error_oom(err) : search(j, args, ret, err);
+        if (r < 0 || is_accounted_for(known, *ret))
+                return r;
+        json_object_object_del(args, "born-after"); /* the file may have been made in advance */
+        /* Without any time to go by, each backup of a device would count as its copy. */
+        if (json_add_bool01(args, "patient", true) < 0 ||
+            (!json_get_uint(*ret, "written", 0) && known->published_s > 0 &&
+             json_add_uint(args, "size", get_size(j, disk->volid)) < 0))
+                return error_oom(err);
+        json_object_put(TAKE(*ret));
+        return search(j, args, ret, err);
+}
+
+/* Whether a guest has the file, by the path of any mount. 1 or 0. */
+static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *file, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+
+        if (strlist_adds(&paths, file) < 0 || mounts_list_aliases(file, &paths) == -ENOMEM)
+                return error_oom(err);
+        VEC_EACH (path, &paths) {
+                AUTO(need_deinit) Need place = { 0 };
+                int r = job_guest_locate(j, *path, &place, err);
+
+                if (r < 0)
+                        return r;
+                if (guest_find_drive(g, *path) || (place.volid && guest_find_need(g, place.volid)))
+                        return 1;
+                INVENTORY_EACH (other, all)
+                        if (!str_eq(other->uuid, g->uuid) &&
+                            (guest_find_drive(other, *path) || (place.volid && guest_find_need(other, place.volid))))
+                                return 1;
+        }
+        return 0;
+}
+
+/* Whether the file lies on a storage for backups, and on none for disks. */
+static bool is_among_backups(const Core *c, const char *file)
+{
+        uint32_t contents = 0;
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const char *top = storage_config_get(c->config->storages[i], "path");
+                const char *rest = top ? str_skip(file, top) : NULL;
+
+                if (rest && (rest[0] == '/' || str_ends_with(top, "/")))
+                        contents |= c->config->storages[i]->contents;
+        }
+        return (contents & STORAGED_CONTENT_BACKUP) && !(contents & STORAGED_CONTENT_IMAGES);
+}
+
+/* Drops backups and other guests' disks from answer["copies"]. A move's mark says which of its volumes counts. */
+static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_object *answer,
+                               struct storaged_error *err)
+{
+        json_object *copies = json_get(answer, "copies");
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        GuestVolumeState state = { 0 };
+        int r = json_count_rows(copies) > 0 ? job_add_recorded_domains(j, &all, err) : 0;
+
+        if (r >= 0 && json_count_rows(copies) > 0 && disk->volid)
+                r = job_guest_volume_state(j, disk->volid, &state, err);
+        for (size_t i = json_count_rows(copies); r >= 0 && i-- > 0;) {
+                const char *file = json_object_get_string(json_get_row(copies, i));
+                const bool is_backup =
+                        is_among_backups(job_get_core(j), file) && !is_among_backups(job_get_core(j), disk->path);
+
+                r = state.is_moving || is_backup ? 1 : is_taken(j, g, &all, file, err);
+                if (r > 0)
+                        (void) json_object_array_del_idx(copies, i, 1);
+        }
+        return MIN(r, 0);
+}
+
+static int refuse_overlay(const char *overlay, const char *slot, const char *node, struct storaged_error *err)
+{
+        return error_set(err, -ENOTUNIQ,
+                         "the overlay %s is newer than disk %s, and may have its last writes: give the guest "
+                         "that overlay with `virsh edit` on node '%s', or remove it if it was merged",
+                         overlay, slot, node);
+}
+
+int newest_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
+                 struct storaged_error *err)
+{
+        const char *mirror = json_get_bool(found, "older-mirror", false) ? NULL : find_mirror(known, disk);
+        const char *copy = mirror ?: json_object_get_string(json_get_row(json_get(found, "copies"), 0));
+        const char *overlay = json_get_string(found, "overlay");
+
+        if (json_get_bool(found, "newer-base", false))
+                return error_set(err, -ENOTUNIQ,
+                                 "the base of %s may have its last writes: if a blockcommit has ended, give the guest "
+                                 "that base with `virsh edit` on node '%s'; otherwise touch the overlay",
+                                 disk->path, node);
+        if (copy)
+                return error_set(
+                        err, -ENOTUNIQ,
+                        "%s may have its last writes: if disk %s has switched to it, give the guest that image "
+                        "with `virsh edit` on node '%s'; otherwise %s",
+                        copy, disk->slot, node, known->override);
+        if (overlay && !json_get_bool(found, "certain", false))
+                return refuse_overlay(overlay, disk->slot, node, err);
+        if (known->is_vouched_for || is_accounted_for(known, found))
+                return 0;
+        if (json_get(found, "unsearched"))
+                return error_set(err, -EIO,
+                                 "an image in %s, which can't be searched, may have its last "
+                                 "writes: repair that storage; or if disk %s has had no snapshot or copy, %s",
+                                 json_get_string(found, "unsearched"), disk->slot, known->override);
+        if (json_get_bool(found, "timeless-base", false) && !is_until_end(known, found))
+                return error_set(err, -ENOTUNIQ,
+                                 "its node was silent, and the base of %s may have its last writes: if a blockcommit "
+                                 "has ended, give the guest that base with `virsh edit` on node '%s'; otherwise %s",
+                                 disk->path, node, known->override);
+        return 0;
+}
+
+int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_object *tops, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (disk, g) {
+                AUTO_JSON *found = NULL;
+                int r;
+
+                if (!need_is_drive(disk) || !need_is_unshared(disk) || !disk->path)
+                        continue;
+                r = find_newer(j, disk, known, &found, err) ?: drop_foreign_copies(j, g, disk, found, err) ?: newest_judge(disk, known, found, job_get_core(j)->node, err);
+                if (r < 0)
+                        return r;
+                if (json_add_string(tops, disk->slot, json_get_string(found, "overlay")) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct storaged_error *err)
+{
+        AUTO_JSON *tops = json_object_new_object();
+        int r = tops ? job_newest_find(j, g, known, tops, err) : error_oom(err);
+
+        if (r < 0)
+                return r;
+        GUEST_EACH_NEED (disk, g)
+                if (json_get(tops, disk->slot))
+                        return refuse_overlay(json_get_string(tops, disk->slot), disk->slot, job_get_core(j)->node,
+                                              err);
+        return 0;
+}
+
+static int check_beside(Job *j, const Need *disk, const KnownLayers *known, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format), *found = NULL;
+        int r;
+
+        if (json_add_uint(args, "after", known->time_s) < 0 ||
+            json_add_bool01(args, "idle-base", known->are_bases_idle) < 0)
+                return error_oom(err);
+        r = job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err);
+        if (r < 0)
+                return r;
+        if (json_get_bool(found, "certain", false))
+                return refuse_overlay(json_get_string(found, "overlay"), disk->slot, job_get_core(j)->node, err);
+        json_object_object_del(found, "overlay"); /* a backup that was interrupted leaves one, too */
+        return newest_judge(disk, known, found, job_get_core(j)->node, err);
+}
+
+int job_newest_check_beside(Job *j, const Guest *g, uint64_t time_s, bool are_bases_idle, struct storaged_error *err)
+{
+        const KnownLayers known = { time_s, .mirrors = &STRLIST_INIT, .are_bases_idle = are_bases_idle };
+        int r = 0;
+
+        GUEST_EACH_NEED (disk, g)
+                if (r >= 0 && need_is_drive(disk) && need_is_unshared(disk) && path_is_local(disk->path) &&
+                    !path_is_device(disk->path))
+                        r = check_beside(j, disk, &known, err);
+        return r;
+}

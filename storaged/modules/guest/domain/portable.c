@@ -1,0 +1,641 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The owner keeps the text that it and the cluster last agreed on. That tells a local edit, which has to be published,
+ * from a definition that is left from an earlier time as the owner, which must not be.
+ */
+#include "modules/guest/domain/portable.h"
+
+#include <ctype.h>
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/nodes/releases.h"
+#include "core/storage/storage.h"
+#include "core/volume/hold.h"
+#include "modules/guest/domain/outdated.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/guest/incidents.h"
+#include "modules/guest/places.h"
+#include "modules/guest/switch.h"
+#include "modules/guest/volumes.h"
+#include "modules/ha-state/store.h"
+#include "wire/image/layer-link.h"
+#include "wire/json-rows.h"
+#include "wire/protocol/guard-protocol.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+#define SNAPSHOTS_PER_FILE_BYTES (2u << 20) /* half a record */
+
+void portable_deinit(Portable *p)
+{
+        domain_deinit(&p->domain);
+        guest_deinit(&p->guest);
+        strlist_deinit(&p->shared);
+}
+
+/* Fills in all but the domain, from the description of its guest. */
+static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+
+        if (guest_from_json(answer, &ret->guest) < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && strlist_adds(&ret->shared, c->config->storages[i]->id) < 0)
+                        return error_oom(err);
+        ret->carries_firmware = releases_are_announced(c);
+        GUEST_EACH_NEED (n, &ret->guest)
+                if (n->is_unresolved && n->is_drive && !n->is_cdrom)
+                        return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
+                                         n->path);
+        return job_guest_add_bases(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
+}
+
+int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = job_outdated_read_checked(j, name, &ret->domain, err);
+
+        if (r >= 0)
+                r = job_guest_domain(j,
+                                     &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
+                                     &answer, err);
+        if (r < 0)
+                return r;
+        if (!answer)
+                return error_set(err, -ESRCH, "guest %s is no longer defined", name);
+        return complete(j, answer, ret, err);
+}
+
+int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_make_args(job_get_core(j)), *answer = NULL;
+        int r;
+
+        ret->domain.is_persistent = true;
+        if (str_set(&ret->domain.xml, xml) < 0 || json_add_string(args, "guest", name) < 0 ||
+            json_add_string(args, "xml", xml) < 0)
+                return error_oom(err);
+        r = job_domain_call(j, "read-event", NULL, args, &answer, err);
+        if (r < 0)
+                return r;
+        return complete(j, answer, ret, err);
+}
+
+/* --- what ties it to its node */
+
+static bool is_shared(const Need *n, const StrList *shared)
+{
+        for (size_t i = 0; i < shared->n; i++)
+                if (volid_is_on(n->volid, shared->items[i]))
+                        return true;
+        return false;
+}
+
+static bool has_shared(const Guest *g, enum need_role role, const StrList *shared)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->role == role && need_is_current(n) && is_shared(n, shared))
+                        return true;
+        return false;
+}
+
+static bool has_default_nvram(const char *xml)
+{
+        return !strstr(xml, "</nvram>") || strstr(xml, "/var/lib/libvirt/qemu/nvram/");
+}
+
+static bool has_default_tpm(const char *xml)
+{
+        const char *backend = strstr(xml, "<backend type='emulator'"),
+                   *end = backend ? strstr(backend, "</tpm>") : NULL;
+
+        return end && !memmem(backend, (size_t) (end - backend), "<source ", strlen("<source "));
+}
+
+bool portable_is_interchangeable(const char *volid)
+{
+        return strstr(volid, ":iso/") || strstr(volid, ":snippets/");
+}
+
+/* The installer's image, typically. On a node that lacks it, the guest starts with an empty drive. */
+static bool is_dispensable(const Need *n)
+{
+        return n->is_cdrom && n->path && path_is_local(n->path) && !path_is_device(n->path) &&
+               (!n->volid || portable_is_interchangeable(n->volid));
+}
+
+/* Firmware, kernels and other files that are only read come from packages, so every node may have them. */
+static int check_need(const Need *n, const StrList *shared, struct storaged_error *err)
+{
+        const char *what = n->volid ?: n->path;
+        bool has_data = n->role == NEED_BACKING || n->role == NEED_DATA_FILE || n->role == NEED_DIRECTORY ||
+                        (n->is_drive && !n->is_readonly);
+
+        if (!need_is_current(n) || is_shared(n, shared) || is_dispensable(n))
+                return 0;
+        if (n->is_cdrom)
+                return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
+                                 n->slot);
+        if (has_data || (n->volid && (n->is_drive || !portable_is_interchangeable(n->volid))))
+                return error_set(err, -EINVAL, "'%s' of its device %s is not on a shared storage: move it to one", what,
+                                 n->slot);
+        return 0;
+}
+
+static bool has_host_device(const char *xml)
+{
+        return strstr(xml, "<hostdev ") || strstr(xml, "<interface type='hostdev'") ||
+               strstr(xml, "<backend type='passthrough'");
+}
+
+static bool has_local_nvram(const Portable *p)
+{
+        const char *xml = p->domain.xml ?: "";
+        bool has_flash =
+                (strstr(xml, " firmware='efi'") || strstr(xml, " type='pflash'")) && !strstr(xml, " stateless='yes'");
+
+        return (has_flash || strstr(xml, "<nvram")) && !has_shared(&p->guest, NEED_NVRAM, &p->shared);
+}
+
+static bool has_local_tpm(const Portable *p)
+{
+        return strstr(p->domain.xml ?: "", "<tpm ") && !has_shared(&p->guest, NEED_TPM, &p->shared);
+}
+
+/* libvirt has formatted the XML, and has escaped the user's texts in it. */
+int portable_check(const Portable *p, struct storaged_error *err)
+{
+        const char *xml = p->domain.xml ?: "";
+
+        if (!p->domain.is_persistent)
+                return error_set(err, -EINVAL, "it is transient: define it with virsh define");
+        if (has_host_device(xml))
+                return error_set(err, -EINVAL, "it uses a device of its host: detach that");
+        if (has_local_nvram(p) && !(p->carries_firmware && has_default_nvram(xml)))
+                return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
+        if (has_local_tpm(p) && !(p->carries_firmware && has_default_tpm(xml)))
+                return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
+        GUEST_EACH_NEED (n, &p->guest)
+                if (check_need(n, &p->shared, err) < 0)
+                        return -EINVAL;
+        return 0;
+}
+
+/* Another node would start the guest all the same, on a file of its own or with blank firmware. Borrowed, or NULL. */
+static const char *find_local_data(const Portable *p)
+{
+        GUEST_EACH_NEED (n, &p->guest)
+                if (need_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
+                    path_is_local(n->path) && !str_skip(n->path, "/dev/disk/by-id/"))
+                        return n->path;
+        if (has_local_nvram(p) && !has_default_nvram(p->domain.xml))
+                return "NVRAM";
+        return has_local_tpm(p) && !has_default_tpm(p->domain.xml) ? "TPM" : NULL;
+}
+
+/* A start does without it. */
+static bool is_optional(const Portable *p, const Need *n)
+{
+        if (n->role == NEED_SCRATCH)
+                return true;
+        return n->is_drive && (!n->is_configured || n->is_optional || (is_dispensable(n) && !is_shared(n, &p->shared)));
+}
+
+static int add_storages(const Portable *p, bool of_optional, StrList *storages)
+{
+        GUEST_EACH_NEED (n, &p->guest) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (n->volid && need_is_current(n) && is_optional(p, n) == of_optional &&
+                    volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage) &&
+                    strlist_adds(storages, storage) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int portable_make_profile(const Portable *p, HaProfile *ret)
+{
+        const char *local = find_local_data(p);
+        int r = add_storages(p, false, &ret->storages);
+        size_t n_required;
+
+        ret->is_known = ret->can_migrate = true;
+        ret->memory = strstr(p->domain.xml ?: "", "<hugepages") ? 0 : p->domain.memory; /* each node checks its pool */
+        GUEST_EACH_NEED (n, &p->guest)
+                if (r >= 0 && n->volid && n->is_configured && need_is_current(n))
+                        r = strlist_adds(&ret->volumes, n->volid);
+        if (r >= 0 && local)
+                r = str_printf(&ret->tie, "'%s' is not on a shared storage: move it to one", local);
+        else if (r >= 0 && has_host_device(p->domain.xml ?: ""))
+                r = str_set(&ret->tie, "it uses a device of its host: detach that");
+        if (r >= 0 && !p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
+                r = strlist_adds(&ret->storages, HA_FIRMWARE_STORAGE);
+        n_required = ret->storages.n;
+        if (r >= 0)
+                r = add_storages(p, true, &ret->storages);
+        ret->n_optional = ret->storages.n - n_required;
+        return r;
+}
+
+/* --- the copy in the cluster */
+
+int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (str_printf(&name, "%s.%s.xml", id, suffix) < 0)
+                return error_oom(err);
+        return record_store_text(&c->paths, RECORD_HA_SYNCED, name, xml, NULL, err);
+}
+
+int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf snapshots = STRBUF_INIT;
+        AUTO_JSON *all = NULL;
+        const Core *c = job_get_core(j);
+        int r = domain_look(c, "etc", name).inode == 0 ? -ESRCH
+                                                       : job_domain_call(j, "domain-read-all", name, NULL, &all, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        JSON_EACH (xml, json_get(all, "snapshots")) {
+                const bool is_last = xml_i + 1 == json_count_rows(json_get(all, "snapshots"));
+                char suffix[32];
+
+                strbuf_adds(&snapshots, json_object_get_string(xml));
+                if (!is_last && snapshots.len < SNAPSHOTS_PER_FILE_BYTES)
+                        continue;
+                (void) snprintf(suffix, sizeof(suffix), is_last ? "snapshots" : "snapshots-%zu", xml_i);
+                r = strbuf_error(&snapshots) < 0 ? error_oom(err)
+                                                 : definition_set_aside(c, id, suffix, snapshots.data, err);
+                if (r < 0)
+                        return r;
+                strbuf_deinit(&snapshots);
+        }
+        return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
+}
+
+/* The guard of its last node may have seen more than storaged has published there. One that is too old sends none. */
+static bool is_news(const Core *c, const GuardNote *note, const HaLastRun *last)
+{
+        return note->status_ns > last->status_ns && (last->status_ns > 0 || releases_are_announced(c));
+}
+
+/* 1 or 0. After the loss of a node, the record calls for the same check. */
+static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLastRun *last, struct storaged_error *err)
+{
+        AUTO(guard_note_deinit) GuardNote note = { 0 };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        char uuid[DOMAIN_UUID_SIZE];
+        int i = HA_NONE, r;
+
+        domain_xml_read_uuid(xml, uuid);
+        r = guard_note_read(job_get_core(j)->paths.root, uuid, &note, err);
+        if (r >= 0 && is_news(job_get_core(j), &note, last))
+                r = job_ha_store_load_one(j, id, &s, &i, err);
+        return r < 0 ? r : i != HA_NONE && s.records[i].lost_s == 0;
+}
+
+/* Once this node has replaced its own definition, it no longer knows more of the last run than the others. */
+static int replace_definition(Job *j, const char *id, const char *name, const char *xml, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        int r = job_ha_profile_read(j, id, &profile, err);
+
+        if (r >= 0)
+                r = has_ended_unseen(j, id, xml, &profile.last, err);
+        if (r > 0 || (r == 0 && str_eq(profile.last.node, job_get_core(j)->node))) {
+                profile.last.has_ended_unseen |= r > 0;
+                free(TAKE(profile.last.node));
+                r = job_ha_profile_write(j, id, &profile, err);
+        }
+        return r < 0 ? r : job_definition_set_aside(j, id, name, err) ?: job_domain_define(j, xml, err);
+}
+
+/* Scripts undefine a guest for a block job. A definition that comes during a snapshot may crash libvirtd. */
+static int define_running(Job *j, const char *name, const char *copy, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const uint64_t status_ns = domain_look(c, "run", name).mtime_ns;
+        AUTO(freep) char *status = domain_read_file(c, "run", name);
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_read(j, name, &d, err);
+
+        if (r < 0 || d.is_persistent)
+                return r;
+        if (domain_look(c, "run", name).mtime_ns != status_ns ||
+            (status && (domain_xml_is_taking_snapshot(status) || strstr(status, "<mirror "))))
+                return error_set(err, -EAGAIN, "guest %s is transient: define it with virsh define", name);
+        r = domain_xml_has_switched(copy, d.xml);
+        return r < 0 ? error_oom(err) : job_domain_define(j, r > 0 ? d.xml : copy, err);
+}
+
+/* While the guest runs here, libvirt knows its disks better than the cluster does. */
+static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        const Paths *paths = &job_get_core(j)->paths;
+        AUTO(freep) char *copy = NULL, *agreed = NULL;
+        AUTO(domain_deinit) Domain domain = { 0 };
+        char uuid[DOMAIN_UUID_SIZE];
+        bool is_new;
+        int r = job_ha_definition_read(j, id, &copy, err)
+                        ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
+
+        if (r < 0 || !copy)
+                return r;
+        r = job_domain_get(j, name, &domain, err);
+        if (r < 0 && r != -ESRCH)
+                return r;
+        domain_xml_read_uuid(copy, uuid);
+        is_new = !domain.is_persistent || !str_eq(copy, agreed);
+        if (is_new)
+                r = domain.is_active && str_eq(domain.uuid, uuid) ? define_running(j, name, copy, err)
+                                                                  : replace_definition(j, id, name, copy, err);
+        if (r >= 0)
+                r = job_domain_restore_history(j, name, copy, is_new, err);
+        return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+}
+
+static bool is_silent(Core *c, const Need *n)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (volid_is_on(n->volid, c->config->storages[i]->id))
+                        return n->is_unresolved ||
+                               storage_get_status(c, c->config->storages[i])->state == STORAGE_UNRESPONSIVE;
+        return n->is_unresolved;
+}
+
+/* libvirt skips an optional medium that is missing, but waits for one on a mount that hangs. So that is ejected. */
+int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        GUEST_EACH_NEED (n, &p->guest) {
+                const bool ejects =
+                        n->is_cdrom && n->is_optional && !p->domain.is_active && is_silent(job_get_core(j), n);
+
+                if (!need_is_current(n) || !n->is_configured ||
+                    (!ejects && (!is_dispensable(n) || n->is_unresolved || is_shared(n, &p->shared))))
+                        continue;
+                if (ejects)
+                        log_warning("guest %s: ejecting %s, whose storage does not answer", name, n->volid ?: n->path);
+                if (json_add_string(json_ensure(args, "slots", json_object_new_object), n->slot,
+                                    ejects ? "eject" : "keep") < 0)
+                        return error_oom(err);
+        }
+        if (!json_get(args, "slots"))
+                return 0;
+        return job_domain_call(j, "domain-make-optional", name, args, NULL, err)
+                       ?: job_domain_read(j, name, &p->domain, err);
+}
+
+typedef struct Published {
+        const char *id;
+        FsSeen seen;
+} Published;
+
+static int look_at_copy(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL, *path = NULL;
+        Published *p = data;
+        int r = record_name(p->id, &name) ?: record_path(&c->paths, RECORD_HA_DEFINITION, name, &path) ?: fs_look(path, &p->seen);
+
+        return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
+}
+
+int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
+{
+        Published copy = { id };
+        int r = profile->last.confirmed_s > 0 ? 0 : job_aside(j, look_at_copy, &copy, err);
+
+        if (r >= 0)
+                *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
+        return r;
+}
+
+/* storaged's own moves and merges leave a mark of their pivot. `from` NULL: the disk itself. */
+static int note_mirror(Job *j, const Need *disk, const char *from, const char *to, StrList *mirrors,
+                       struct storaged_error *err)
+{
+        GuestVolumeState state = { 0 };
+        Holds holds = { 0 };
+        int r = disk->volid ? job_guest_volume_state(j, disk->volid, &state, err) : 0;
+
+        if (r >= 0 && disk->volid && holds_find_here(job_get_core(j), disk->volid, &holds) < 0)
+                return error_oom(err);
+        if (r < 0 || state.is_moving || holds.of[HOLD_SNAPSHOTS].node[0])
+                return r;
+        if (strlist_adds(mirrors, from ?: disk->volid ?: disk->path ?: "") < 0 || strlist_adds(mirrors, to) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+/* With these notes, the next owner can tell the traces of known work from a change that was not published. */
+static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun *before, HaLastRun *ret,
+                     struct storaged_error *err)
+{
+        AUTO(freep) char *status = domain_read_file(job_get_core(j), "run", p->guest.name);
+        int r = str_set(&ret->node, job_get_core(j)->node) < 0 ? error_oom(err) : 0;
+
+        ret->has_block_job = status && strstr(status, "<blockjob ");
+        ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
+        ret->is_taking_snapshot = status && domain_xml_is_taking_snapshot(status);
+        GUEST_EACH_NEED (n, &p->guest) {
+                if (before->confirmed_s > 0 || n->role == NEED_SCRATCH || n->role == NEED_BACKING)
+                        ret->confirmed_s = read_s;
+                if (n->role == NEED_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
+                        return error_oom(err);
+                if (r >= 0 && n->mirror)
+                        r = note_mirror(j, n, NULL, json_get_string(n->mirror, "path") ?: "the target of its block job",
+                                        &ret->mirrors, err);
+        }
+        return r;
+}
+
+static int note_switch(Job *j, const Need *disk, const DomainDisk *defined, const DomainDisk *live, StrList *mirrors,
+                       struct storaged_error *err)
+{
+        bool is_same;
+        int r = 0;
+
+        if (!defined || !live || layer_is_stand_in(live->image))
+                return 0;
+        is_same = str_eq(layer_skip_detour(live->image), layer_skip_detour(defined->image));
+        if (!is_same)
+                r = note_mirror(j, disk, NULL, live->image, mirrors, err);
+        if (r >= 0 && live->mirror)
+                r = note_mirror(j, disk, is_same ? NULL : live->image, live->mirror, mirrors, err);
+        return r;
+}
+
+static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct storaged_error *err)
+{
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
+        AUTO(guard_note_deinit) GuardNote note = { 0 };
+        const Core *c = job_get_core(j);
+        int r = guard_note_read(c->paths.root, p->domain.uuid, &note, err);
+
+        if (r < 0 || !is_news(c, &note, last))
+                return r;
+        if (domain_xml_read_disks(p->domain.xml, &defined) < 0)
+                return error_oom(err);
+        last->status_ns = note.status_ns;
+        last->is_taking_snapshot = note.domain.is_taking_snapshot;
+        strlist_deinit(&last->mirrors);
+        GUEST_EACH_NEED (n, &p->guest)
+                if (r >= 0 && need_is_drive(n))
+                        r = note_switch(j, n, domain_disks_find(&defined, n->slot),
+                                        domain_disks_find(&note.domain, n->slot), &last->mirrors, err);
+        return r;
+}
+
+/* Only a guest that runs confirms its definition: a new owner may rewrite that before it has looked for newer layers.
+ */
+static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed, HaProfile *stored,
+                     struct storaged_error *err)
+{
+        int r = is_changed ? job_definition_get_time(j, id, stored, &stored->last.confirmed_s, err) : 0;
+
+        if (r >= 0)
+                r = take_guards_note(j, p, &stored->last, err);
+        if (r >= 0 && stored->last.mirrors.n == 0 && str_set(&stored->last.node, job_get_core(j)->node) < 0)
+                return error_oom(err);
+        return r;
+}
+
+/*
+ * The profile comes first, because the proofs must cover every storage that the copy names. But what it says of the
+ * last run, such as a job that was about to pivot, has to stay for as long as the old copy does.
+ */
+static int write_copy(Job *j, const char *id, const Portable *p, bool is_changed, const HaProfile *profile,
+                      const HaLastRun *before, struct storaged_error *err)
+{
+        HaProfile first = *profile;
+        int r;
+
+        if (is_changed || !p->domain.is_active)
+                first.last = *before;
+        r = job_ha_profile_write(j, id, &first, err) ?: job_ha_definition_write(j, id, p->domain.xml, err);
+        return r >= 0 && is_changed && p->domain.is_active ? job_ha_profile_write(j, id, profile, err) : r;
+}
+
+static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 }, stored = { 0 };
+        AUTO(portable_deinit) Portable p = { 0 };
+        AUTO(freep) char *agreed = NULL;
+        const Paths *paths = &job_get_core(j)->paths;
+        const uint64_t read_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
+        bool is_changed;
+        int r;
+
+        profile.last.status_ns = domain_look(job_get_core(j), "run", name).mtime_ns;
+        r = job_portable_read(j, name, &p, err);
+        if (r < 0)
+                return r;
+        if (!p.domain.is_persistent)
+                return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
+        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: job_ha_profile_read(j, id, &stored, err);
+        if (r < 0)
+                return r;
+        if (portable_make_profile(&p, &profile) < 0)
+                return error_oom(err);
+        is_changed = agreed && !str_eq(agreed, p.domain.xml);
+        if (p.domain.is_active)
+                r = note_work(j, &p, read_s, &stored.last, &profile.last, err);
+        else
+                r = note_rest(j, id, &p, is_changed, &stored, err);
+        if (r >= 0)
+                r = write_copy(j, id, &p, is_changed, &profile, &stored.last, err) ?: job_domain_publish(j, name, err);
+        if (r < 0 || str_eq(agreed, p.domain.xml))
+                return r;
+        return record_store_text(paths, RECORD_HA_SYNCED, id, p.domain.xml, NULL, err);
+}
+
+/* One for each guest, so that an older definition never overtakes a newer one, and guests don't wait for each other. */
+static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct storaged_error *err)
+{
+        char name[64];
+
+        (void) snprintf(name, sizeof(name), "ha-definition-%s", id);
+        for (char *c = name; *c; c++)
+                *c = isalnum((unsigned char) *c) ? *c : '-';
+        return job_lock(j, name, true, LOCK_WAIT_EXPIRY_USEC, ret, err);
+}
+
+/* 1 if the local definition is unchanged since this node last had the guest, so that the cluster's can only be newer.
+ */
+static int is_leftover(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO(freep) char *agreed = NULL;
+        int r = record_load_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, &agreed, err);
+
+        if (r < 0 || !agreed)
+                return r;
+        return job_domain_read(j, name, &d, err) ?: !d.is_active && str_eq(d.xml, agreed);
+}
+
+int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r = lock_definition(j, id, &lock, err);
+
+        if (r >= 0)
+                r = is_authority ? is_leftover(j, id, name, err) : 1;
+        if (r > 0)
+                r = adopt_copy(j, id, name, err);
+        return r < 0 ? r : publish(j, id, name, err);
+}
+
+int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, r = ha_is_used(job_get_core(j)) ? job_ha_store_load_one(j, name, &s, &i, err) : 0;
+
+        if (r < 0 || i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
+                return r;
+        return job_definition_sync(j, s.policy.resources[i].section->id, name, true, err);
+}
+
+int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
+                                    struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        return lock_definition(j, id, &lock, err) ?: job_domain_publish_firmware(j, uuid, ret_paths, err);
+}
+
+int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err)
+{
+        AUTO(freep) char *copy = NULL;
+        int r = job_ha_definition_read(j, id, &copy, err);
+
+        return r < 0 || !copy ? r : record_store_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+}
+
+int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *copy = NULL, *agreed = NULL;
+        Core *c = job_get_core(j);
+        int r = record_load_text(&c->paths, RECORD_HA_SYNCED, id, &agreed, err);
+
+        if (r >= 0 && agreed)
+                r = job_ha_definition_read(j, id, &copy, err);
+        /* If the cluster's copy has other images by now, the new owner may well have found the right ones. */
+        if (r >= 0 && copy && domain_xml_has_switched(agreed, copy) == 0)
+                incidents_check_takeover(c, name, copy);
+        return r;
+}
+
+void definition_forget(const Core *c, const char *id)
+{
+        (void) record_remove(&c->paths, RECORD_HA_SYNCED, id, NULL, NULL); /* it only costs a little space */
+}

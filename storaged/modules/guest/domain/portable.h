@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Whether a libvirt domain could start on another node, and the copy of its definition that it would start from. */
+#include "modules/guest/domain/domain.h"
+#include "modules/ha-state/report.h"
+#include "wire/guest.h"
+
+/* A domain of this node, with what it needs from the storages. */
+typedef struct Portable {
+        Domain domain;
+        Guest guest;
+        StrList shared;        /* the ids of the shared storages */
+        bool carries_firmware; /* all nodes can take its UEFI variables and TPM state over */
+} Portable;
+
+void portable_deinit(Portable *p);
+/* Fills a zeroed one. -ESRCH: there is no such domain. */
+int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err);
+/* The same for a definition that this node's libvirt does not have. */
+int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret, struct storaged_error *err);
+/* Whether any node's copy of this local volume will do: it is an ISO image or a snippet. */
+bool portable_is_interchangeable(const char *volid);
+/* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. */
+int portable_check(const Portable *p, struct storaged_error *err);
+/* Changes its definition so that it starts on a node that lacks its local ISO images. */
+int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err);
+/* Pure. Fills a zeroed profile. 0 or -ENOMEM. */
+int portable_make_profile(const Portable *p, HaProfile *ret);
+
+/*
+ * For the owner of the HA resource `id`. If another node has changed the cluster's copy since this one last saw it, the
+ * domain is defined from that copy, unless `is_authority`. Then the local definition is copied to the cluster.
+ */
+int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
+/* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
+int job_definition_publish(Job *j, const char *name, struct storaged_error *err);
+/* When the guest is last known to have run with the cluster's copy, in seconds since 1970; 0: there is no copy. */
+int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret,
+                            struct storaged_error *err);
+/* job_domain_publish_firmware() for the owner of the HA resource `id`. */
+int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, StrList *ret_paths,
+                                    struct storaged_error *err);
+/* Keeps a definition that is about to be deleted or replaced on this node, as ID.SUFFIX.xml. */
+int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml,
+                         struct storaged_error *err);
+/* That of the local domain, if there is one; the suffix is its UUID. */
+int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err);
+/* A migration has brought the cluster's copy here, so whatever differs from now on is a local edit. */
+int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err);
+/* This node no longer has the resource. */
+void definition_forget(const Core *c, const char *id);
+/* Before a former owner drops its definition: reports a switch of images that the cluster has never learned of. */
+int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err);

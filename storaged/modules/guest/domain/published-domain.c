@@ -1,0 +1,554 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A record is {"node", "name", "xml", "snapshots"?, "current"?, "checkpoints"?, "firmware"?, "lacks-history"?,
+ * "autostart"?}: see history.h and firmware.h in helpers/guest/libvirt.
+ */
+#include "modules/guest/domain/published-domain.h"
+
+#include <sys/param.h>
+
+#include "base/log.h"
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/nodes/releases.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/lineage.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/ha-state/store.h"
+#include "wire/domain-xml.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+/* The cluster file system takes 1 MiB for a file and 128 MiB in all, and the leases must always fit. */
+#define RECORD_BYTES_MAX (900u << 10)
+#define CLUSTER_BYTES_MAX (48u << 20)
+#define HA_BYTES_MAX (96u << 20) /* of all records, up to which those of HA guests may grow */
+#define GROWTH_STEP (8u << 10)
+#define ARRIVAL_USEC (2 * USEC_PER_SEC)
+#define PERIOD_USEC (60 * USEC_PER_SEC) /* libvirt does not touch the definition for a snapshot or a checkpoint */
+
+/* --- one guest */
+
+static const char *const history[] = { "snapshots", "current", "checkpoints", NULL };
+
+static size_t get_size(json_object *record)
+{
+        return strlen(json_text(record) ?: "");
+}
+
+static void drop_history(json_object *record)
+{
+        if (json_get(record, "snapshots") || json_get(record, "checkpoints"))
+                (void) json_add_bool01(record, "lacks-history", true);
+        for (const char *const *key = history; *key; key++)
+                json_object_object_del(record, *key);
+}
+
+static void make_fit(json_object *record)
+{
+        if (get_size(record) <= RECORD_BYTES_MAX)
+                return;
+        log_warning("guest %s has too many snapshots or checkpoints to take them to another node",
+                    json_get_string(record, "name"));
+        drop_history(record);
+}
+
+/* Adds the snapshots that a migration has taken off the guest, so that they outlive this node meanwhile. */
+static int add_migrating_snapshots(const Core *c, const char *uuid, json_object *record)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+
+        if (json_get(record, "snapshots"))
+                return 0;
+        (void) record_list(&c->paths, RECORD_MIGRATION, &journals, NULL); /* `doctor` reports an unreadable one */
+        VEC_EACH (journal, &journals)
+                if (str_eq(json_get_string(journal->data, "uuid"), uuid))
+                        return json_copy_members(record, json_get(journal->data, "snapshots"), history);
+        return 0;
+}
+
+static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
+                       struct storaged_error *err)
+{
+        int r = job_domain_call(j, "domain-read-all", name, NULL, ret_domain, err);
+
+        if (r < 0)
+                return r;
+        *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
+        if (json_add_uint(*ret_record, "version", record_kinds[RECORD_DOMAIN].version) < 0 ||
+            json_copy_members(*ret_record, *ret_domain, history) < 0 ||
+            json_add_string(*ret_record, "snapshots", json_get_string(*ret_domain, "packed")) < 0)
+                return error_oom(err);
+        if (add_migrating_snapshots(job_get_core(j), json_get_string(*ret_domain, "uuid"), *ret_record) < 0)
+                return error_oom(err);
+        make_fit(*ret_record);
+        return 0;
+}
+
+static int write_if_changed(Job *j, const char *uuid, json_object *record, json_object *old, struct storaged_error *err)
+{
+        return json_object_equal(record, old) ? 0 : job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
+}
+
+static bool is_ours(Job *j, json_object *record)
+{
+        return str_eq(json_get_string(record, "node"), job_get_core(j)->node);
+}
+
+/* A guest may not boot without its firmware's state, so that has the first claim to the room in a record. */
+static int set_firmware(json_object *record, json_object *from, struct storaged_error *err)
+{
+        json_object_object_del(record, "firmware");
+        if (!json_get(from, "firmware"))
+                return 0;
+        if (json_add(record, "firmware", json_object_get(json_get(from, "firmware"))) < 0)
+                return error_oom(err);
+        make_fit(record);
+        return 0;
+}
+
+static bool is_outdated(Job *j, const char *uuid, json_object *record)
+{
+        AUTO(freep) char *text = NULL;
+
+        return record_load_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, uuid, &text, NULL) >= 0 && text &&
+               str_eq(text, json_text(json_get(record, "firmware")));
+}
+
+/*
+ * This node remembers a copy that it has failed to update. Its own files are newer than that copy, even after the guest
+ * has been elsewhere. `record` NULL: the cluster is up to date.
+ */
+static void note_outdated(Job *j, const char *uuid, json_object *record)
+{
+        const Paths *p = &job_get_core(j)->paths;
+
+        if (!json_get(record, "firmware"))
+                (void) record_remove(p, RECORD_HA_SYNCED, uuid, NULL, NULL);
+        else if (!is_outdated(j, uuid, record))
+                (void) record_store_text(p, RECORD_HA_SYNCED, uuid, json_text(json_get(record, "firmware")) ?: "", NULL,
+                                         NULL);
+}
+
+static int write_firmware(Job *j, const char *xml, json_object *record, bool replaces, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("xml", xml);
+
+        if (json_add_bool01(args, "replace", replaces) < 0 ||
+            json_copy_members(args, record, (const char *[]) { "firmware", NULL }) < 0)
+                return error_oom(err);
+        return job_domain_call(j, "write-firmware", NULL, args, NULL, err);
+}
+
+/* An administrator resets the firmware of a stopped guest by deleting its files. `virsh undefine` deletes them, too. */
+static bool may_be_reset(const Core *c, const char *name)
+{
+        return name && domain_look(c, "etc", name).inode != 0 && domain_look(c, "run", name).inode == 0;
+}
+
+/* *ret is also set with -EFBIG. */
+static int read_firmware(Job *j, json_object *record, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        const char *name = json_get_string(record, "name");
+        const bool may_reset = may_be_reset(job_get_core(j), name);
+        int r;
+
+        if (json_copy_members(args, record, (const char *[]) { "xml", "firmware", NULL }) < 0 ||
+            json_add_bool01(args, "may-reset", may_reset) < 0)
+                return error_oom(err);
+        r = job_domain_call(j, "read-firmware", NULL, args, ret, err);
+        if (r >= 0 && may_reset && !may_be_reset(job_get_core(j), name))
+                return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
+        if (r >= 0 && get_size(*ret) > RECORD_BYTES_MAX)
+                return error_set(err, -EFBIG,
+                                 "its UEFI variables and TPM state are too large for the cluster directory: put them "
+                                 "on a shared storage");
+        return r;
+}
+
+static int check_room(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_DOMAIN, &names, err);
+        uint64_t bytes = 0;
+
+        (void) data;
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                AUTO(freep) char *path = NULL;
+                FsSeen seen;
+
+                r = record_path(&c->paths, RECORD_DOMAIN, names.items[i], &path) ?: fs_look(path, &seen);
+                if (r < 0)
+                        return error_set(err, r, "can't read the definition of %s: %s", names.items[i], fs_strerror(r));
+                bytes += seen.bytes;
+        }
+        if (bytes > HA_BYTES_MAX)
+                return error_set(err, -ENOSPC,
+                                 "the copies of libvirt's guests have used up their room in the cluster directory: "
+                                 "delete snapshots or checkpoints");
+        return r;
+}
+
+/* Adding up all records is too slow for each small change. */
+static int check_growth(Job *j, size_t old_size, json_object *record, struct storaged_error *err)
+{
+        return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP ? job_aside(j, check_room, NULL, err) : 0;
+}
+
+int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
+{
+        AUTO_JSON *record = TEXTS("xml", xml), *answer = NULL;
+        int r = record ? read_firmware(j, record, &answer, err) : error_oom(err);
+
+        if (r < 0)
+                return r == -EAGAIN ? 0 : r; /* the guest is writing */
+        return json_get(answer, "firmware") ? check_growth(j, 0, answer, err) : 0;
+}
+
+int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
+{
+        AUTO_JSON *old = NULL, *record = NULL, *answer = NULL;
+        int r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
+
+        if (r < 0 || (!is_ours(j, old) && !is_outdated(j, uuid, old)))
+                return r;
+        r = read_firmware(j, old, &answer, err);
+        JSON_EACH (path, json_get(answer, "paths"))
+                if (strlist_adds(ret_paths, json_object_get_string(path)) < 0)
+                        return error_oom(err);
+        if (json_object_deep_copy(old, &record, NULL) < 0)
+                return error_oom(err);
+        if (r >= 0)
+                r = set_firmware(record, answer, err) ?: check_growth(j, get_size(old), record, err);
+        if (r >= 0)
+                r = write_if_changed(j, uuid, record, old, err);
+        note_outdated(j, uuid, r < 0 ? old : is_ours(j, old) ? NULL : record);
+        return r;
+}
+
+int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
+        int r = read_domain(j, name, &domain, &record, err);
+        const char *uuid = json_get_string(domain, "uuid");
+
+        if (r >= 0)
+                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: set_firmware(record, old, err) ?: check_growth(j, get_size(old), record, err) ?: write_if_changed(j, uuid, record, old, err);
+        if (r != -ENOSPC && r != -EFBIG)
+                return r;
+        log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
+        if (!record)
+                return 0;
+        drop_history(record);
+        (void) write_if_changed(j, uuid, record, old, err); /* else see note_outdated() */
+        return 0;
+}
+
+bool job_domain_lacks_history(Job *j, const char *name, const char *uuid)
+{
+        const Core *c = job_get_core(j);
+        AUTO_JSON *record = NULL;
+
+        if (domain_look_history(c, "snapshot", name).inode != 0 ||
+            domain_look_history(c, "checkpoint", name).inode != 0)
+                (void) job_record_read(j, RECORD_DOMAIN, uuid, &record, &(struct storaged_error) STORAGED_ERROR_INIT);
+        return json_get_bool(record, "lacks-history", false);
+}
+
+int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
+        AUTO_JSON *record = NULL;
+        int r = job_list_ha_domains(j, &under_ha, err) ?: job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
+
+        if (r < 0 || strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
+                return r;
+        return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
+}
+
+/* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */
+int job_domain_restore_history(Job *j, const char *name, const char *xml, bool is_new, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *record = NULL;
+        int r = job_domain_get(j, name, &d, err);
+
+        if (r >= 0)
+                r = job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+        if (r < 0 || !record || (is_ours(j, record) && !is_new))
+                return r;
+        if (!d.is_active && json_get(record, "firmware"))
+                r = write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err);
+        if (r >= 0 && !is_ours(j, record)) /* there may be no room to make it ours */
+                note_outdated(j, d.uuid, record);
+        /* A node that is too old publishes only the definition, so the record may be from before its time. */
+        if (r < 0 || (!str_eq(json_get_string(record, "xml"), xml) && !releases_are_announced(job_get_core(j))))
+                return r;
+        r = job_domain_call(j, d.is_active ? "domain-add-snapshots" : "domain-set-history", name, record, NULL, err);
+        if (r != -EIO)
+                return r;
+        log_warning("%s", err->text);
+        job_log(j, "warning: %s", err->text);
+        return 0;
+}
+
+int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *record = NULL;
+        int r = job_domain_read(j, name, &d, err) ?: job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+        const Member *last = membership_find(job_get_core(j)->members, json_get_string(record, "node") ?: "");
+
+        if (r < 0 || !record || is_ours(j, record) || (last && last->is_online))
+                return r;
+        if (json_get(record, "firmware") && !d.is_active)
+                r = write_firmware(j, d.xml, record, false, err);
+        if (r >= 0 && json_get(record, "snapshots") && str_eq(json_get_string(record, "xml"), d.xml))
+                r = job_domain_call(j, "domain-add-snapshots", name, record, NULL, err);
+        return r == -EIO ? 0 : r;
+}
+
+/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "restored"?, "active",
+ * "bytes"}}, so only changes are read */
+
+void publish_domains_end(Core *c)
+{
+        json_object_put(TAKE(c->published_domains));
+}
+
+typedef struct Round {
+        json_object *before, *after;
+        StrList under_ha;
+        StrList uuids; /* of all records */
+        bool has_read_ha;
+        bool awaits_record; /* that a guest's last node is about to withdraw */
+        uint64_t bytes;     /* of this node's records */
+} Round;
+
+static void round_deinit(Round *round)
+{
+        json_object_put(round->before);
+        json_object_put(round->after);
+        strlist_deinit(&round->under_ha);
+        strlist_deinit(&round->uuids);
+}
+
+static uint64_t get_share(const Core *c)
+{
+        size_t n = 0;
+
+        (void) membership_get_members(c->members, &n);
+        return CLUSTER_BYTES_MAX / (n ?: 1);
+}
+
+/* What `guest recover` needs besides. Without its firmware's state, the record is still worth having. */
+static int add_for_recovery(Job *j, json_object *record, json_object *domain, json_object *old, uint64_t room,
+                            json_object *row, struct storaged_error *err)
+{
+        const char *xml = json_get_string(record, "xml") ?: "";
+        AUTO_JSON *answer = NULL;
+        int r = 0;
+
+        if (json_get_bool(domain, "autostart", false) && json_add_bool01(record, "autostart", true) < 0)
+                return error_oom(err);
+        if (domain_has_firmware_state(xml))
+                r = read_firmware(j, record, &answer, err);
+        if (json_copy_members(row, answer, (const char *[]) { "paths", NULL }) < 0)
+                return error_oom(err);
+        if (r == -EAGAIN) /* the guest is writing, so its files have changed by the next round */
+                return set_firmware(record, is_ours(j, old) ? old : NULL, err);
+        if (r >= 0 && get_size(record) + get_size(answer) <= room)
+                return set_firmware(record, answer, err);
+        if (answer || r < 0)
+                log_warning("guest %s could not be recovered with its UEFI variables and TPM state: %s",
+                            json_get_string(record, "name"), r < 0 ? err->text : "the cluster has no room for them");
+        return job_check_stop(j, err);
+}
+
+static bool is_just_defined(const Core *c, const char *name)
+{
+        return domain_look(c, "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME);
+}
+
+static bool has_same_disks(json_object *record, json_object *old)
+{
+        AUTO(domain_disks_deinit) DomainDisks ours = { 0 }, theirs = { 0 };
+
+        if (domain_xml_read_disks(json_get_string(record, "xml") ?: "", &ours) < 0 ||
+            domain_xml_read_disks(json_get_string(old, "xml") ?: "", &theirs) < 0)
+                return false;
+        VEC_EACH (disk, &ours.all) {
+                const DomainDisk *other = domain_disks_find(&theirs, disk->slot);
+
+                if (!other || !str_eq(other->image, disk->image))
+                        return false;
+        }
+        return true;
+}
+
+/*
+ * 1 if another member defines this UUID with unrelated disks, so that the domain here is a restored copy; else 0. With
+ * an `owner`, only that member counts.
+ */
+static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        const Guest *ours = NULL;
+        int r = job_add_recorded_domains(j, &all, err);
+
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, &all)
+                if (str_eq(g->uuid, uuid) && str_eq(g->node, job_get_core(j)->node))
+                        ours = g;
+        if (!ours) /* it has just been undefined, or nothing shows its disks */
+                return 1;
+        INVENTORY_EACH (g, &all)
+                if (str_eq(g->uuid, uuid) && (!owner || str_eq(g->node, owner)) && !lineage_is_shared(ours, g))
+                        return 1;
+        return 0;
+}
+
+/*
+ * 1 if this node may write the guest's record, else 0. Many nodes may define a guest, also the target of a migration
+ * that then fails, so a mere definition takes nothing over. A start does, and so does a new layer of the same disks:
+ * the hook learns from the record which node has changed them last. A restored copy never does.
+ */
+static int may_write(Job *j, const Round *round, json_object *old, json_object *record, json_object *domain,
+                     struct storaged_error *err)
+{
+        const char *name = json_get_string(record, "name"), *owner = json_get_string(old, "node");
+        int r;
+
+        /* The record is missing for a moment when the real guest migrates. */
+        if (is_ours(j, old) || (!old && !json_get(json_get(round->before, name), "restored")))
+                return 1;
+        if (old && !membership_find(job_get_core(j)->members, owner))
+                return 1;
+        if (old && has_same_disks(record, old))
+                return json_get_bool(domain, "running", false);
+        r = is_restored_copy(j, json_get_string(domain, "uuid"), owner, err);
+        if (r < 0)
+                return r;
+        if (r == 0)
+                return round->before || json_get_bool(domain, "running", false);
+        return json_add_bool01(json_get(round->after, name), "restored", true) < 0 ? error_oom(err) : 0;
+}
+
+/* Returns the size of the record, or 0 if it is not this node's. */
+static int publish_changed(Job *j, Round *round, const char *name, json_object *row, struct storaged_error *err)
+{
+        AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
+        const uint64_t share = get_share(job_get_core(j)), room = share - MIN(round->bytes, share);
+        int r = read_domain(j, name, &domain, &record, err);
+        const char *uuid = json_get_string(domain, "uuid");
+
+        if (r >= 0 && !round->has_read_ha)
+                round->has_read_ha = (r = job_list_ha_domains(j, &round->under_ha, err)) >= 0;
+        if (r < 0 || strlist_has(&round->under_ha, uuid))
+                return r == -ESRCH ? 0 : r;
+        r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
+        if (r >= 0 && !is_ours(j, old) && (json_get(old, "firmware") || json_get(old, "snapshots")) &&
+            is_just_defined(job_get_core(j), name))
+                r = job_domain_inherit(j, name, err);
+        if (json_add_string(row, "uuid", uuid) < 0)
+                return error_oom(err);
+        if (r >= 0)
+                r = may_write(j, round, old, record, domain, err);
+        if (r <= 0)
+                return r;
+        if (get_size(record) > room) {
+                json_object_object_del(row, "uuid");
+                log_warning("the cluster has no room for a copy of the definition of guest %s", name);
+                return is_ours(j, old) ? job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err) : 0;
+        }
+        r = add_for_recovery(j, record, domain, old, room, row, err) ?: write_if_changed(j, uuid, record, old, err);
+        return r ?: (int) get_size(record);
+}
+
+/* Changes with its autostart link, and with the files of its firmware's state that `row` names. */
+static uint64_t look_beside(const Core *c, const char *name, json_object *row)
+{
+        AUTO(freep) char *link = NULL;
+        uint64_t sum = str_printf(&link, "autostart/%s", name) < 0 ? 0 : domain_look(c, "etc", link).inode;
+
+        JSON_EACH (path, json_get(row, "paths")) {
+                FsSeen seen;
+
+                sum += fs_look(json_object_get_string(path), &seen) < 0 ? 0 : seen.inode + seen.mtime_ns;
+        }
+        return sum;
+}
+
+static int publish_one(Job *j, Round *round, const char *name, struct storaged_error *err)
+{
+        const FsSeen seen = domain_look_all(job_get_core(j), name);
+        json_object *known = json_get(round->before, name),
+                    *row = json_ensure(round->after, name, json_object_new_object);
+        const uint64_t beside = look_beside(job_get_core(j), name, known);
+        const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
+        const bool is_withdrawn =
+                json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
+        int bytes = (int) json_get_int(known, "bytes", 0);
+        const bool is_active = domain_look(job_get_core(j), "run", name).inode != 0;
+        /* Then the record becomes this node's, whichever had it. */
+        const bool has_started =
+                is_active && json_get(known, "uuid") && (bytes == 0 || !json_get_bool(known, "active", false));
+
+        if (is_redefined || is_withdrawn || has_started || json_get_uint(known, "beside", 0) != beside)
+                bytes = publish_changed(j, round, name, row, err);
+        else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", "restored", NULL }) < 0)
+                return error_oom(err);
+        if (is_redefined && round->before) /* a snapshot may need volumes of its own */
+                duty_want(job_get_core(j), &definitions_duty, 0);
+        if (bytes < 0)
+                return bytes;
+        round->awaits_record |= bytes == 0 && json_get(row, "uuid") && is_just_defined(job_get_core(j), name);
+        round->bytes += (uint64_t) bytes;
+        if (json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_uint(row, "beside", beside) < 0 ||
+            json_add_bool01(row, "active", is_active) < 0)
+                return error_oom(err);
+        return json_add_int(row, "bytes", bytes) < 0 ? error_oom(err) : 0;
+}
+
+static int list_records(Core *c, void *uuids, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
+        return record_list_names(&c->paths, RECORD_DOMAIN, uuids, err);
+}
+
+static int publish_all(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(round_deinit) Round round = { json_object_get(c->published_domains), json_object_new_object() };
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = round.after ? domain_list_names(c, "etc", &names, err) : error_oom(err);
+
+        (void) data;
+        if (r >= 0 && names.n > 0)
+                r = job_aside(j, list_records, &round.uuids, err);
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                r = publish_one(j, &round, names.items[i], err);
+        if (r < 0)
+                return r;
+        json_object_put(c->published_domains);
+        c->published_domains = TAKE(round.after);
+        if (names.n > 0)
+                duty_want(c, &publish_domains_duty, round.awaits_record ? ARRIVAL_USEC : PERIOD_USEC);
+        return 0;
+}
+
+/* definitions.c wants it whenever a definition has changed. */
+const Duty publish_domains_duty = {
+        .name = "publish",
+        .id = "domains",
+        .run = publish_all,
+        .is_paced = true,
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = 300 * USEC_PER_SEC,
+        .failure = "can't publish the definitions of libvirt's guests",
+};

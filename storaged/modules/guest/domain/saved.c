@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest/domain/saved.h"
+
+#include "base/clock.h"
+#include "core/job/record.h"
+#include "core/volume/state.h"
+#include "wire/json-rows.h"
+#include "wire/json-struct.h"
+
+static const JsonField fields[] = {
+        JSON_TREE(Saved, leases, "leases"),
+        JSON_TREE(Saved, generations, "generations"),
+        JSON_STRINGS(Saved, snapshots, "snapshots"),
+        JSON_UINT(Saved, time, "time", JSON_ALWAYS),
+        JSON_UINT(Saved, time_usec, "time-usec"),
+        JSON_BOOL(Saved, has_run, "has-run", JSON_ALWAYS, JSON_LITERAL),
+        JSON_BOOL(Saved, is_restored, "is-restored", JSON_ALWAYS, JSON_LITERAL),
+        JSON_BOOL(Saved, is_superseded, "is-superseded", JSON_ALWAYS, JSON_LITERAL),
+        JSON_STRINGS(Saved, old_save, "old-save"),
+        JSON_STRING(Saved, managed_name, "managed-name"),
+        JSON_STRING(Saved, boot, "boot"),
+        JSON_UINT(Saved, clock, "clock"),
+        { 0 },
+};
+
+void saved_deinit(Saved *s)
+{
+        json_struct_deinit(fields, s);
+}
+
+int saved_from_json(json_object *note, Saved *ret)
+{
+        int r = json_struct_read(fields, note, ret, NULL);
+
+        ret->is_restored = json_get_bool(note, "is-restored", ret->has_run);
+        ret->exists = r >= 0;
+        return r;
+}
+
+int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_error *err)
+{
+        AUTO_JSON *note = NULL;
+        int r = record_load(&c->paths, RECORD_SAVED_GUEST, uuid, &note, err);
+
+        if (r < 0 || !note)
+                return r;
+        return saved_from_json(note, ret) < 0 ? record_damaged(&c->paths, RECORD_SAVED_GUEST, uuid, err) : 0;
+}
+
+int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error *err)
+{
+        AUTO_JSON *note = json_struct_new(fields, s);
+        int r = note ? record_store(&c->paths, RECORD_SAVED_GUEST, uuid, note, NULL, err) : error_oom(err);
+
+        s->exists |= r >= 0;
+        return r;
+}
+
+/* The id under which the note has the volume, or NULL. */
+static const char *find_id(const Saved *s, const VolumeRecords *v)
+{
+        if (!json_object_is_type(s->leases, json_type_object))
+                return NULL;
+        json_object_object_foreach (s->leases, volid, since) {
+                (void) since;
+                for (size_t i = 0; i < v->n_ids; i++)
+                        if (volid_is_same(volid, v->ids[i].volid))
+                                return volid;
+        }
+        return NULL;
+}
+
+/* 0.3.0 took no lease for a hot-plugged disk. It noted that as 0, and without a generation. */
+static bool is_spoilt(const Saved *s, const char *id)
+{
+        return json_get_uint(s->leases, id, 1) == 0 && json_get(s->generations, id);
+}
+
+static bool covers(const Saved *s, const VolumeRecords *v)
+{
+        const char *id = find_id(s, v);
+
+        return s->time > 0 || (id && (json_get_uint(s->leases, id, 0) > 0 || is_spoilt(s, id)));
+}
+
+static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *node)
+{
+        const Tenure now = volume_get_tenure(v, node);
+        const char *id = find_id(s, v);
+
+        if (now.generation == 0 || (id && json_get_uint(s->leases, id, 0) == 0))
+                return false;
+        if (s->time > 0) /* a generation is the time at which the lease was taken, or later */
+                return s->time_usec > 0 ? now.generation <= s->time_usec : now.since_s <= s->time;
+        return id && json_get_uint(s->leases, id, 0) == now.since_s &&
+               json_get_uint(s->generations, id, now.generation) == now.generation;
+}
+
+/* `virsh managedsave-remove` calls no hook. */
+static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (s->has_run || !s->managed_name)
+                return !s->has_run && with_files;
+        return str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", c->paths.root, s->managed_name) < 0 ||
+               fs_exists(path) != 0;
+}
+
+int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
+
+        for (size_t i = 0; r >= 0 && i < uuids.n; i++) {
+                AUTO(saved_deinit) Saved s = { 0 };
+
+                r = saved_load(c, uuids.items[i], &s, err);
+                if (r >= 0 && is_unchanged(&s, v, c->node) && may_be_restored(c, &s, with_files))
+                        return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
+                                         v->volid, c->node);
+        }
+        return r;
+}
+
+/* --- changes of a volume that keeps its lease */
+
+typedef struct VolumeChange {
+        const char *volid, *except;
+        const char *snapshot; /* VOLUME@NAME; or NULL */
+        bool writes;
+} VolumeChange;
+
+static int set_tenure(Saved *s, const char *volid, Tenure tenure)
+{
+        s->leases = s->leases ?: json_object_new_object();
+        s->generations = s->generations ?: json_object_new_object();
+        return json_add_uint(s->leases, volid, tenure.since_s)
+                       ?: json_add_uint(s->generations, volid, tenure.generation);
+}
+
+/* 1 if the note has changed. */
+static int apply(Saved *s, const VolumeChange *change)
+{
+        const bool is_valid = !s->has_run && !is_spoilt(s, change->volid);
+        size_t i = 0;
+
+        if (s->time == 0 && !json_get(s->leases, change->volid))
+                return 0;
+        while (i < s->snapshots.n && !str_eq(s->snapshots.items[i], change->snapshot))
+                i++;
+        if (i == s->snapshots.n && !is_valid)
+                return 0;
+        if (i == s->snapshots.n)
+                return (change->writes ? set_tenure(s, change->volid, (Tenure) { 0 })
+                                       : strlist_adds(&s->snapshots, change->snapshot))
+                               ?: 1;
+        if (is_valid)
+                return 0;
+        if (!change->writes) /* the name now stands for later data */
+                s->snapshots.items[i][0] = '\0';
+        else if (s->leases) /* the volume is again as it was saved */
+                json_object_object_del(s->leases, change->volid);
+        return 1;
+}
+
+static int note_change(const Core *c, const VolumeChange *change, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
+
+        VEC_EACH (uuid, &uuids) {
+                AUTO(saved_deinit) Saved s = { 0 };
+
+                /* A damaged note refuses its own guest. */
+                if (r < 0 || str_eq(*uuid, change->except) || saved_load(c, *uuid, &s, NULL) < 0)
+                        continue;
+                r = apply(&s, change);
+                if (r != 0)
+                        r = r < 0 ? error_oom(err) : saved_store(c, *uuid, &s, err);
+        }
+        return r;
+}
+
+int saved_note_change(const Core *c, const char *volid, const char *except, struct storaged_error *err)
+{
+        return note_change(c, &(VolumeChange) { volid, except, .writes = true }, err);
+}
+
+int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, bool is_rollback,
+                        struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (str_printf(&name, "%s@%s", volid, snapshot) < 0)
+                return error_oom(err);
+        return note_change(c, &(VolumeChange) { volid, .snapshot = name, .writes = is_rollback }, err);
+}
+
+/* --- events */
+
+int saved_note_save(Saved *s, const char *name, const StrList *fingerprint, uint64_t time_usec)
+{
+        if (s->has_run) {
+                s->is_superseded = false;
+                VEC_EACH (part, fingerprint)
+                        s->is_superseded |= strlist_has(&s->old_save, *part);
+        }
+        json_object_put(TAKE(s->leases));
+        json_object_put(TAKE(s->generations));
+        strlist_deinit(&s->snapshots);
+        s->time = time_usec / USEC_PER_SEC;
+        s->time_usec = time_usec;
+        s->has_run = s->is_restored = false;
+        return str_set(&s->managed_name, fingerprint->n > 0 && !s->is_superseded ? name : NULL);
+}
+
+int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
+{
+        return set_tenure(s, v->volid, volume_get_tenure(v, node));
+}
+
+/* No hook is called if libvirt rejects a restore after `restore begin`, so the start that follows may be a boot. */
+int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
+{
+        bool is_outdated;
+        int r = 0;
+
+        s->is_restored &= !was_booted;
+        is_outdated = !s->is_restored || s->has_run || s->is_superseded;
+        s->has_run = true;
+        strlist_deinit(&s->old_save);
+        /* A guest that was restored paused may save the same bytes again, so then only the time counts. */
+        for (size_t i = 0; r >= 0 && i < fingerprint->n && (i == 0 || is_outdated); i++)
+                r = strlist_adds(&s->old_save, fingerprint->items[i]);
+        return r;
+}
+
+/* --- decisions */
+
+bool saved_keeps(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node)
+{
+        if (!is_managed && s->has_run)
+                return false;
+        if (covers(s, v))
+                return is_unchanged(s, v, node);
+        return is_managed && volume_get_place(v, node) == HELD_HERE; /* the note may have been lost */
+}
+
+enum saved_verdict saved_judge(const Saved *s, bool is_managed, const VolumeRecords *v, const char *node)
+{
+        if (!is_managed && volume_get_place(v, node) == HELD_ELSEWHERE && !volume_get_target(v))
+                return SAVED_ELSEWHERE;
+        if (is_managed && (s->has_run || s->is_superseded))
+                return SAVED_STARTED;
+        return saved_judge_file(s, v, node);
+}
+
+enum saved_verdict saved_judge_file(const Saved *s, const VolumeRecords *v, const char *node)
+{
+        if (!covers(s, v) || v->is_shared_disk)
+                return SAVED_VALID;
+        if (s->has_run && !s->is_restored)
+                return SAVED_BOOTED;
+        return is_unchanged(s, v, node) ? SAVED_VALID : SAVED_RELEASED;
+}

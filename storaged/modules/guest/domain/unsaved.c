@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node with a full disk may be rebooted before anybody makes room, so a file reserves the room for a definition. */
+#include "modules/guest/domain/unsaved.h"
+
+#include <fcntl.h>
+
+#include "base/log.h"
+#include "core/job/duty.h"
+#include "core/job/record.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/last-run.h"
+#include "modules/guest/domain/newest.h"
+#include "modules/guest/domain/outdated.h"
+#include "modules/guest/incidents.h"
+#include "wire/domain-xml.h"
+#include "wire/json-build.h"
+
+#define RESERVE "/libvirt-reserve"
+#define RESERVE_BYTES (1 << 20)
+#define RESERVE_STEP (64 << 10)
+
+/* It takes as much as there is. */
+static int fill_reserve(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+        off_t size;
+
+        (void) data;
+        if (str_printf(&path, "%s" RESERVE, c->paths.lib) < 0)
+                return error_oom(err);
+        fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+        while (size >= 0 && size < RESERVE_BYTES && posix_fallocate(fd, size, RESERVE_STEP) == 0)
+                size += RESERVE_STEP;
+        return 0;
+}
+
+/* Its record has the time of the file: as "matched" if the guest has run on its images, or as "unsaved". */
+static bool is_noted(const Core *c, const char *name, const char *key)
+{
+        AUTO_JSON *record = NULL;
+
+        (void) record_load(&c->paths, RECORD_STORED_DEFINITION, name, &record, NULL);
+        return json_get_uint(record, key, 1) == domain_look(c, "etc", name).mtime_ns;
+}
+
+static void note(const Core *c, const char *name, const char *key, uint64_t mtime_ns)
+{
+        AUTO_JSON *record = json_object_new_object();
+
+        if (mtime_ns > 0 && !is_noted(c, name, key) && json_add_uint(record, key, mtime_ns) >= 0)
+                (void) record_store(&c->paths, RECORD_STORED_DEFINITION, name, record, FENCE_NONE, NULL);
+}
+
+/* A newer file that names an image which the guest never had was edited by hand, and must not be overwritten. */
+static bool may_lag(const Core *c, const char *name)
+{
+        const FsSeen seen = domain_look(c, "etc", name);
+        AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
+        AUTO(domain_disks_deinit) DomainDisks defined = { 0 }, open = { 0 };
+        bool is_same = true;
+
+        if (!stored || !status || domain_xml_read_disks(stored, &defined) < 0 ||
+            domain_xml_read_disks(status, &open) < 0)
+                return false;
+        VEC_EACH (now, &open.all) {
+                const DomainDisk *old = domain_disks_find(&defined, now->slot);
+
+                if (!old || str_eq(old->image, now->image))
+                        continue;
+                if (domain_xml_has_source(status, old->image) || domain_xml_has_source(stored, now->image))
+                        return true;
+                is_same = false;
+        }
+        if (is_same)
+                note(c, name, "matched", seen.mtime_ns);
+        return !is_same && (is_noted(c, name, "matched") || is_noted(c, name, "unsaved"));
+}
+
+static int save_if_outdated(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *stored = NULL, *reserve = NULL;
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *args = NULL;
+        int r = job_outdated_read_checked(j, name, &d, err);
+
+        if (r < 0)
+                return r;
+        stored = domain_read_file(job_get_core(j), "etc", name);
+        if (!stored || !d.is_persistent || domain_xml_has_switched(stored, d.xml) == 0)
+                return 0;
+        if (str_printf(&reserve, "%s" RESERVE, job_get_core(j)->paths.lib) < 0 || !(args = TEXTS("reserve", reserve)))
+                return error_oom(err);
+        outdated_note_switch(job_get_core(j), &d, stored);
+        r = job_domain_call(j, "domain-save", name, args, NULL, err);
+        if (r < 0) {
+                note(job_get_core(j), name, "unsaved", domain_look(job_get_core(j), "etc", name).mtime_ns);
+                return r;
+        }
+        log_warning("guest %s: libvirt had not saved the change of its disks, and has now", name);
+        r = job_outdated_read_checked(j, name, &d, err); /* drops the note */
+        if (r < 0)
+                return r;
+        return job_aside(j, fill_reserve, NULL, err);
+}
+
+static int run(Job *j, void *name, struct storaged_error *err)
+{
+        const FsSeen before = domain_look(job_get_core(j), "run", name);
+        int r = save_if_outdated(j, name, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        return may_lag(job_get_core(j), name) && domain_look(job_get_core(j), "run", name).mtime_ns != before.mtime_ns
+                       ? DUTY_E_AGAIN
+                       : 0;
+}
+
+static const Duty save_duty = {
+        .name = "define",
+        .run = run,
+        .free_data = free,
+        .retry_first_usec = 100 * USEC_PER_MSEC,
+        .retry_max_usec = 5 * USEC_PER_SEC,
+        .failure = "the stored definition of guest %s may name an image that it has left",
+};
+
+/*
+ * Notes on the disk that the guest runs. While a block job writes to a backing file, that file may be newer than the
+ * disk, although the guest has not switched to it.
+ */
+static void note_run(const Core *c, const char *name, const char *status, const SeenRun *seen)
+{
+        const bool is_committing = strstr(status, "<blockjob ") && strstr(status, "commit'");
+        const uint64_t commit_ns = is_committing ? domain_look(c, "etc", name).mtime_ns : 0;
+        AUTO(last_run_deinit) LastRun last = { 0 };
+
+        last_run_load(c, seen->uuid, &last);
+        if (last.outdated.all.n > 0 && (seen->is_saved || last.revert > 0))
+                last_run_clear_images(&last);
+        else if (last.has_run && last.doubted_ns == 0 && (!is_committing || last.commit_ns == commit_ns))
+                return;
+        last.has_run = true;
+        last.doubted_ns = 0;
+        last.commit_ns = commit_ns;
+        (void) last_run_store(c, seen->uuid, &last, NULL); /* after a failure, the next status tries again */
+}
+
+int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
+        char *copy;
+
+        if (!status || domain_xml_read_pid(status) <= 0) /* libvirt also writes a status for a start that is refused */
+                return 0;
+        domain_xml_read_uuid(status, seen->uuid);
+        seen->is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
+        if (stored)
+                note_run(c, name, status, seen);
+        if (duty_has(c, &save_duty, name))
+                return 0;
+        if (!may_lag(c, name))
+                return job_aside(j, fill_reserve, NULL, err);
+        copy = strdup(name);
+        return !copy || duty_add(c, &save_duty, name, copy) == -ENOMEM ? error_oom(err) : 0;
+}
+
+void unsaved_note_end(const Core *c, const SeenRun *seen)
+{
+        AUTO(last_run_deinit) LastRun last = { 0 };
+
+        if (!seen->is_saved)
+                return;
+        last_run_load(c, seen->uuid, &last);
+        last.has_run = false;
+        (void) last_run_store(c, seen->uuid, &last, NULL); /* otherwise the next start searches in vain */
+}
+
+int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(last_run_deinit) LastRun last = { 0 };
+        uint64_t saved_ns;
+        int r;
+
+        last_run_load(c, g->uuid ?: "", &last);
+        if (!last.has_run)
+                return 0;
+        saved_ns = last.doubted_ns ?: domain_look(c, "etc", name).mtime_ns;
+        /* libvirt closes an overlay that it has merged in the second in which it saves the definition. */
+        r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
+        if (r != -ENOTUNIQ)
+                return r;
+        /* An edit that corrects one disk must not end the check of the others. */
+        last.doubted_ns = saved_ns;
+        (void) last_run_store(c, g->uuid, &last, NULL);
+        return r;
+}
+
+void problems_of_unsaved(Problems *list)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (list->use != PROBLEMS_SHOWN)
+                (void) domain_list_names(list->core, "etc", &names, NULL);
+        VEC_EACH (name, &names) {
+                const Problem p = { "DEFINITION_NOT_SAVED", SEVERITY_ERROR, .object = *name,
+                                    .remedy = "make room in /etc/libvirt before you restart libvirtd or this node",
+                                    .alarm.name = GUEST_DATA_ALARM };
+
+                if (duty_has(list->core, &save_duty, *name) && is_noted(list->core, *name, "unsaved"))
+                        problem_add(list, &p, "guest %s has switched images, but libvirt has not saved that", *name);
+        }
+}

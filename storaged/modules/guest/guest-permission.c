@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest/guest-permission.h"
+
+#include "access/access.h"
+#include "api/hidden.h"
+#include "api/request.h"
+#include "modules/guest/inventory.h"
+
+typedef struct Search {
+        Request *request;
+        Privileges any;
+        guest_handler_fn handler;
+        bool is_local;
+        Inventory guests;
+} Search;
+
+static void search_free(Search *s)
+{
+        inventory_deinit(&s->guests);
+        free(s);
+}
+DEFINE_CLEANUP(Search *, search_free)
+
+static int require(const Request *r, Privileges any, const char *id, const char *uuid, struct storaged_error *err)
+{
+        return access_require(r->core, r->user, any, "/vms", hidden_name_guest(r->core, r->user, id, uuid), err);
+}
+
+/* A number is an id, unless it is a libvirt guest's name. Any other word may stand for a guest with another id. */
+static bool is_id(const Request *r, const char *word)
+{
+        const UserConfig *u = access_get_users(r->core);
+
+        return !word[strspn(word, "0123456789")] && !(u && records_find(&u->bindings, word));
+}
+
+int guest_permit(const Request *r, Privileges any, struct storaged_error *err)
+{
+        const char *word = request_get(r, "guest");
+
+        return is_id(r, word) ? require(r, any, word, NULL, err) : 0;
+}
+
+static int read_guests(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Search *s = data;
+
+        (void) ret;
+        return s->is_local ? job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &s->guests, err)
+                           : job_inventory_of_online_nodes(j, request_get(s->request, "guest"), &s->guests, err);
+}
+
+static void on_guests(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(search_freep) Search *s = userdata;
+        const char *name = request_get(s->request, "guest");
+        const Guest *g = inventory_find_named(&s->guests, name);
+
+        (void) reply;
+        if (!err && g && require(s->request, s->any, g->id, access_get_uuid(g), &why) >= 0) {
+                /* The name may soon mean another guest. But the cluster's routes only read, and report namesakes. */
+                s->handler(s->request, s->is_local && g->vmid > 0 ? g->id : name);
+                return;
+        }
+        if (err)
+                why = *err;
+        else if (!g)
+                (void) error_set(&why, -ENOENT, "%s guest '%s': see `pvesm guest list`",
+                                 s->is_local ? "this node has no" : "no online node has a", name);
+        /* Without the privilege on that name, the refusal must not tell whether such a guest exists. */
+        (void) require(s->request, s->any, name, NULL, &why);
+        request_on_reply(s->request, NULL, &why);
+}
+
+void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn handler)
+{
+        const char *name = request_get(r, "guest");
+        Search *s;
+
+        if (str_eq(r->user, ROOT_USER) || is_id(r, name)) { /* guest_permit() has decided */
+                handler(r, name);
+                return;
+        }
+        s = malloc(sizeof(*s));
+        if (!s) {
+                request_fail(r, -ENOMEM, NULL);
+                return;
+        }
+        *s = (Search) { r, any, handler, .is_local = request_get(r, "node") };
+        job_begin(r->core, &(JobSpec) { .name = "find-guest", .id = name, .run = read_guests, .data = s }, on_guests,
+                  s);
+}

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest/guest.h"
+
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/in-use.h"
+#include "modules/guest/overlays.h"
+#include "wire/json-rows.h"
+#include "wire/json-scan.h"
+#include "wire/volname.h"
+
+json_object *guest_to_summary(const Guest *g)
+{
+        AUTO_JSON *o = json_object_new_object();
+
+        if (json_add_uint(o, "vmid", g->vmid) < 0 || json_add_string(o, "node", g->node) < 0 ||
+            json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
+            json_add_string(o, "name", g->name) < 0 || json_add_string(o, "guest", g->vmid > 0 ? NULL : g->id) < 0 ||
+            json_add_string(o, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0)
+                return NULL;
+        return TAKE(o);
+}
+
+static bool needs_storage(const Guest *g, const char *storage)
+{
+        GUEST_EACH_NEED (n, g)
+                if (volid_is_on(n->volid, storage))
+                        return true;
+        return false;
+}
+
+int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows)
+{
+        size_t n_before = json_count_rows(rows);
+        uint64_t last = 0; /* a guest may be seen on two nodes while it migrates */
+
+        INVENTORY_EACH (g, v) {
+                bool is_wanted = storage && (g->vmid > 0 ? g->vmid != last : !json_find_row(rows, "guest", g->id)) &&
+                                 (!node || str_eq(g->node, node)) && needs_storage(g, storage);
+                json_object *summary;
+
+                for (size_t i = 0; is_wanted && g->vmid > 0 && i < n_before; i++)
+                        is_wanted = json_get_uint(json_get_row(rows, i), "vmid", 0) != g->vmid;
+                if (!is_wanted)
+                        continue;
+                summary = rows ? guest_to_summary(g) : NULL;
+                if (!summary || json_push(rows, summary) < 0)
+                        return -ENOMEM;
+                last = g->vmid;
+        }
+        return rows ? 0 : -ENOMEM;
+}
+
+static int compare_vmid(const void *key, const void *guest)
+{
+        uint64_t a = *(const uint64_t *) key, b = ((const Guest *) guest)->vmid;
+
+        return a < b ? -1 : a > b;
+}
+
+const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid)
+{
+        return vmid > 0 && v->guests.n > 0 ? bsearch(&vmid, v->guests.items, v->guests.n, sizeof(Guest), compare_vmid)
+                                           : NULL;
+}
+
+/* --- lists */
+
+int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err)
+{
+        return job_add_recorded_domains(j, ret, err) ?: job_inventory_of_configs(j, NULL, ret, err);
+}
+
+static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        StrBuf *text = job_get_text(j);
+        int r = query ? job_inventory_here(j, query, &v, err) : error_set(err, -ENOMEM, "out of memory");
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        jsonw_array_begin(text);
+        INVENTORY_EACH (g, &v) {
+                AUTO_JSON *row = guest_to_json(g);
+
+                if (!row)
+                        return error_set(err, -ENOMEM, "out of memory");
+                jsonw_tree(text, row);
+        }
+        jsonw_array_end(text);
+        return 0;
+}
+
+void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata)
+{
+        InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: q->name ?: "") + 1);
+
+        if (copy)
+                *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part, .with_others = q->with_others };
+        if (copy && q->volid)
+                copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
+        else if (copy && q->name)
+                copy->name = memcpy(copy + 1, q->name, strlen(q->name) + 1);
+        job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },
+                  fn, userdata);
+}
+
+/* --- the guest of a volume */
+
+/* Those that each of its references accepts: a disk may be the TPM state of a snapshot. */
+static int add_formats(const Guest *g, const char *volid, json_object *use)
+{
+        json_object *names = json_ensure(use, "formats", json_object_new_array);
+        uint32_t formats = UINT32_MAX;
+        int r = names ? 0 : -ENOMEM;
+
+        GUEST_EACH_NEED (n, g) {
+                if (!need_is_on(n, volid))
+                        continue;
+                formats &= need_get_formats(g, n);
+                if (r >= 0 && n->role == NEED_NVRAM)
+                        r = json_add_bool01(use, "needs_file", true);
+                if (r >= 0 && need_rules_out_chains(g, n))
+                        r = json_add_bool01(use, "no_chains", true);
+        }
+        for (uint32_t format = 1; r >= 0 && formats != UINT32_MAX && format <= formats; format <<= 1)
+                if (formats & format)
+                        r = json_push_unique(names, format_to_string(format));
+        return r;
+}
+
+static json_object *make_use(const Guest *g, const char *volid)
+{
+        static const char *const lists[] = { "needs", "disks", "volumes", "open" };
+        const Need *n = guest_find_need(g, volid);
+        AUTO_JSON *use = guest_to_json(g), *row = need_to_json(g, n);
+        bool is_disk = need_is_drive(n), is_in_snapshot = false;
+
+        GUEST_EACH_NEED (other, g)
+                is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && need_is_on(other, volid);
+        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 || add_formats(g, volid, use) < 0 ||
+            (is_in_snapshot && json_add_bool01(use, "is_in_snapshot", true) < 0) ||
+            (is_disk && json_add(use, "disk", TAKE(row)) < 0))
+                return NULL;
+        for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+                json_object_object_del(use, lists[i]);
+        return TAKE(use);
+}
+
+static json_object *make_no_use(void)
+{
+        AUTO_JSON *use = json_object_new_object();
+
+        return json_add_string(use, "owner", guest_owners[GUEST_NONE].name) < 0 ||
+                               json_add_bool01(use, "running", false) < 0
+                       ? NULL
+                       : TAKE(use);
+}
+
+/* Guests share such files, and none of them writes to it. */
+static bool only_reads(const Guest *g, const char *volid)
+{
+        GUEST_EACH_NEED (n, g)
+                if (need_is_on(n, volid) &&
+                    (n->is_attached || (n->role != NEED_HOOK && n->role != NEED_SNIPPET && n->role != NEED_MEDIUM)))
+                        return false;
+        return true;
+}
+
+static int add_follower(const Guest *first, const Guest *g, const char *volid, json_object *use,
+                        struct storaged_error *err)
+{
+        bool is_shared_file = only_reads(first, volid) && only_reads(g, volid);
+
+        if (!is_shared_file || !str_eq(first->node, g->node))
+                return error_set(err, -EBUSY,
+                                 "volume '%s' is used by guest %s on node %s and by guest %s on node %s: %s", volid,
+                                 first->id, first->node, g->id, g->node,
+                                 is_shared_file ? "copy it with `pvesm copy`, and change their configurations"
+                                                : "remove it from one of them");
+        if (g->lock)
+                return error_set(err, -EBUSY, "volume '%s' is also used by guest %s, which is locked (%s)", volid,
+                                 g->id, g->lock);
+        return json_push(json_ensure(use, "followers", json_object_new_array), make_use(g, volid)) < 0
+                       ? error_set(err, -ENOMEM, "out of memory")
+                       : 0;
+}
+
+int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *use = NULL;
+        const Guest *first = NULL;
+        int r = in_use_check(v, volid, IN_USE_MOVE, err);
+
+        INVENTORY_EACH (g, v) {
+                if (r < 0 || g->owner == GUEST_NONE || in_use_judge(g, volid, IN_USE_MOVE, NULL, NULL) == IN_USE_PASS)
+                        continue;
+                if (first) {
+                        r = add_follower(first, g, volid, use, err);
+                } else {
+                        first = g;
+                        use = make_use(g, volid);
+                }
+        }
+        if (r < 0)
+                return r;
+        *ret = first ? TAKE(use) : make_no_use();
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+static int list_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        InventoryQuery q = in_use_get_query(volid, IN_USE_MOVE);
+
+        q.storage = storage;
+        return job_inventory(j, &q, ret, err);
+}
+
+int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        char id[STORAGE_ID_MAX];
+
+        (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(storage ?: volid, ":"), storage ?: volid);
+        return list_for_moves(j, storage, volid, ret, err) ?: job_find_overlays(j, id, ret, err);
+}
+
+int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        int r = list_for_moves(j, NULL, volid, &v, err);
+
+        return r < 0 ? r : guest_find_use(&v, volid, ret, err);
+}

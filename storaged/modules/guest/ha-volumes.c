@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest/ha-volumes.h"
+
+#include "base/macro.h"
+#include "modules/ha-state/identity.h"
+#include "modules/ha-state/report.h"
+#include "modules/ha-state/store.h"
+#include "wire/volname.h"
+
+typedef struct Search {
+        const InventoryQuery *query;
+        const HaStore *store;
+        Inventory *inventory;
+} Search;
+
+static int add_volume(const Search *s, int resource, const char *volid)
+{
+        const HaSection *section = s->store->policy.resources[resource].section;
+        const HaRecord *record = &s->store->records[resource];
+        HaVolume *added;
+
+        if (s->query->volid ? !volid_is_same(volid, s->query->volid) : !volid_is_on(volid, s->query->storage))
+                return 0;
+        if (VEC_PUSH(&s->inventory->ha_volumes, (HaVolume) { 0 }) < 0)
+                return -ENOMEM;
+        added = &s->inventory->ha_volumes.items[s->inventory->ha_volumes.n - 1];
+        added->is_of_unit = section->type == HA_TYPE_UNIT;
+        added->is_changing_nodes = record->state == HA_STATE_MIGRATE || record->state == HA_STATE_RELOCATE ||
+                                   record->state == HA_STATE_FENCE || record->state == HA_STATE_RECOVERY;
+        return str_set(&added->volid, volid) ?: str_set(&added->resource, section->id)
+                ?: str_set(&added->name, ha_resource_get_name(section))
+                ?: str_set(&added->owner, record->owner == HA_NONE ? "" : s->store->policy.nodes[record->owner]);
+}
+
+static int search(Core *c, void *data, struct storaged_error *err)
+{
+        const Search *s = data;
+        int r = 0;
+
+        for (int i = 0; r >= 0 && i < s->store->policy.n_resources; i++) {
+                AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+                const HaSection *section = s->store->policy.resources[i].section;
+                const StrList *volumes = section->type == HA_TYPE_UNIT ? &section->volumes : &profile.volumes;
+
+                if (section->request == HA_REQUEST_IGNORED)
+                        continue;
+                if (section->type != HA_TYPE_UNIT)
+                        r = ha_profile_load(&c->paths, section->id, &profile, err);
+                for (size_t k = 0; r >= 0 && k < volumes->n; k++)
+                        r = add_volume(s, i, volumes->items[k]) < 0 ? error_oom(err) : 0;
+        }
+        return r;
+}
+
+int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore store = { 0 };
+        Search s = { q, &store, v };
+
+        if (!ha_is_used(job_get_core(j)) || !(q->volid ?: q->storage) || q->depth == INVENTORY_PROCESSES ||
+            q->part == INVENTORY_UNDER_LOCK)
+                return 0;
+        return job_ha_store_load(j, &store, err) ?: job_aside(j, search, &s, err);
+}
+
+int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore store = { 0 };
+        int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
+
+        for (int i = 0; r >= 0 && i < store.policy.n_resources; i++) {
+                const HaSection *section = store.policy.resources[i].section;
+                HaUuid uuid = { "" };
+
+                if (section->type != HA_TYPE_UNIT && section->request != HA_REQUEST_IGNORED)
+                        r = job_ha_uuid_read(j, section->id, &uuid, err);
+                if (uuid.text[0] && strlist_adds(uuids, uuid.text) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+/* Only then is the definition changed with the volume, and copied to the cluster. */
+static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
+{
+        INVENTORY_EACH (g, v)
+                if (g->owner == GUEST_LIBVIRT && str_eq(g->name, ha->name) && str_eq(g->node, ha->owner))
+                        return true;
+        return false;
+}
+
+int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
+{
+        VEC_EACH (ha, &v->ha_volumes) {
+                if (intent < IN_USE_FREE || !volid_is_same(ha->volid, volid))
+                        continue;
+                if (intent == IN_USE_FREE || intent == IN_USE_DISCARD)
+                        return error_set(err, -EBUSY,
+                                         "volume '%s' belongs to HA resource %s: detach it, or run `ha-manager remove "
+                                         "%s` first",
+                                         volid, ha->resource, ha->resource);
+                if (ha->is_of_unit)
+                        return error_set(err, -EBUSY,
+                                         "volume '%s' belongs to HA resource %s, and storaged can't edit a unit: set "
+                                         "its state to ignored first, and afterwards change the unit on every node "
+                                         "and its --volumes",
+                                         volid, ha->resource);
+                if (ha->is_changing_nodes || !is_defined_on_owner(v, ha))
+                        return error_set(err, -EBUSY,
+                                         "volume '%s' belongs to HA resource %s, which is changing nodes or whose "
+                                         "node is down: see `ha-manager status`, and try again",
+                                         volid, ha->resource);
+        }
+        return 0;
+}

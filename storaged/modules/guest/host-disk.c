@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Only names in /dev and /sys are read, so a dead disk can't block this. */
+#include "modules/guest/host-disk.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/str.h"
+
+static const char *last_part(const char *absolute)
+{
+        return strrchr(absolute, '/') + 1;
+}
+
+int host_disk_find(const char *root, const char *path, char **name)
+{
+        AUTO(freep) char *link = NULL, *partition = NULL, *slaves = NULL, *device = NULL, *disk = NULL;
+        AUTO(globfree) glob_t below = { 0 };
+
+        if (!str_skip(path, "/dev/"))
+                return 0;
+        if (str_printf(&link, "%s%s", root, path) < 0)
+                return -ENOMEM;
+        device = realpath(link, NULL);
+        if (!device)
+                return 0;
+        if (str_printf(&partition, "%s/sys/class/block/%s/partition", root, last_part(device)) < 0 ||
+            str_printf(&slaves, "%s/sys/block/%s/slaves/*", root, last_part(device)) < 0)
+                return -ENOMEM;
+        disk = realpath(partition, NULL);
+        if (disk) { /* …/sdb/sdb1/partition */
+                *strrchr(disk, '/') = '\0';
+                *strrchr(disk, '/') = '\0';
+                return str_set(name, last_part(disk));
+        }
+        return str_set(name, last_part(glob(slaves, 0, NULL, &below) == 0 ? below.gl_pathv[0] : device));
+}
+
+/* Its first line, or NULL. */
+static char *read_attribute(const char *root, const char *disk, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+        char *text = NULL;
+
+        if (str_printf(&path, "%s/sys/class/block/%s/%s", root, disk, name) >= 0 &&
+            fs_read_file(path, 4096, &text, NULL) >= 0)
+                text[strcspn(text, "\n")] = '\0';
+        return text;
+}
+
+int host_disk_identify(const char *root, const char *path, char **id)
+{
+        AUTO(freep) char *link = NULL, *device = NULL, *disk = NULL, *uuid = NULL, *part = NULL, *wwid = NULL;
+        int r = host_disk_find(root, path, &disk) ?: str_printf(&link, "%s%s", root, path);
+
+        if (r < 0 || !disk || !(device = realpath(link, NULL)))
+                return r;
+        uuid = read_attribute(root, last_part(device), "dm/uuid");
+        if (uuid && !str_skip(uuid, "mpath-"))
+                return uuid[0] ? str_set(id, uuid) : 0;
+        part = read_attribute(root, last_part(device), "partition");
+        wwid = read_attribute(root, disk, "device/wwid") ?: read_attribute(root, disk, "wwid");
+        /* A vendor's own text may be the same for the local disks of all nodes. */
+        return wwid && !str_skip(wwid, "t10.") ? str_printf(id, "%s/%s", wwid, part ?: "0") : 0;
+}

@@ -1,0 +1,612 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The in-use check before the operations of core/volume, under their lock. For a rename, the configurations of the
+ * stopped guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
+ * goes for the size in a <vmid>.conf, if the argument "follow-size" is "try" or "must".
+ */
+#include "modules/guest/in-use.h"
+
+#include "access/access.h"
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/job/task.h"
+#include "core/nodes/running.h"
+#include "core/volume/managed.h"
+#include "core/volume/state.h"
+#include "core/volume/volume-job.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/overlays.h"
+#include "modules/guest/renamed.h"
+#include "modules/guest/switch.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define TURN_WAIT_USEC (120 * USEC_PER_SEC)
+
+typedef struct Checked {
+        VolumeJob *request;
+        char *volid;
+        InventoryQuery query;
+        Inventory guests;
+        VEC(size_t) followers; /* those of `guests` whose configurations follow the volume */
+        VEC(int) locks;
+        json_object *result; /* of the operation; after a rename, the volume's new id */
+        bool is_harmless;    /* only the size in the configurations matters */
+        bool is_noted;       /* renamed.h */
+} Checked;
+
+static void checked_free(void *data)
+{
+        Checked *g = data;
+
+        if (g->is_noted)
+                rename_settle_later(g->request->core, g->volid);
+        inventory_deinit(&g->guests);
+        for (size_t i = 0; i < g->locks.n; i++)
+                closep(&g->locks.items[i]);
+        VEC_DEINIT(&g->locks);
+        VEC_DEINIT(&g->followers);
+        json_object_put(g->result);
+        free(g->volid);
+        free(g);
+}
+
+static bool is_op(const VolumeJob *request, enum volume_op op)
+{
+        return request->op == &volume_ops[op];
+}
+
+static bool is_upload(const VolumeJob *request)
+{
+        return is_op(request, VOLUME_UPLOAD) || is_op(request, VOLUME_PARTIAL_FINISH);
+}
+
+static void report(const VolumeJob *request, const char *line)
+{
+        if (request->task)
+                task_log(request->task, "%s", line);
+        log_info("%s", line);
+}
+
+/* --- changes */
+
+static int prepare_follower(Job *j, Checked *g, const Guest *guest, const Need *n, struct storaged_error *err)
+{
+        int fd = -EBADF, r;
+
+        if (access_require_guest(job_get_core(j), g->request->user, guest, err) < 0)
+                return -EACCES;
+        if (!str_eq(guest->node, job_get_core(j)->node))
+                return error_set(
+                        err, -EBUSY,
+                        "volume '%s' is needed by guest %s (%s) on node %s: run the command there, so that its "
+                        "configuration changes with the volume",
+                        g->volid, guest->id, n->slot, guest->node);
+        if (guest->lock)
+                return error_set(
+                        err, -EBUSY,
+                        "volume '%s' is needed by guest %s (%s) on node %s: the guest is locked (%s); try again "
+                        "when that has ended",
+                        g->volid, guest->id, n->slot, guest->node, guest->lock);
+        r = guest->vmid > 0 ? job_guest_lock(j, guest, &fd, err) : 0;
+        if (fd >= 0 && VEC_PUSH(&g->locks, fd) < 0) {
+                closep(&fd);
+                return error_set(err, -ENOMEM, "out of memory");
+        }
+        if (r >= 0 && VEC_PUSH(&g->followers, (size_t) (guest - g->guests.guests.items)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+static const char *get_size_rule(const VolumeJob *request)
+{
+        return json_get_string(request->args, "follow-size");
+}
+
+static void warn_of_stale_size(const Checked *g, const struct storaged_error *why)
+{
+        AUTO(freep) char *line = NULL;
+
+        if (str_printf(&line, "WARN: the size in the guest's configuration is not updated: %s", why->text) >= 0)
+                report(g->request, line);
+}
+
+/* Scripts resize from any node, and with the storage's privileges alone. They only get a warning. */
+static int judge_stale_size(const Checked *g, const struct storaged_error *why, struct storaged_error *err)
+{
+        if (why->code == -ECANCELED || str_eq(get_size_rule(g->request), "must")) {
+                *err = *why;
+                return why->code;
+        }
+        warn_of_stale_size(g, why);
+        return 0;
+}
+
+static int prepare_size_followers(Job *j, Checked *g, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = 0;
+
+        if (g->is_harmless && job_inventory_of_configs(j, g->volid, &g->guests, &why) < 0)
+                return judge_stale_size(g, &why, err);
+        INVENTORY_EACH (guest, &g->guests) {
+                const Need *n = guest_find_drive(guest, g->volid);
+                const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
+                bool is_ours = s && (s->is_shared || str_eq(guest->node, job_get_core(j)->node));
+
+                if (r >= 0 && n && n->is_configured && !n->pinned && guest->vmid > 0 && is_ours &&
+                    prepare_follower(j, g, guest, n, &why) < 0)
+                        r = judge_stale_size(g, &why, err);
+        }
+        return r;
+}
+
+static bool may_have_chain(const VolumeJob *request)
+{
+        const StorageConfig *s = config_find(request->core->config, request->storage);
+
+        /* Its volumes keep their chains when the property is switched off. */
+        return s && (storage_has_chains(s) || storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY)) &&
+               str_ends_with(request->volname, ".qcow2");
+}
+
+static bool changes_chain(const VolumeJob *request)
+{
+        return may_have_chain(request) && (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
+                                           is_op(request, VOLUME_ROLLBACK) || volume_op_has(request->op, OP_DRY_RUN));
+}
+
+static int check_device_paths(const Checked *g, const StorageConfig *s, struct storaged_error *err)
+{
+        AUTO(freep) char *dir = NULL, *path = NULL;
+
+        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0 ||
+            str_printf(&path, "%s/%s", dir, volid_get_file_name(g->volid)) < 0)
+                return error_oom(err);
+        return in_use_check_paths(&g->guests, g->volid, path, err);
+}
+
+static int check_chain(Job *j, Checked *g, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
+
+        const bool is_device = s->type->naming == STORAGED_NAMING_LVM;
+        AUTO(freep) char *deleted = NULL;
+        int r = is_device && is_op(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
+
+        if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT))
+                return r ?: in_use_check_chain(&g->guests, g->volid, NULL, err);
+        deleted = volid_of_snapshot(g->volid, json_get_string(g->request->args, "snapshot") ?: "");
+        if (!deleted)
+                return error_oom(err);
+        return job_find_overlays_beside(j, g->volid, &g->guests, err)
+                       ?: in_use_check_chain(&g->guests, g->volid, deleted, err);
+}
+
+static int note_rename(Job *j, Checked *g, struct storaged_error *err)
+{
+        AUTO_JSON *guests = json_object_new_array();
+
+        VEC_EACH (i, &g->followers) {
+                Guest bare = g->guests.guests.items[*i];
+
+                bare.needs.n = 0;
+                if (json_push(guests, guest_to_json(&bare)) < 0)
+                        return error_oom(err);
+        }
+        g->is_noted = true;
+        return job_rename_note(j, g->volid, json_get_uint(g->request->args, "vmid", 0), guests, err);
+}
+
+static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory again = { 0 };
+        bool follows = json_get_bool(g->request->args, "update-guest", true);
+        int r = job_check_in_use_locked(j, &g->query, intent, &g->guests, err);
+
+        if (r >= 0 && changes_chain(g->request))
+                r = check_chain(j, g, err);
+        if (r >= 0 && (is_op(g->request, VOLUME_DELETE_SNAPSHOT) || is_op(g->request, VOLUME_CHECK_DELETE_SNAPSHOT)))
+                r = in_use_check_snapshot(&g->guests, g->volid, json_get_string(g->request->args, "snapshot"), err);
+        INVENTORY_EACH (guest, &g->guests) {
+                const Need *n = NULL;
+                enum in_use_verdict verdict = r < 0 ? IN_USE_PASS : in_use_judge(guest, g->volid, intent, &n, err);
+                AUTO(freep) char *line = NULL;
+
+                if (verdict == IN_USE_SWITCH && follows)
+                        r = prepare_follower(j, g, guest, n, err);
+                if (verdict != IN_USE_PASS && json_get_bool(g->request->args, "if-unused", false))
+                        return error_set(err, -EBUSY, "volume '%s' is %s of guest %s: remove it from the guest first",
+                                         g->volid, n->slot, guest->id);
+                if (verdict == IN_USE_WARN &&
+                    str_printf(
+                            &line,
+                            "WARN: guest %s on node %s still has volume '%s' as %s: remove that from its configuration",
+                            guest->id, guest->node, g->volid, n->slot) >= 0)
+                        report(g->request, line);
+        }
+        if (r >= 0 && get_size_rule(g->request))
+                r = prepare_size_followers(j, g, err);
+        /* The task that had the lock may have started the guest. */
+        if (r >= 0 && g->locks.n > 0)
+                r = job_check_in_use_locked(j, &g->query, intent, &again, err);
+        return r >= 0 && intent == IN_USE_RENAME && g->followers.n > 0 ? note_rename(j, g, err) : r;
+}
+
+static enum in_use_intent intent_of(const VolumeJob *request)
+{
+        if (is_op(request, VOLUME_FREE))
+                return IN_USE_FREE;
+        if (volume_op_has(request->op, OP_ENDS_VOLUME))
+                return IN_USE_RENAME;
+        if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
+            is_op(request, VOLUME_RESIZE) || is_op(request, VOLUME_RECLAIM))
+                return IN_USE_CHANGE;
+        return IN_USE_REWRITE;
+}
+
+/* An upload replaces a file of its name, which may be in a guest's drive. It takes no lock. */
+static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = strchr(g->volid, ':') + 1 };
+
+        return job_volume(j, &call, NULL, &ignored) < 0 ? job_check_stop(j, err)
+                                                        : job_check_in_use(j, g->volid, NULL, IN_USE_REWRITE, err);
+}
+
+/* One at a time for each storage, as under its lock, or a script that frees hundreds would start a process for each. */
+static int preview_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
+        AUTO(freep) char *name = NULL;
+        Checked *g = data;
+        int r = str_printf(&name, "guests-%s", g->request->storage) < 0
+                        ? error_set(err, -ENOMEM, "out of memory")
+                        : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
+
+        (void) ret;
+        /* Proxmox VE can't undo what it has done before it calls. On a managed storage, each of its guests has a lease.
+         */
+        if (r >= 0 && json_get_bool(g->request->args, "reclaim", false))
+                r = job_managed_get(j, g->request->storage, err);
+        g->query.trusts_configs = r > 0;
+        return r < 0 ? r : job_inventory(j, &g->query, &g->guests, err);
+}
+
+/* A guest that writes to a snapshot's file has newer data than the volume. A silent node must not prevent a backup. */
+static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Checked *g = data;
+        const VolumeCall list = { VOLUME_LIST_SNAPSHOTS, g->request->storage, g->request->volname };
+        const InventoryQuery q = { INVENTORY_VISIBLE, .volid = g->volid, .trusts_configs = true };
+        AUTO_JSON *snapshots = NULL;
+
+        (void) ret;
+        if (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0)
+                (void) job_inventory(j, &q, &g->guests, &ignored);
+        INVENTORY_EACH (guest, &g->guests)
+                GUEST_EACH_NEED (n, guest)
+                        if (n->is_drive && !n->is_readonly && need_is_on_snapshot_of(n, g->volid) &&
+                            in_use_judge(guest, g->volid, IN_USE_CHANGE, NULL, err) == IN_USE_REFUSE)
+                                return -EBUSY;
+        return job_check_stop(j, err);
+}
+
+/* The repair of a volume group ends its autoactivation. */
+static int check_repair(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const VolumeJob *request = data;
+        const StorageConfig *s = config_find(request->core->config, request->storage);
+        AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code"), "unchecked", "1"), *repairs = NULL;
+        int r;
+
+        (void) ret;
+        if (!s || !s->is_shared || !storage_get_volume_group(s) || json_get(request->args, "unchecked"))
+                return 0;
+        if (json_add_bool01(args, "dry_run", true) < 0)
+                return error_oom(err);
+        r = job_volume(j, &(VolumeCall) { VOLUME_REPAIR, request->storage, .args = args, .is_part = true }, &repairs,
+                       err);
+        return r < 0 || json_count_rows(repairs) == 0 ? r : job_check_boot_in_use(j, request->storage, err);
+}
+
+/* --- leases */
+
+/* A disk is activated only to be written to. What an open file is to a guest of libvirt, only its definition says. */
+static int check_backing(Job *j, const Checked *g, const Inventory *there, const StrList *nodes,
+                         struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory defined = { 0 };
+        int r = there->guests.n > 0 ? job_add_published_guests(j, nodes, &defined, err) : 0;
+
+        INVENTORY_EACH (guest, there) {
+                const Guest *definition = guest->uuid ? inventory_find_named(&defined, guest->uuid) : NULL;
+                const Need *open = guest_find_need(guest, g->volid),
+                           *n = definition ? guest_find_need(definition, g->volid) : open;
+
+                if (r >= 0 && g->request->is_disk && open && open->is_attached && n && n->role == NEED_BACKING)
+                        return error_set(
+                                err, -EBUSY,
+                                "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first",
+                                guest->id, guest->node, g->volid);
+        }
+        return r;
+}
+
+/* A guest that was started without storaged has no lease. Its <vmid>.conf or its node's record says which node to ask.
+ */
+static int check_activation(Job *j, const Checked *g, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory confs = { 0 }, there = { 0 };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const VolumeRecords *records = g->request->records;
+        InventoryQuery q = { INVENTORY_PROCESSES, .volid = g->volid };
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!volume_is_free(records) || records->is_shared_disk)
+                return 0;
+        /* On a managed storage, each running guest with a <vmid>.conf has its leases. */
+        r = job_managed_get(j, g->request->storage, err);
+        if (r == 0)
+                r = job_inventory_of_configs(j, g->volid, &confs, err);
+        if (r >= 0)
+                r = job_running_find_nodes(j, g->volid, &nodes, err);
+        INVENTORY_EACH (guest, &confs) {
+                const Need *n = guest_find_need(guest, g->volid);
+
+                if (r >= 0 && n && need_is_current(n) && need_is_exclusive(n) && !str_eq(guest->node, c->node) &&
+                    !strlist_has(&nodes, guest->node) && strlist_adds(&nodes, guest->node) < 0)
+                        r = error_oom(err);
+        }
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
+                q.node = nodes.items[i];
+                r = job_inventory(j, &q, &there, err);
+        }
+        return r < 0 ? r : in_use_check(&there, g->volid, IN_USE_RELEASE, err) ?: check_backing(j, g, &there, &nodes, err);
+}
+
+/* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */
+static bool is_idle(const Guest *guest)
+{
+        return str_eq(guest->state, "postmigrate") || str_eq(guest->state, "inmigrate");
+}
+
+static int check_handover(Job *j, const Checked *g, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        const char *step = json_get_string(g->request->args, "step");
+        enum ticket_state decision = str_eq(step, "commit")  ? TICKET_COMMITTING
+                                     : str_eq(step, "abort") ? TICKET_ABORTING
+                                                             : TICKET_NONE;
+        int r;
+
+        if (!str_eq(volume_get_leaver(g->request->records, decision), job_get_core(j)->node))
+                return 0;
+        r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err);
+        INVENTORY_EACH (guest, &v)
+                if (r >= 0 && !is_idle(guest) &&
+                    in_use_judge(guest, g->volid, IN_USE_RELEASE, NULL, err) == IN_USE_REFUSE)
+                        r = -EBUSY;
+        return r;
+}
+
+static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Checked *g = data;
+
+        (void) ret;
+        if (is_upload(g->request))
+                return check_upload(j, g, err);
+        if (is_op(g->request, VOLUME_ACTIVATE))
+                return check_activation(j, g, err);
+        if (is_op(g->request, VOLUME_HANDOVER))
+                return check_handover(j, g, err);
+        if (is_op(g->request, VOLUME_DEACTIVATE))
+                return job_check_in_use(j, g->volid, NULL, IN_USE_RELEASE, err);
+        if (g->is_harmless)
+                return prepare_size_followers(j, g, err);
+        return check_change(j, g, intent_of(g->request), err);
+}
+
+/* --- after a rename, or a change of the size */
+
+static int follow_size_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Checked *g = data;
+        const VolumeCall call = { .op = VOLUME_STAT, .storage = g->request->storage, .volname = g->request->volname };
+        AUTO_JSON *stat = NULL;
+        int r;
+
+        (void) ret, (void) err;
+        job_undo(j);
+        r = job_volume(j, &call, &stat, &why);
+        for (size_t i = 0; r >= 0 && i < g->followers.n; i++) {
+                const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
+                const char *volid = guest_find_drive(guest, g->volid)->volid;
+                const GuestSwitch pair = { volid, volid, .size = json_get_uint(stat, "size", 0) };
+
+                r = job_guest_switch_locked(j, guest, &pair, 1, &why);
+        }
+        if (r < 0) /* no failure, or the caller would grow the volume once more */
+                warn_of_stale_size(g, &why);
+        return 0;
+}
+
+static int follow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Checked *g = data;
+        GuestSwitch pair = { .from = g->volid, .to = json_object_get_string(g->result), .with_snapshots = true };
+        VolumeCall call = { .op = VOLUME_PATH, .storage = g->request->storage, .volname = strchr(pair.to, ':') + 1 };
+        AUTO_JSON *path = NULL;
+        int r;
+
+        (void) ret;
+        job_undo(j);
+        r = fault_point("rename.following") ?: job_volume(j, &call, &path, &why);
+        pair.to_path = json_get_string(path, "path");
+        for (size_t i = 0; i < g->followers.n; i++) {
+                const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
+                AUTO(freep) char *line = NULL;
+
+                if (r >= 0)
+                        r = job_guest_switch_locked(j, guest, &pair, 1, &why);
+                if (r < 0)
+                        return error_set(err, r,
+                                         "volume '%s' is now '%s', but guest %s still has the old name: change its "
+                                         "configuration by hand (%s)",
+                                         pair.from, pair.to, guest->id, why.text);
+                if (str_printf(
+                            &line,
+                            is_op(g->request, VOLUME_TEMPLATE)
+                                    ? "WARN: guest %s now has '%s', which can't be written: start clones of it instead"
+                                    : "guest %s now has '%s'",
+                            guest->id, pair.to) >= 0)
+                        report(g->request, line);
+        }
+        g->is_noted = job_rename_forget(j, g->volid, &why) < 0;
+        return 0;
+}
+
+static void on_followed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Checked *g = userdata;
+
+        (void) reply;
+        volume_job_end(g->request, g->result, err);
+}
+
+static void on_changed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Checked *g = userdata;
+        bool is_rename = !get_size_rule(g->request);
+
+        g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for it */
+        g->result = json_object_get(reply->data);
+        if (err || (is_rename && !g->result))
+                on_followed(g, NULL, err);
+        else
+                job_begin(g->request->core,
+                          &(JobSpec) { .name = "follow",
+                                       .id = g->volid,
+                                       .run = is_rename ? follow_run : follow_size_run,
+                                       .data = g },
+                          on_followed, g);
+}
+
+static void on_checked(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Checked *g = userdata;
+
+        (void) reply;
+        if (err) {
+                volume_job_end(g->request, NULL, err);
+                return;
+        }
+        if (g->followers.n > 0)
+                g->request->before_end = on_changed;
+        volume_job_proceed(g->request);
+}
+
+/* --- which operations it concerns */
+
+/* The storage grows a raw device, and takes its snapshots, beneath the guest: nobody else writes to the image. */
+static bool is_harmless(const VolumeJob *request, const StorageConfig *s)
+{
+        struct storaged_volname name;
+
+        if (volname_parse(s->type->naming, request->volname, &name, NULL) < 0)
+                return false;
+        if (name.content == STORAGED_CONTENT_BACKUP) /* no guest runs on one, and they are pruned by the thousand */
+                return true;
+        return intent_of(request) == IN_USE_CHANGE && s->type->naming != STORAGED_NAMING_FILE &&
+               str_eq(name.format, "raw");
+}
+
+static bool is_concerned(const VolumeJob *request)
+{
+        const StorageConfig *s = config_find(request->core->config, request->storage);
+        json_object *args = request->args;
+
+        /* A move has asked the in-use check for its source, and its target is its own. */
+        if (!s || !s->type || request->access.is_move || volume_op_has(request->op, OP_LIVE))
+                return false;
+        /* libvirt does not answer while its hook waits for this. The kernel knows who has a logical volume open. */
+        if (request->is_repeated && storage_get_volume_group(s))
+                return false;
+        if (volume_op_has(request->op, OP_READS))
+                return may_have_chain(request) && !json_get(args, "snapshot");
+        if (is_upload(request))
+                return json_get_string(args, "filename") && !str_eq(json_get_string(args, "content"), "backup");
+        if (is_op(request, VOLUME_ACTIVATE))
+                return s->is_shared && !json_get(args, "snapshot") && !json_get_bool(args, "force", false) &&
+                       !str_eq(json_get_string(args, "mode"), "read-only");
+        if (is_op(request, VOLUME_HANDOVER))
+                return s->is_shared && !str_eq(json_get_string(args, "step"), "prepare");
+        if (is_op(request, VOLUME_DEACTIVATE))
+                return !json_get(args, "snapshot") && !json_get(args, "only_lease") && !json_get(args, "follow");
+        return volume_op_has(request->op, OP_WRITES) &&
+               (!is_harmless(request, s) || (get_size_rule(request) && request->is_check_final));
+}
+
+static Checked *checked_new(VolumeJob *request)
+{
+        Checked *g = calloc(1, sizeof(*g));
+        int r;
+
+        if (!g)
+                return NULL;
+        if (is_upload(request))
+                r = str_printf(&g->volid, "%s:%s/%s", request->storage, json_get_string(request->args, "content") ?: "",
+                               json_get_string(request->args, "filename"));
+        else
+                r = str_printf(&g->volid, "%s:%s", request->storage, request->volname);
+        if (r < 0) {
+                free(g);
+                return NULL;
+        }
+        g->request = request;
+        g->is_harmless =
+                get_size_rule(request) && is_harmless(request, config_find(request->core->config, request->storage));
+        g->query = in_use_get_query(g->volid, intent_of(request));
+        g->query.with_layers |= is_op(request, VOLUME_DELETE_SNAPSHOT) && changes_chain(request);
+        g->query.part = INVENTORY_BEFORE_LOCK;
+        return g;
+}
+
+void check_in_use(VolumeJob *request)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        JobSpec spec = { .name = "check", .run = request->is_check_final ? check_run : preview_run };
+        Checked *g;
+
+        if (is_op(request, VOLUME_REPAIR) && !request->is_check_final) {
+                volume_job_step(request, check_repair, volume_job_proceed);
+                return;
+        }
+        if (!is_concerned(request)) {
+                volume_job_proceed(request);
+                return;
+        }
+        if (!request->checked) {
+                request->checked = checked_new(request);
+                request->checked_free = checked_free;
+        }
+        spec.data = g = request->checked;
+        if (!g) {
+                (void) error_set(&err, -ENOMEM, "out of memory");
+                volume_job_end(request, NULL, &err);
+                return;
+        }
+        spec.id = g->volid;
+        if (volume_op_has(request->op, OP_READS))
+                spec.run = check_source_run;
+        job_begin(request->core, &spec, on_checked, g);
+}

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
+#include "modules/guest/in-use.h"
+
+#include "core/nodes/fenced.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/guest/overlays.h"
+#include "wire/volname.h"
+
+#define SLOT_MAX 160
+
+static const char *describe_slot(const Need *n, char buf[static SLOT_MAX])
+{
+        static const char *const prefixes[NEED_ROLE_MAX] = {
+                [NEED_BACKING] = "backing file of ", [NEED_DATA_FILE] = "data file of "
+        };
+
+        (void) snprintf(buf, SLOT_MAX, "%s%.60s%s%.60s", prefixes[n->role] ?: "", n->slot,
+                        n->is_in_snapshot ? " in snapshot " : "", n->is_in_snapshot ? n->section ?: "" : "");
+        return buf;
+}
+
+static enum in_use_verdict refuse_in_use(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        if (g->is_unasked && g->owner == GUEST_LIBVIRT)
+                (void) error_set(err, -EBUSY,
+                                 "volume '%s' belongs to guest %s (%s), whose node is down: bring node %s back, or "
+                                 "remove it from the cluster",
+                                 volid, g->id, describe_slot(n, slot), g->node);
+        else if (g->is_unasked)
+                (void) error_set(
+                        err, -EBUSY,
+                        "volume '%s' belongs to guest %s (%s) on node %s, which can't be asked whether it runs: "
+                        "bring that node online, fence it, or move the guest's configuration to another node",
+                        volid, g->id, describe_slot(n, slot), g->node);
+        else
+                (void) error_set(
+                        err, -EBUSY,
+                        "volume '%s' is in use by guest %s (%s) on node %s: stop the guest, or detach the volume",
+                        volid, g->id, describe_slot(n, slot), g->node);
+        return IN_USE_REFUSE;
+}
+
+static enum in_use_verdict refuse(const Guest *g, const Need *n, const char *volid, const char *why,
+                                  struct storaged_error *err)
+{
+        char slot[SLOT_MAX];
+
+        (void) error_set(err, -EBUSY, "volume '%s' is needed by guest %s (%s) on node %s: %s", volid, g->id,
+                         describe_slot(n, slot), g->node, why);
+        return IN_USE_REFUSE;
+}
+
+/* Proxmox VE looks it up in the configuration each time, also while the guest runs. */
+static bool is_snippet(const Need *n)
+{
+        return n->role == NEED_HOOK || n->role == NEED_SNIPPET;
+}
+
+static bool is_layer(const Need *n)
+{
+        return n->role == NEED_BACKING || n->role == NEED_DATA_FILE;
+}
+
+/* Why the volume must not vanish or change its content, even though the guest is stopped; or NULL. */
+static const char *why_it_must_stay(const Need *n)
+{
+        if (n->role == NEED_UNKNOWN)
+                return "that line may refer to it in a way that storaged does not understand; remove the reference "
+                       "first";
+        return is_layer(n) ? "stop its guest, then detach it with `qemu-img rebase` or `qemu-img convert`, or remove "
+                             "that disk first"
+                           : NULL;
+}
+
+/* Whether the guest's configuration can be given the volume's new name. */
+static enum in_use_verdict judge_switch(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        bool is_in_conf = n->role == NEED_UNUSED || n->role == NEED_MEMORY || is_snippet(n);
+        AUTO(freep) char *alias = NULL;
+
+        if (why_it_must_stay(n))
+                return refuse(g, n, volid, why_it_must_stay(n), err);
+        if (!n->is_drive && !(g->owner == GUEST_LIBVIRT ? n->role == NEED_NVRAM : is_in_conf))
+                return refuse(g, n, volid, "storaged can't change that reference; remove it first", err);
+        if (n->pinned || g->pinned)
+                return refuse(g, n, volid, n->pinned ?: g->pinned, err);
+        if (g->vmid == 0 || !n->is_configured || volid_is_same(n->volid, volid))
+                return IN_USE_SWITCH;
+        (void) str_printf(&alias, "it knows it as '%s'; use that id", n->volid);
+        return refuse(g, n, volid, alias ?: "it knows it by another id", err);
+}
+
+static enum in_use_verdict judge_move(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && need_is_current(n);
+
+        /* A template is copied first. The old one stays until its clones have followed. */
+        if (n->is_readonly && !n->is_drive && str_skip(volid_get_file_name(volid), "base"))
+                return IN_USE_PASS;
+        if (g->is_unasked)
+                return refuse_in_use(g, n, volid, err);
+        if (is_snippet(n) && !n->is_attached)
+                return judge_switch(g, n, volid, err);
+        if (n->is_drive && g->problem)
+                return refuse(g, n, volid, g->problem, err);
+        if ((need_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
+                return refuse_in_use(g, n, volid, err);
+        return judge_switch(g, n, volid, err);
+}
+
+/* A reader does not mind a copy. */
+static enum in_use_verdict judge_other(const Guest *g, const Need *n, const char *volid, enum in_use_intent intent,
+                                       struct storaged_error *err)
+{
+        if (intent != IN_USE_FREE && intent != IN_USE_DISCARD && !(intent == IN_USE_MOVE && n->is_written))
+                return IN_USE_PASS;
+        (void) error_set(err, -EBUSY, "volume '%s' is held open%s by %s on node %s: close or unmount it first", volid,
+                         n->is_written ? " for writing" : "", g->id, g->node);
+        return IN_USE_REFUSE;
+}
+
+/* Once a snapshot is written to, the layers above it are outdated: a copy or a merge would mix old and new data. */
+static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const Need *n, const char *volid,
+                                                   enum in_use_intent intent, struct storaged_error *err)
+{
+        AUTO(freep) char *why = NULL;
+
+        if (n->is_readonly && intent < IN_USE_FREE)
+                return IN_USE_PASS;
+        (void) str_printf(&why, "its disk is the snapshot %s; %s", volid_get_file_name(n->volid),
+                          n->is_readonly ? "detach that first" : GUEST_LEAVE_SNAPSHOT);
+        return refuse(g, n, volid, why ?: "its disk is a snapshot", err);
+}
+
+static enum in_use_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum in_use_intent intent,
+                                      struct storaged_error *err)
+{
+        const char *why = NULL;
+        char slot[SLOT_MAX];
+
+        if (g->owner == GUEST_NONE)
+                return judge_other(g, n, volid, intent, err);
+        if ((need_is_snapshot_as_drive(n) || (n->is_drive && need_is_on_snapshot_of(n, volid))) &&
+            intent != IN_USE_RELEASE)
+                return judge_snapshot_as_drive(g, n, volid, intent, err);
+        if (intent == IN_USE_MOVE)
+                return judge_move(g, n, volid, err);
+        /* Guests that only read a volume need no lease, and share it. */
+        if (intent == IN_USE_RELEASE && ((n->is_readonly && !need_is_below_overlay(g, n)) || is_snippet(n)))
+                return IN_USE_PASS;
+        if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= IN_USE_FREE))
+                return refuse_in_use(g, n, volid, err);
+        /* Only libvirt knows whether it has saved the guest's memory, or is about to start it. */
+        if (g->owner == GUEST_LIBVIRT && !g->is_running && g->problem && intent > IN_USE_CHANGE)
+                return refuse(g, n, volid, g->problem, err);
+        switch (intent) {
+        case IN_USE_REWRITE:
+                why = is_layer(n) ? why_it_must_stay(n) : NULL;
+                if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED)) /* that memory has caches of the disk */
+                        why = "its saved memory would no longer match the disk: run `virsh managedsave-remove` first";
+                return why ? refuse(g, n, volid, why, err) : IN_USE_PASS;
+        case IN_USE_FREE:
+                /* The id of a linked clone outlives it in its line. While it exists, its storage keeps the template. */
+                why = n->role == NEED_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
+                return why ? refuse(g, n, volid, why, err) : IN_USE_WARN;
+        case IN_USE_RENAME:
+                if (n->role == NEED_CLOUDINIT)
+                        return refuse(g, n, volid, "a cloud-init drive is known by its name; remove the drive first",
+                                      err);
+                return judge_switch(g, n, volid, err);
+        case IN_USE_DISCARD:
+                (void) error_set(err, -EBUSY,
+                                 "guest %s still refers to volume '%s' (%s) on node %s: remove that reference first",
+                                 g->id, volid, describe_slot(n, slot), g->node);
+                return IN_USE_REFUSE;
+        default:
+                return IN_USE_PASS;
+        }
+}
+
+enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent, const Need **ret_need,
+                                 struct storaged_error *err)
+{
+        const Need *first = guest_find_need(g, volid), *gravest = first;
+        enum in_use_verdict verdict = first ? judge_need(g, first, volid, intent, err) : IN_USE_PASS;
+
+        GUEST_EACH_NEED (n, g) {
+                bool is_on = need_is_on(n, volid) || (n->is_drive && need_is_on_snapshot_of(n, volid));
+                enum in_use_verdict other = verdict < IN_USE_REFUSE && n != first && is_on
+                                                    ? judge_need(g, n, volid, intent, err)
+                                                    : IN_USE_PASS;
+
+                if (other > verdict) {
+                        verdict = other;
+                        gravest = n;
+                }
+        }
+        if (ret_need)
+                *ret_need = gravest;
+        return verdict;
+}
+
+static int refuse_overlay(const Need *overlay, const char *volid, struct storaged_error *err)
+{
+        return error_set(err, -EBUSY,
+                         "the image %s is built on volume '%s': stop its guest, then detach it with `qemu-img rebase` "
+                         "or `qemu-img convert`, or remove it first",
+                         overlay->slot, volid);
+}
+
+/* Whether both names begin with the same vm-VMID-. */
+static bool is_sibling(const char *a, const char *b)
+{
+        const char *name = volid_get_file_name(a),
+                   *end = str_skip(name, "vm-") ? strchr(name + strlen("vm-"), '-') : NULL;
+
+        return b && end && strncmp(name, volid_get_file_name(b), (size_t) (end + 1 - name)) == 0;
+}
+
+/*
+ * libvirt attaches a disk without asking storaged, so what a node has published may lack the newest disks of its
+ * guests. A volume that no guest is known to have may be one of those, if it was made for such a guest.
+ */
+static int check_unpublished(const Inventory *v, const char *volid, struct storaged_error *err)
+{
+        if (inventory_has_guest_with(v, volid))
+                return 0;
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))
+                                return error_set(err, -EBUSY,
+                                                 "volume '%s' may be a new disk of guest %s on node %s, which can't be "
+                                                 "asked: bring that node and its storaged back, or fence it",
+                                                 volid, g->id, g->node);
+        return 0;
+}
+
+int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
+{
+        const Need *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
+        bool is_mirrored = false;
+
+        /* The guests first: they explain what their swtpm or loop device has open. */
+        INVENTORY_EACH (g, v) {
+                const Need *n = NULL;
+
+                if (g->owner != GUEST_NONE && in_use_judge(g, volid, intent, &n, err) == IN_USE_REFUSE)
+                        return -EBUSY;
+                is_mirrored |= intent == IN_USE_MOVE && n && n->is_drive && n->is_attached;
+        }
+        /* libvirt's lock manager holds the disks of a running guest open for writing. */
+        INVENTORY_EACH (g, v)
+                if (g->owner == GUEST_NONE && !is_mirrored &&
+                    in_use_judge(g, volid, intent, NULL, err) == IN_USE_REFUSE)
+                        return -EBUSY;
+        if (intent != IN_USE_RELEASE && check_unpublished(v, volid, err) < 0)
+                return -EBUSY;
+        return overlay ? refuse_overlay(overlay, volid, err) : ha_volumes_check(v, volid, intent, err);
+}
+
+/* The storage relinks the files of its own chain, but not the image through which a disk enters that chain. */
+static bool enters_chain(const Guest *g, const Need *n, const char *volid)
+{
+        for (const Need *above = g->needs.items; above < n; above++)
+                if (str_eq(above->slot, n->slot) && (need_is_on(above, volid) || need_is_on_snapshot_of(above, volid)))
+                        return false;
+        return n->role == NEED_BACKING && !n->is_attached;
+}
+
+int in_use_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err)
+{
+        const Need *overlay = deleted ? overlays_get(v, deleted) : NULL;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g) {
+                        const char *why = NULL;
+
+                        if (n->has_fixed_chain && need_is_on(n, volid))
+                                why = "its definition would still list the old layers: remove the disk's "
+                                      "<backingStore> "
+                                      "with `virsh edit` first";
+                        else if (deleted && need_is_on(n, deleted) && n->is_drive)
+                                why = "that snapshot is its disk: detach it first";
+                        else if (deleted && need_is_on(n, deleted) && enters_chain(g, n, volid))
+                                why = why_it_must_stay(n);
+                        if (why) {
+                                (void) refuse(g, n, volid, why, err);
+                                return -EBUSY;
+                        }
+                }
+        return overlay ? refuse_overlay(overlay, volid, err) : 0;
+}
+
+int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (g->owner == GUEST_LIBVIRT && n->is_in_snapshot && str_eq(n->section, name) &&
+                            need_is_on(n, volid)) {
+                                (void) refuse(g, n, volid,
+                                              "that snapshot is libvirt's; remove it with `virsh snapshot-delete`",
+                                              err);
+                                return -EBUSY;
+                        }
+        return 0;
+}
+
+int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g)
+                        if (need_is_drive(n) && need_is_on(n, volid) && n->path && !str_eq(n->path, path))
+                                return error_set(
+                                        err, -EBUSY,
+                                        "guest %s would not find a snapshot beside %s: change its disk to %s first",
+                                        g->id, n->path, path);
+        return 0;
+}
+
+/* Only a move pays for a look at all storages: a script may free thousands of volumes. */
+static int add_overlays(Job *j, const char *volid, enum in_use_intent intent, Inventory *v, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        if (intent <= IN_USE_CHANGE || volid_split(volid, storage, &volname, NULL) < 0)
+                return 0;
+        return intent < IN_USE_MOVE ? job_find_overlays_beside(j, volid, v, err)
+                                    : job_find_overlays(j, storage, v, err);
+}
+
+static int read_fenced(Core *c, void *nodes, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, nodes, err);
+}
+
+/* A node that is cut off the storage can't use the volume, whatever runs there. */
+static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO_JSON *fenced = NULL;
+
+        INVENTORY_EACH (g, v) {
+                int r = storage && g->is_unasked && !fenced ? job_aside(j, read_fenced, &fenced, err) : 0;
+
+                if (r < 0)
+                        return r;
+                if (fenced && json_get_bool(fenced_get_row(fenced, g->node, storage), "fenced", false))
+                        g->is_unasked = false;
+        }
+        return 0;
+}
+
+InventoryQuery in_use_get_query(const char *volid, enum in_use_intent intent)
+{
+        static const enum inventory_depth depths[] = {
+                [IN_USE_RELEASE] = INVENTORY_PROCESSES, [IN_USE_CHANGE] = INVENTORY_VISIBLE,
+                [IN_USE_REWRITE] = INVENTORY_VISIBLE,   [IN_USE_FREE] = INVENTORY_VISIBLE,
+                [IN_USE_RENAME] = INVENTORY_ALL,        [IN_USE_MOVE] = INVENTORY_ALL,
+                [IN_USE_DISCARD] = INVENTORY_ALL,
+        };
+
+        return (InventoryQuery) { depths[intent], .with_layers = intent > IN_USE_CHANGE, .volid = volid,
+                                  .with_others = intent == IN_USE_FREE || intent >= IN_USE_MOVE };
+}
+
+int job_check_in_use(Job *j, const char *volid, const char *node, enum in_use_intent intent, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        InventoryQuery q = in_use_get_query(volid, intent);
+        int r;
+
+        q.node = intent == IN_USE_RELEASE ? job_get_core(j)->node : node;
+        r = job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err) ?: add_overlays(j, volid, intent, &v, err);
+        return r < 0 ? r : in_use_check(&v, volid, intent, err);
+}
+
+/* A command line is outdated after a disk was unplugged or moved: it counts only if libvirt has not described the
+ * guest. */
+static bool is_described(const Inventory *v, const Guest *process)
+{
+        INVENTORY_EACH (g, v)
+                if (g->owner == GUEST_LIBVIRT && g->is_running && str_eq(g->node, process->node) &&
+                    str_eq(g->uuid, process->uuid))
+                        return true;
+        return false;
+}
+
+int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_intent intent, Inventory *v,
+                            struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory rest = { 0 };
+        InventoryQuery q = *query;
+        const char *volid = q.volid;
+        int r;
+
+        q.part = INVENTORY_UNDER_LOCK;
+        r = job_inventory(j, &q, &rest, err);
+        INVENTORY_EACH (g, &rest) {
+                const Need *n = guest_find_need(g, volid);
+
+                if (r >= 0 && n && !(n->role == NEED_ARGUMENT && is_described(v, g)) && inventory_add(v, g) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
+        }
+        if (r >= 0)
+                r = trust_fences(j, volid, v, err) ?: add_overlays(j, volid, intent, v, err);
+        return r < 0 ? r : in_use_check(v, volid, intent, err);
+}

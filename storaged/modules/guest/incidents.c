@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Nothing shows when the damage is repaired, so an incident is a problem for an hour. The log keeps it for longer. */
+#include "modules/guest/incidents.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "modules/guest/domain/domain.h"
+#include "wire/domain-xml.h"
+
+#define REPORT_USEC (3600 * USEC_PER_SEC)
+
+typedef struct Incident {
+        struct Incident *next;
+        const char *code, *remedy;
+        char guest[256], summary[1024];
+        uint64_t end_usec;
+} Incident;
+
+static void add(Core *c, const char *guest, const Incident *incident)
+{
+        Incident *copy = malloc(sizeof(*copy));
+
+        log_error("%s: %s", incident->summary, incident->remedy);
+        if (!copy)
+                return;
+        *copy = *incident;
+        (void) snprintf(copy->guest, sizeof(copy->guest), "%s", guest);
+        copy->end_usec = now_usec() + REPORT_USEC;
+        copy->next = c->incidents;
+        c->incidents = copy;
+}
+
+static bool is_reported(const Core *c, const char *summary)
+{
+        for (const Incident *i = c->incidents; i && now_usec() < i->end_usec; i = i->next)
+                if (str_eq(i->summary, summary))
+                        return true;
+        return false;
+}
+
+void incidents_note_double_run(Core *c, const char *guest, const char *other_node)
+{
+        Incident incident = { .code = "GUEST_RAN_TWICE",
+                              .remedy = "check the guest's file systems, and migrate with `pvesm guest migrate`" };
+
+        (void) snprintf(incident.summary, sizeof(incident.summary),
+                        "guest %s has run on both '%s' and '%s' after a failed migration", guest, other_node, c->node);
+        if (!is_reported(c, incident.summary))
+                add(c, guest, &incident);
+}
+
+void incidents_check_takeover(Core *c, const char *guest, const char *recorded)
+{
+        AUTO(domain_disks_deinit) DomainDisks ours = { 0 }, theirs = { 0 };
+        AUTO(freep) char *own = domain_read_file(c, "etc", guest);
+
+        if (!own || !recorded || domain_xml_read_disks(own, &ours) < 0 ||
+            domain_xml_read_disks(recorded, &theirs) < 0 || !str_eq(ours.uuid, theirs.uuid))
+                return;
+        VEC_EACH (disk, &ours.all) {
+                const DomainDisk *other = domain_disks_find(&theirs, disk->slot);
+                Incident incident = { .code = "GUEST_WRITES_LEFT_BEHIND",
+                                      .remedy = "keep that image, and copy any missing data from it" };
+
+                if (!other || str_eq(disk->image, other->image))
+                        continue;
+                (void) snprintf(incident.summary, sizeof(incident.summary),
+                                "guest %s was taken over from node '%s' without %s, which may have its last writes",
+                                guest, c->node, disk->image);
+                if (!is_reported(c, incident.summary))
+                        add(c, guest, &incident);
+        }
+}
+
+void incidents_report(Problems *list)
+{
+        for (const Incident *i = list->core->incidents; i && now_usec() < i->end_usec; i = i->next) {
+                const Problem p = { i->code, SEVERITY_ERROR, .object = i->guest, .remedy = i->remedy,
+                                    .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
+
+                problem_add(list, &p, "%s", i->summary);
+        }
+}
+
+void incidents_end(Core *c)
+{
+        while (c->incidents) {
+                Incident *first = c->incidents;
+
+                c->incidents = first->next;
+                free(first);
+        }
+}

@@ -1,0 +1,399 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The inventory of the cluster. Every node that can reach the storage is asked, because a guest need not have a lease.
+ */
+#include "modules/guest/inventory.h"
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/nodes/everywhere.h"
+#include "core/nodes/releases.h"
+#include "core/nodes/running.h"
+#include "modules/guest/configs.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/ha-volumes.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+const char *const inventory_depths[] = {
+        [INVENTORY_PROCESSES] = "processes", [INVENTORY_VISIBLE] = "visible", [INVENTORY_ALL] = "all", NULL
+};
+
+const char *const inventory_parts[] = {
+        [INVENTORY_WHOLE] = "all", [INVENTORY_BEFORE_LOCK] = "libvirt", [INVENTORY_UNDER_LOCK] = "others", NULL
+};
+
+void inventory_deinit(Inventory *v)
+{
+        INVENTORY_EACH (g, v)
+                guest_deinit(g);
+        VEC_DEINIT(&v->guests);
+        for (size_t i = 0; i < v->overlays.n; i++)
+                need_deinit(&v->overlays.items[i]);
+        VEC_DEINIT(&v->overlays);
+        VEC_EACH (ha, &v->ha_volumes) {
+                free(ha->volid);
+                free(ha->resource);
+                free(ha->name);
+                free(ha->owner);
+        }
+        VEC_DEINIT(&v->ha_volumes);
+}
+
+int inventory_add(Inventory *v, Guest *g)
+{
+        int r = VEC_PUSH(&v->guests, *g);
+
+        if (r >= 0)
+                *g = (Guest) { 0 };
+        return r;
+}
+
+bool inventory_has_guest_with(const Inventory *v, const char *volid)
+{
+        INVENTORY_EACH (g, v)
+                if (g->owner != GUEST_NONE && guest_find_need(g, volid))
+                        return true;
+        return false;
+}
+
+int inventory_add_json(Inventory *v, json_object *guests)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(guests); i++) {
+                AUTO(guest_deinit) Guest g = { 0 };
+
+                r = guest_from_json(json_get_row(guests, i), &g);
+                if (r >= 0 && !g.id)
+                        r = guest_set_id(&g);
+                if (r >= 0)
+                        r = inventory_add(v, &g);
+        }
+        return r;
+}
+
+bool inventory_has_file(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+}
+
+const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node)
+{
+        const Guest *found = NULL;
+
+        INVENTORY_EACH (g, v)
+                GUEST_EACH_NEED (n, g) {
+                        if (!n->is_configured || (node && !str_eq(g->node, node)) || !need_is_on(n, volid))
+                                continue;
+                        if (n->is_drive && need_is_current(n))
+                                return g;
+                        found = found ?: g;
+                }
+        return found;
+}
+
+const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node)
+{
+        INVENTORY_EACH (g, v) {
+                const Need *n = !node || str_eq(g->node, node) ? guest_find_need(g, volid) : NULL;
+
+                if (n && need_is_in_use(g, n))
+                        return g;
+        }
+        return NULL;
+}
+
+const Guest *inventory_find_named(const Inventory *v, const char *name)
+{
+        const Guest *by_id = NULL, *by_name = NULL;
+
+        INVENTORY_EACH (g, v) {
+                if (str_eq(g->id, name) && !(by_id && by_id->is_running))
+                        by_id = g;
+                if (guest_has_name(g, name) && !(by_name && by_name->is_running))
+                        by_name = g;
+        }
+        return by_id ?: by_name;
+}
+
+/* Only a guest's own node can tell which volume a path is. */
+static void mark_unasked(Guest *g)
+{
+        g->is_unasked = true;
+        GUEST_EACH_NEED (n, g)
+                if (!n->volid)
+                        n->role = NEED_UNKNOWN;
+}
+
+int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct storaged_error *err)
+{
+        size_t first = ret->guests.n;
+        int r = job_read_configs_naming(j, NULL, volid, ret, err);
+
+        for (size_t i = first; i < ret->guests.n; i++)
+                mark_unasked(&ret->guests.items[i]);
+        return r;
+}
+
+/* --- other nodes */
+
+typedef struct Asking {
+        const InventoryQuery *query;
+        StrList nodes;     /* still to be asked */
+        StrList answered;  /* including this node */
+        StrList unsure;    /* their cluster file system hangs or is down, so they know only what runs there */
+        StrList absent;    /* members that don't have the storage */
+        Inventory running; /* from the records of online nodes that are silent */
+        bool is_shared;
+} Asking;
+
+static void asking_deinit(Asking *a)
+{
+        strlist_deinit(&a->nodes);
+        strlist_deinit(&a->answered);
+        strlist_deinit(&a->absent);
+        strlist_deinit(&a->unsure);
+        inventory_deinit(&a->running);
+}
+
+static int choose_nodes(const Core *c, Asking *a)
+{
+        const InventoryQuery *q = a->query;
+        char id[STORAGE_ID_MAX] = "";
+        const char *volname;
+        const StorageConfig *s;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = strlist_adds(&a->answered, c->node);
+
+        if (q->volid)
+                (void) volid_split(q->volid, id, &volname, NULL);
+        s = config_find(c->config, q->storage ?: id);
+        a->is_shared = !s || s->is_shared || q->node;
+        for (const Member *m = members; r >= 0 && a->is_shared && m < members + n; m++) {
+                if (m->is_local || (q->node && !str_eq(m->name, q->node)))
+                        continue;
+                if (!q->node && s && s->nodes.n > 0 && !strlist_has(&s->nodes, m->name))
+                        r = strlist_adds(&a->absent, m->name);
+                else if (m->is_online)
+                        r = strlist_adds(&a->nodes, m->name);
+        }
+        return r;
+}
+
+/* A guest goes on running when its node is taken out of the storage's `nodes`. */
+static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList absent = a->absent;
+        int r = 0;
+
+        a->absent = STRLIST_INIT;
+        for (size_t i = 0; r >= 0 && i < absent.n; i++) {
+                AUTO(inventory_deinit) Inventory confs = { 0 };
+                const char *node = absent.items[i];
+
+                r = a->query->volid ? job_read_configs(j, node, &confs, err) : 0;
+                if (r >= 0 &&
+                    strlist_adds(confs.guests.n > 0 && inventory_find_configured(&confs, a->query->volid, NULL)
+                                         ? &a->nodes
+                                         : &a->absent,
+                                 node) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        return r;
+}
+
+/* 1: the node's record of its running guests stands in for its answer, and was added; 0: it doesn't. */
+static int add_running(Job *j, Asking *a, const char *node, int error)
+{
+        AUTO_JSON *rows = job_running_stand_in(j, node, error);
+        size_t first = a->running.guests.n;
+        int r = inventory_add_json(&a->running, rows);
+
+        for (size_t i = first; r >= 0 && i < a->running.guests.n; i++)
+                r = str_set(&a->running.guests.items[i].node, node);
+        return r < 0 ? r : rows != NULL;
+}
+
+static int skip_late_nodes(Job *j, Asking *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList all = a->nodes;
+
+        a->nodes = STRLIST_INIT;
+        VEC_EACH (node, &all) {
+                int r = running_is_late(job_get_core(j), *node) ? add_running(j, a, *node, -ETIMEDOUT) : 0;
+
+                if (r < 0 || (r == 0 && strlist_adds(&a->nodes, *node) < 0))
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* 1 if the node's records stand in for its answer. An online node may run guests that are in no configuration. */
+static int do_records_count(Job *j, Asking *a, const char *node, int error)
+{
+        const Member *m = membership_find(job_get_core(j)->members, node);
+
+        if (!m || !m->is_online)
+                return 1;
+        return add_running(j, a, node, error) ?: a->query->trusts_configs;
+}
+
+static int fail_to_list(Job *j, const NodeAnswer *answer, struct storaged_error *err)
+{
+        int r = release_check(job_get_core(j), answer->node, err);
+
+        if (r < 0)
+                return r;
+        return error_set(err, answer->err.code, "can't list the guests of node %s: %s", answer->node, answer->err.text);
+}
+
+static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct storaged_error *err)
+{
+        EverywhereCall ask = { .nodes = (const char *const *) a->nodes.items, .method = "GET", .path = path };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = a->nodes.n > 0 ? job_ask(j, &ask, &answers, err) : 0;
+
+        if (answers.n == 0)
+                return r;
+        for (const NodeAnswer *answer = answers.items; answer < answers.items + answers.n; answer++) {
+                int code = answer->err.code;
+
+                if (code >= 0)
+                        r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
+                else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
+                         strstr(answer->err.text, fs_strerror(-ENOTCONN)))
+                        r = strlist_adds(&a->unsure, answer->node);
+                else if ((r = do_records_count(j, a, answer->node, code)) == 0)
+                        return fail_to_list(j, answer, err);
+                if (r < 0)
+                        return error_set(err, r, "out of memory");
+        }
+        return 0;
+}
+
+/* For their stopped guests, they count as silent. */
+static int ask_unsure_nodes(Job *j, Asking *a, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        EverywhereCall ask = { .nodes = (const char *const *) a->unsure.items, .method = "GET" };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        if (a->unsure.n == 0)
+                return 0;
+        strbuf_addf(&path, "/guests?depth=processes%s", a->query->with_others ? "&others=1" : "");
+        if (a->query->volid)
+                everywhere_add_param(&path, "volume", a->query->volid);
+        ask.path = path.data;
+        r = strbuf_error(&path) < 0 ? error_oom(err) : job_ask(j, &ask, &answers, err);
+        VEC_EACH (answer, &answers) {
+                if (answer->err.code < 0)
+                        return fail_to_list(j, answer, err);
+                if (inventory_add_json(&a->running, answer->data) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+static int list_nodes(Core *c, void *names, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/nodes", c->paths.cluster);
+
+        if (r >= 0)
+                r = fs_list_dir(path, names);
+        return r >= 0 || r == -ENOENT || r == -ENOTDIR
+                       ? 0
+                       : error_set(err, r, "can't list %s/nodes: %s", c->paths.cluster, fs_strerror(r));
+}
+
+static bool is_silent(const Asking *a, const char *node)
+{
+        return !strlist_has(&a->answered, node) && !strlist_has(&a->absent, node) &&
+               (!a->query->node || str_eq(a->query->node, node));
+}
+
+/* Only members count: unlike a <vmid>.conf, a definition leaves the cluster with its node. */
+static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (is_silent(a, members[i].name) && strlist_adds(&silent, members[i].name) < 0)
+                        return error_oom(err);
+        return job_add_published_guests(j, &silent, v, err);
+}
+
+static int add_silent_nodes(Job *j, Asking *a, Inventory *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        size_t first = v->guests.n;
+        int r = a->query->part == INVENTORY_BEFORE_LOCK ? 0 : job_aside(j, list_nodes, &nodes, err);
+
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++)
+                if (is_silent(a, nodes.items[i]))
+                        r = job_read_configs(j, nodes.items[i], v, err);
+        if (r >= 0 && a->query->depth != INVENTORY_PROCESSES)
+                r = add_silent_domains(j, a, v, err);
+        INVENTORY_EACH (g, &a->running)
+                if (r >= 0 && inventory_add(v, g) < 0)
+                        r = error_oom(err);
+        for (size_t i = first; i < v->guests.n; i++)
+                mark_unasked(&v->guests.items[i]);
+        return r;
+}
+
+int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(asking_deinit) Asking a = { .query = q };
+        AUTO(inventory_deinit) Inventory others = { 0 };
+        AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
+        const Core *c = job_get_core(j);
+        int r = 0;
+
+        strbuf_addf(&path, "/guests?depth=%s&part=%s&layers=%d", inventory_depths[q->depth], inventory_parts[q->part],
+                    q->with_layers);
+        if (q->with_others)
+                strbuf_adds(&path, "&others=1");
+        if (q->volid)
+                everywhere_add_param(&path, "volume", q->volid);
+        if (q->name)
+                everywhere_add_param(&path, "name", q->name);
+        if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_add_ha_volumes(j, q, ret, err);
+        if (r >= 0 && (!q->node || str_eq(q->node, c->node)))
+                r = job_inventory_here(j, q, ret, err);
+        if (r < 0 || !a.is_shared || str_eq(q->node, c->node))
+                return r;
+        r = recall_absent_nodes(j, &a, err) ?: skip_late_nodes(j, &a, err);
+        if (r >= 0)
+                r = ask_nodes(j, &a, path.data, ret, err);
+        if (r >= 0)
+                r = ask_unsure_nodes(j, &a, err);
+        if (r >= 0)
+                r = add_silent_nodes(j, &a, &others, err);
+        if (r >= 0 && others.guests.n > 0) /* those nodes have not told what lies below their disks */
+                r = job_add_foreign_layers(j, q, &others, err);
+        INVENTORY_EACH (g, &others)
+                if (r >= 0 && inventory_add(ret, g) < 0)
+                        r = error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        int r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .name = name }, &all, err);
+
+        INVENTORY_EACH (g, &all)
+                if (r >= 0 && !g->is_unasked && inventory_add(ret, g) < 0)
+                        r = error_oom(err);
+        return r;
+}

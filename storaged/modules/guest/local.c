@@ -1,0 +1,767 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The inventory of this node. It begins with the QEMU processes. The definitions of libvirt and the <vmid>.conf
+ * files are then joined with their processes, or added as stopped guests.
+ */
+#include "modules/guest/inventory.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/parse.h"
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/storage/storage.h"
+#include "core/storage/twins.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/configs.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/libvirtd.h"
+#include "modules/guest/host-disk.h"
+#include "modules/guest/places.h"
+#include "wire/config/guestconf.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+#define HEADERS_BATCH 32
+#define HEADERS_TIMEOUT_USEC (5 * USEC_PER_SEC)
+
+typedef struct Local {
+        const InventoryQuery *query;
+        Places places;
+        json_object *scan;   /* the answer of storaged-guest */
+        bool is_foreign;     /* the guests are those of another node */
+        bool is_hasty;       /* libvirt's files may stand in for a libvirtd that does not answer at once */
+        bool lacks_libvirtd; /* they have */
+        Inventory found;
+} Local;
+
+static void local_deinit(Local *l)
+{
+        places_deinit(&l->places);
+        json_object_put(l->scan);
+        inventory_deinit(&l->found);
+}
+
+static void move_text(char **to, char **from)
+{
+        if (!*from)
+                return;
+        free(*to);
+        *to = TAKE(*from);
+}
+
+/* For an agent that lists guests; NULL: out of memory. */
+static json_object *make_args(const Local *l)
+{
+        AUTO_JSON *args = places_to_args(&l->places);
+
+        if (json_add_bool01(args, "others", l->query->with_others) < 0 ||
+            json_add_string(args, "storage", l->query->storage) < 0)
+                return NULL;
+        return TAKE(args);
+}
+
+/* --- libvirt */
+
+/* The command line is outdated after a disk was unplugged or moved, so only the open files add to what libvirt says. */
+static int join_domain(Guest *process, Guest *domain)
+{
+        Guest old = *process;
+        int r = 0;
+
+        *process = *domain;
+        *domain = old;
+        process->pid = old.pid;
+        move_text(&process->started, &domain->started);
+        GUEST_EACH_NEED (n, domain) {
+                Need *known = n->volid ? (Need *) guest_find_need(process, n->volid) : NULL;
+
+                if (r < 0 || !n->volid || n->role == NEED_ARGUMENT)
+                        continue;
+                if (known && known->is_attached)
+                        known->is_written |= n->is_written;
+                else
+                        r = guest_add_need(process, n);
+        }
+        return r;
+}
+
+/* A definition from libvirt's files does not say whether the guest runs. A list shows its process instead. */
+static int add_domain(Inventory *v, Guest *domain, bool is_list)
+{
+        INVENTORY_EACH (process, v) {
+                if (!domain->uuid || !str_eq(process->uuid, domain->uuid))
+                        continue;
+                if (domain->is_running)
+                        return join_domain(process, domain);
+                if (domain->problem && is_list)
+                        return 0;
+        }
+        return inventory_add(v, domain);
+}
+
+/* Whoever asks for the layers on a volume is about to destroy data. */
+static bool may_skip_domains(const InventoryQuery *q, bool has_definitions, int error)
+{
+        if (q->depth == INVENTORY_VISIBLE)
+                return !(has_definitions && q->volid && q->with_layers);
+        return !has_definitions && (error == -ENOPKG || error == -ECONNREFUSED);
+}
+
+static enum libvirtd_patience get_patience(const Local *l)
+{
+        if (l->is_hasty)
+                return LIBVIRTD_BRIEF;
+        if (l->query->is_urgent || (l->query->depth == INVENTORY_VISIBLE && l->query->part == INVENTORY_BEFORE_LOCK))
+                return LIBVIRTD_URGENT;
+        return LIBVIRTD_PATIENT;
+}
+
+/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one only in its files. */
+static int add_domains(Job *j, Local *l, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(inventory_deinit) Inventory domains = { 0 };
+        AUTO_JSON *args = NULL, *answer = NULL;
+        char file[DEFINITION_PATH_SIZE] = "";
+        bool is_needed, has_hook;
+        int r = 0;
+
+        if (l->query->depth == INVENTORY_PROCESSES || l->query->part == INVENTORY_UNDER_LOCK)
+                return 0;
+        is_needed = definitions_find(c, file);
+        if (is_needed || inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
+            inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
+                r = (args = make_args(l)) ? job_libvirtd_list(j, args, get_patience(l), &answer, err) : -ENOMEM;
+        l->lacks_libvirtd = l->is_hasty && (r == -ETIMEDOUT || r == -ECONNREFUSED);
+        if (r < 0 && args && ((is_needed && l->query->depth == INVENTORY_VISIBLE) || l->lacks_libvirtd))
+                r = job_check_stop(j, err) ?: job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &answer, err);
+        if (r < 0 && may_skip_domains(l->query, is_needed, r))
+                return job_check_stop(j, err);
+        if (r == -ENOPKG)
+                return error_set(
+                        err, r,
+                        "node %s has guests of libvirt, such as %s, but storaged-libvirt is not installed: install it",
+                        c->node, file);
+        if (r >= 0)
+                r = inventory_add_json(&domains, answer);
+        has_hook = domain_has_hook(c);
+        INVENTORY_EACH (domain, &domains) {
+                domain->has_hook = has_hook;
+                if (r >= 0)
+                        r = add_domain(&l->found, domain, !l->query->volid);
+        }
+        return r;
+}
+
+/* --- <vmid>.conf, of Proxmox VE and of plain QEMU */
+
+static int take_location(Need *found, Need *n)
+{
+        n->aliases = found->aliases;
+        found->aliases = STRLIST_INIT;
+        if (n->volid)
+                return 0;
+        n->volid = TAKE(found->volid);
+        if (n->volid)
+                return str_printf(&n->pinned, "%s", GUEST_HAS_PATH);
+        if (!n->is_drive && guestconf_may_name_volume(n->path))
+                n->role = NEED_UNKNOWN;
+        return 0;
+}
+
+/* A path may be that of a volume, and a volume may have other ids, on storages that contain it too. */
+static const char *name_to_locate(const Local *l, const Need *n)
+{
+        const char *only = l->query->volid;
+
+        if (!n->volid)
+                return path_is_local(n->path) ? n->path : NULL;
+        return !only || str_eq(volid_get_file_name(n->volid), volid_get_file_name(only)) ? n->volid : NULL;
+}
+
+/* A socket in `args`, or a serial port. */
+static bool is_irrelevant(const Need *n)
+{
+        return !n->volid && !n->is_drive && (n->role == NEED_UNKNOWN || n->role == NEED_ARGUMENT) &&
+               !guestconf_may_name_volume(n->path ?: "");
+}
+
+static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
+        size_t next = 0;
+        int r = 0;
+
+        INVENTORY_EACH (g, confs)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && name_to_locate(l, n))
+                                r = strlist_adds(&names, name_to_locate(l, n));
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, .with_ids = true }, &found, err);
+        INVENTORY_EACH (g, confs) {
+                size_t kept = 0;
+
+                GUEST_EACH_NEED (n, g) {
+                        if (r >= 0 && name_to_locate(l, n))
+                                r = take_location(&found.items[next++], n);
+                        if (is_irrelevant(n))
+                                need_deinit(n);
+                        else
+                                g->needs.items[kept++] = *n;
+                }
+                g->needs.n = kept;
+        }
+        return r;
+}
+
+/* The VMID in the name of its monitor, as Proxmox VE names it; or 0. */
+static uint32_t vmid_of_process(const Local *l, const Guest *process)
+{
+        json_object *processes = json_get(l->scan, "guests"), *monitors = NULL;
+        uint32_t vmid = 0;
+
+        for (size_t i = 0; !monitors && i < json_count_rows(processes); i++)
+                if (json_get_uint(json_get_row(processes, i), "pid", 0) == process->pid)
+                        monitors = json_get(json_get_row(processes, i), "monitors");
+        for (size_t i = 0; i < json_count_rows(monitors); i++) {
+                const char *path = json_object_get_string(json_get_row(monitors, i));
+                const char *name = str_skip(strstr(path, "/run/qemu-server/") ?: "", "/run/qemu-server/");
+
+                if (name && str_ends_with(name, ".qmp"))
+                        (void) parse_vmid(name, strlen(name) - strlen(".qmp"), &vmid);
+        }
+        return vmid;
+}
+
+/* With `-snapshot`, the drive is a temporary file of QEMU, and the disk is the next layer. */
+static bool is_below_temporary(const Guest *process, const Need *live)
+{
+        const Need *above = live > process->needs.items ? live - 1 : NULL;
+
+        return live->role == NEED_BACKING && above && above->is_drive && !above->volid &&
+               strstr(above->path ?: "", "/vl.");
+}
+
+/* How many of the configuration's own disks the process writes to. */
+static size_t count_common_disks(const Guest *process, const Guest *conf)
+{
+        size_t count = 0;
+
+        GUEST_EACH_NEED (n, conf) {
+                const Need *live =
+                        n->volid && !n->section && need_is_exclusive(n) ? guest_find_need(process, n->volid) : NULL;
+
+                count += live && (((live->is_drive || live->is_written) && !live->is_readonly) ||
+                                  is_below_temporary(process, live));
+        }
+        return count;
+}
+
+/* Guests may share a disk, so the configuration that fits best is taken; among equals, the one with fewer others. */
+static uint32_t vmid_by_disks(const Guest *process, const Inventory *confs)
+{
+        const Guest *best = NULL;
+        size_t most = 0;
+
+        INVENTORY_EACH (conf, confs) {
+                size_t count = conf->owner == GUEST_PVE ? 0 : count_common_disks(process, conf);
+
+                if (count > most || (best && count == most && conf->needs.n < best->needs.n)) {
+                        best = conf;
+                        most = count;
+                }
+        }
+        return best ? (uint32_t) best->vmid : 0;
+}
+
+static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf)
+{
+        return process->owner != GUEST_LIBVIRT && process->vmid == 0 && vmid == conf->vmid;
+}
+
+/* QEMU's own iSCSI client names a disk by its LUN number, so only the slot tells which volume that is. */
+static bool is_lun_in_slot(const Need *live, const Need *n)
+{
+        return str_skip(live->path ?: "", "iscsi://") && !live->volid &&
+               str_eq(str_skip(live->slot, "drive-") ?: live->slot, n->slot);
+}
+
+/* The same need as the running guest has it: as a drive, as a layer, or only as a file if QEMU was not asked. */
+static Need *find_live(const Guest *process, const Need *n)
+{
+        GUEST_EACH_NEED (live, process) {
+                bool is_like = live->role == NEED_FILE || live->role == n->role || (live->is_drive && n->is_drive);
+
+                if (is_like && !live->is_configured && need_is_current(n) &&
+                    (n->volid ? need_is_on(live, n->volid) || is_lun_in_slot(live, n) : str_eq(live->path, n->path)))
+                        return live;
+        }
+        return NULL;
+}
+
+/* The configuration's slot replaces QEMU's name of the drive, also in the layers below it. */
+static int join_need(Guest *process, Need *live, Need *n)
+{
+        if (live->role == NEED_FILE) {
+                live->is_attached &= !n->is_drive; /* QEMU has not listed it as a drive */
+                live->is_cdrom = n->is_cdrom;
+        }
+        GUEST_EACH_NEED (layer, process) {
+                if (!live->is_drive || layer == live || !str_eq(layer->slot, live->slot))
+                        continue;
+                free(layer->slot);
+                layer->slot = strdup(n->slot);
+                if (!layer->slot)
+                        return -ENOMEM;
+        }
+        live->role = n->role;
+        live->never_pauses |= n->never_pauses;
+        live->is_drive = n->is_drive;
+        live->is_configured = true;
+        live->is_everywhere = n->is_everywhere;
+        move_text(&live->slot, &n->slot);
+        move_text(&live->volid, &n->volid);
+        move_text(&live->pinned, &n->pinned);
+        return 0;
+}
+
+static int join_conf(Guest *process, Guest *conf)
+{
+        int r = 0;
+
+        process->vmid = conf->vmid;
+        process->owner = conf->owner;
+        process->order = conf->order;
+        process->has_order = conf->has_order;
+        process->has_old_machine = conf->has_old_machine;
+        process->has_old_snapshot = conf->has_old_snapshot;
+        move_text(&process->id, &conf->id);
+        move_text(&process->name, &conf->name);
+        move_text(&process->lock, &conf->lock);
+        move_text(&process->state_storage, &conf->state_storage);
+        GUEST_EACH_NEED (n, conf) {
+                Need *live = find_live(process, n);
+
+                if (r >= 0)
+                        r = live ? join_need(process, live, n) : guest_add_need(process, n);
+        }
+        return r;
+}
+
+static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *conf)
+{
+        json_object *containers = json_get(l->scan, "containers");
+
+        for (size_t i = 0; !conf->is_container && i < n_processes; i++)
+                if (is_process_of(&l->found.guests.items[i], vmids[i], conf))
+                        return join_conf(&l->found.guests.items[i], conf);
+        for (size_t i = 0; conf->is_container && i < json_count_rows(containers); i++)
+                conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
+        conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* by `pct mount` */
+        if (conf->is_running && str_printf(&conf->problem, "it is a running container: stop it first") < 0)
+                return -ENOMEM;
+        return inventory_add(&l->found, conf);
+}
+
+static bool has_vmid(const Inventory *v, uint64_t vmid)
+{
+        INVENTORY_EACH (g, v)
+                if (g->vmid == vmid)
+                        return true;
+        return false;
+}
+
+/* A container goes on running here when somebody moves its configuration to another node. */
+static int add_strays(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory all = { 0 };
+        json_object *containers = json_get(l->scan, "containers");
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(containers); i++) {
+                uint64_t vmid = json_object_get_uint64(json_get_row(containers, i));
+
+                if (has_vmid(confs, vmid))
+                        continue;
+                r = all.guests.n > 0 ? 0 : job_read_configs(j, NULL, &all, err);
+                INVENTORY_EACH (g, &all) {
+                        if (r < 0 || g->vmid != vmid || !g->is_container)
+                                continue;
+                        free(TAKE(g->node));
+                        r = inventory_add(confs, g);
+                }
+        }
+        return r;
+}
+
+static int add_confs(Job *j, Local *l, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory confs = { 0 };
+        size_t n_processes = json_count_rows(json_get(l->scan, "guests"));
+        AUTO(freep) uint32_t *vmids = calloc(n_processes + 1, sizeof(*vmids));
+        bool has_containers = json_count_rows(json_get(l->scan, "containers")) > 0;
+        int r;
+
+        if (l->query->part == INVENTORY_BEFORE_LOCK ||
+            (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers))
+                return 0;
+        r = vmids ? job_read_configs(j, job_get_core(j)->node, &confs, err) : -ENOMEM;
+        if (r >= 0)
+                r = add_strays(j, l, &confs, err);
+        /* Only its configuration says what a container has. */
+        if (r < 0 && vmids && l->query->depth != INVENTORY_ALL && !(has_containers && l->query->volid))
+                r = job_check_stop(j, err);
+        if (r >= 0)
+                r = locate_paths(j, l, &confs, err);
+        for (size_t i = 0; r >= 0 && i < n_processes; i++)
+                vmids[i] = vmid_of_process(l, &l->found.guests.items[i])
+                                   ?: vmid_by_disks(&l->found.guests.items[i], &confs);
+        INVENTORY_EACH (conf, &confs)
+                if (r >= 0)
+                        r = add_conf(l, vmids, n_processes, conf);
+        return r;
+}
+
+/* --- the layers of disks that no process has open */
+
+static bool may_have_layers(const Core *c, const Local *l, const Need *n, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+        const char *name = n->volid ?: n->path;
+        bool is_image = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_UNUSED;
+
+        if (!is_image || !name || (l->is_foreign ? !s || !s->is_shared : n->is_attached))
+                return false;
+        if (n->format)
+                return str_eq(n->format, "qcow2") || str_eq(n->format, "vmdk");
+        return str_ends_with(name, ".qcow2") || str_ends_with(name, ".vmdk");
+}
+
+/* Only a move looks for links. What a process has open is known by its real path. */
+static bool may_be_link(const Core *c, const Local *l, const Need *n, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        return l->query->depth == INVENTORY_ALL && s && storage_config_get(s, "path") &&
+               (l->is_foreign ? s->is_shared : !n->is_attached || n->is_configured);
+}
+
+/* A disk, by index, because adding a layer moves the others. */
+typedef struct Image {
+        Guest *guest;
+        size_t index;
+        char storage[STORAGE_ID_MAX];
+        bool has_header, may_be_link;
+} Image;
+
+typedef VEC(Image) Images;
+
+static void images_deinit(Images *images)
+{
+        VEC_DEINIT(images);
+}
+
+static int by_storage(const void *a, const void *b)
+{
+        return strcmp(((const Image *) a)->storage, ((const Image *) b)->storage);
+}
+
+static int add_layer(const Image *image, json_object *row)
+{
+        AUTO(need_deinit) Need layer = { 0 };
+        Need *disk = &image->guest->needs.items[image->index];
+        int r = need_from_json(row, &layer);
+
+        if (r >= 0 && layer.role == NEED_FILE) {
+                free(TAKE(disk->pinned));
+                r = str_printf(&disk->pinned, "%s", GUEST_LINKED);
+        }
+        GUEST_EACH_NEED (known, image->guest)
+                if (known->role == layer.role &&
+                    (layer.volid ? need_is_on(known, layer.volid) : str_eq(known->path, layer.path)))
+                        return r;
+        free(layer.slot);
+        layer.slot = strdup(disk->slot);
+        layer.is_attached = disk->is_attached;
+        /* Like its disk, it is not current. */
+        if (r >= 0 && !need_is_current(disk))
+                r = str_printf(&layer.section, "%s", disk->section ?: "unused");
+        return r < 0 ? r : guest_add_need(image->guest, &layer);
+}
+
+static int read_headers(Job *j, const Local *l, const Image *images, size_t n, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_to_args(&l->places), *chains = NULL;
+        json_object *disks = json_ensure(args, "disks", json_object_new_array);
+        int r = disks ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                json_object *disk = need_to_json(images[i].guest, &images[i].guest->needs.items[images[i].index]);
+
+                if (disk && l->is_foreign)
+                        json_object_object_del(disk, "path"); /* it may mean nothing here */
+                r = disk ? json_push(disks, disk) : -ENOMEM;
+                if (r >= 0)
+                        r = json_add_bool01(disk, "header", images[i].has_header)
+                                    ?: json_add_bool01(disk, "link", images[i].may_be_link);
+        }
+        if (r >= 0)
+                r = job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                for (size_t k = 0; r >= 0 && k < json_count_rows(json_get_row(chains, i)); k++)
+                        r = add_layer(&images[i], json_get_row(json_get_row(chains, i), k));
+        return r;
+}
+
+static bool is_unresponsive(Core *c, const char *storage)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        return s && core_find_usable(c, storage, NULL) && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE;
+}
+
+/* The guests of a silent node come from its record, with their layers. */
+static void mark_unresolved(const Local *l, const Image *images, size_t n)
+{
+        for (size_t i = 0; !l->is_foreign && i < n; i++)
+                images[i].guest->needs.items[images[i].index].is_unresolved |= images[i].has_header;
+}
+
+/* A storage that does not answer is left out, or it would stop the work on all others. */
+static int add_layers(Job *j, Local *l, struct storaged_error *err)
+{
+        AUTO(images_deinit) Images images = { 0 };
+        const char *silent = NULL;
+        int r = 0;
+
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g) {
+                        Image image = { g, (size_t) (n - g->needs.items) };
+                        const char *volname;
+
+                        if (n->volid)
+                                (void) volid_split(n->volid, image.storage, &volname, NULL);
+                        image.has_header = may_have_layers(job_get_core(j), l, n, image.storage);
+                        image.may_be_link = may_be_link(job_get_core(j), l, n, image.storage);
+                        if (r >= 0 && l->query->with_layers && (image.has_header || image.may_be_link))
+                                r = VEC_PUSH(&images, image);
+                }
+        if (images.n > 0)
+                qsort(images.items, images.n, sizeof(Image), by_storage);
+        for (size_t first = 0, n; r >= 0 && first < images.n; first += n) {
+                const Image *batch = images.items + first;
+
+                for (n = 1; n < HEADERS_BATCH && first + n < images.n && by_storage(batch, batch + n) == 0;)
+                        n++;
+                if (str_eq(silent, batch->storage) || is_unresponsive(job_get_core(j), batch->storage)) {
+                        mark_unresolved(l, batch, n);
+                        continue;
+                }
+                r = read_headers(j, l, batch, n, err);
+                if (r == -ETIMEDOUT) {
+                        log_warning("can't read the headers of the images on storage '%s': %s", batch->storage,
+                                    err->text);
+                        silent = batch->storage;
+                        storage_note_stall(job_get_core(j), silent);
+                        mark_unresolved(l, batch, n);
+                        r = 0;
+                }
+        }
+        return r;
+}
+
+/* --- a second way to the storage, such as a bind mount or a linked directory */
+
+static bool is_shared(const Core *c, const char *volid)
+{
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid && volid_split(volid, id, &volname, NULL) >= 0 ? config_find(c->config, id) : NULL;
+
+        return s && s->is_shared;
+}
+
+static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *n)
+{
+        const InventoryQuery *q = l->query;
+        const char *name, *own;
+
+        if (l->is_foreign && !is_shared(c, n->volid)) /* it means something else here */
+                return NULL;
+        if (!n->volid)
+                return path_is_local(n->path) ? n->path : NULL;
+        if (!q->volid)
+                return volid_is_on(n->volid, q->storage) ? NULL : n->volid;
+        if (need_is_on(n, q->volid) || need_is_on_snapshot_of(n, q->volid))
+                return NULL;
+        name = volid_get_file_name(n->volid);
+        own = volid_get_file_name(q->volid);
+        return str_eq(name, own) || file_is_snapshot_of(name, own) ? n->volid : NULL;
+}
+
+/* A guest that is known to have the volume also has it open by the real path: that is no second way. */
+static int pin_indirect(const Guest *g, Need *n, const char *volid)
+{
+        const Need *known = volid ? guest_find_need(g, volid) : NULL;
+
+        if (!volid || need_is_on(n, volid) || (known && n->is_attached && !n->is_configured))
+                return 0;
+        free(TAKE(n->pinned));
+        if (str_printf(&n->pinned, "it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
+                       n->volid ? "use that id" : "give it the storage's own path") < 0)
+                return -ENOMEM;
+        if (!n->volid)
+                return str_printf(&n->volid, "%s", volid);
+        return (n->aliases.n > 0 ? 0 : strlist_adds(&n->aliases, n->volid)) ?: strlist_adds(&n->aliases, volid);
+}
+
+static int add_indirect(Job *j, Local *l, struct storaged_error *err)
+{
+        const InventoryQuery *q = l->query;
+        const Core *c = job_get_core(j);
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
+        size_t next = 0;
+        int r = 0;
+
+        if ((q->depth != INVENTORY_ALL && !q->with_layers) || !(q->volid ?: q->storage))
+                return 0;
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && name_if_elsewhere(c, l, n))
+                                r = strlist_adds(&names, name_if_elsewhere(c, l, n));
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, true, q->volid ?: q->storage }, &found,
+                                         err);
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && next < found.n && name_if_elsewhere(c, l, n))
+                                r = pin_indirect(g, n, found.items[next++].volid);
+        return r;
+}
+
+/* --- all together */
+
+int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
+{
+        Local l = { .query = q, .is_foreign = true, .found = *v }; /* no guest is added, so it is borrowed */
+        int r = places_collect(job_get_core(j), q->volid, &l.places) ?: add_layers(j, &l, err) ?: add_indirect(j, &l, err);
+
+        places_deinit(&l.places);
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
+
+static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
+{
+        int r = 0;
+
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && l->query->depth != INVENTORY_PROCESSES &&
+                            (!l->query->volid || need_is_on(n, l->query->volid)))
+                                r = job_guest_choose_volume(j, n, err);
+        return r;
+}
+
+static int add_host_disks(Job *j, Local *l, struct storaged_error *err)
+{
+        int r = 0;
+
+        (void) err;
+        if (l->query->depth != INVENTORY_ALL || l->query->volid)
+                return 0;
+        INVENTORY_EACH (g, &l->found)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && !n->volid && n->path)
+                                r = host_disk_find(job_get_core(j)->paths.root, n->path, &n->host_disk)
+                                            ?: host_disk_identify(job_get_core(j)->paths.root, n->path, &n->device_id);
+        return r;
+}
+
+static int add_others(Job *j, Local *l, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        return inventory_add_json(&l->found, json_get(l->scan, "others"));
+}
+
+static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
+        add_domains, choose_volumes, /* before the configurations, whose word counts */
+        add_confs,   add_layers,     add_indirect, add_host_disks, add_others,
+};
+
+static int collect(Job *j, Local *l, struct storaged_error *err)
+{
+        const InventoryQuery *q = l->query;
+        AUTO_JSON *args = NULL;
+        int r = places_collect(job_get_core(j), q->volid, &l->places);
+
+        if (r >= 0 && q->depth == INVENTORY_ALL && (q->volid ?: q->storage))
+                r = job_places_ask_plugin(j, q->volid ?: q->storage, &l->places, err);
+        if (r >= 0 && q->part != INVENTORY_BEFORE_LOCK)
+                r = (args = make_args(l)) ? job_agent(j, AGENT_QEMU, "scan", NULL, args, &l->scan, err) : -ENOMEM;
+        if (r >= 0)
+                r = inventory_add_json(&l->found, json_get(l->scan, "guests"));
+        for (size_t i = 0; r >= 0 && i < sizeof(stages) / sizeof(stages[0]); i++)
+                r = stages[i](j, l, err);
+        return r;
+}
+
+static bool is_needed_by_any(const Inventory *v, const char *volid)
+{
+        INVENTORY_EACH (g, v)
+                if (guest_find_need(g, volid))
+                        return true;
+        return false;
+}
+
+/* An SMB client may invent inode numbers, so a file that is open through another mount of the share is known by its id.
+ */
+static int add_twin_ids(Core *c, const char *volid, Inventory *v)
+{
+        AUTO(strlist_deinit) StrList twins = STRLIST_INIT;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
+        int r = s && storage_get_server(s) ? twins_list(c, storage, &twins) : 0;
+
+        VEC_EACH (twin, &twins)
+                INVENTORY_EACH (g, v)
+                        GUEST_EACH_NEED (n, g)
+                                if (r >= 0 && n->is_attached && volid_is_on(n->volid, *twin) && !need_is_on(n, volid) &&
+                                    str_eq(volname_canonical(strchr(n->volid, ':') + 1), volname_canonical(volname)))
+                                        r = strlist_adds(&n->aliases, volid);
+        return r;
+}
+
+int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
+{
+        AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid || q->name };
+        int r = collect(j, &l, err);
+
+        /* A slow libvirtd delays only the work on this node's guests and their volumes. */
+        if (l.lacks_libvirtd && r != -ECANCELED &&
+            (r < 0 ||
+             (q->volid ? is_needed_by_any(&l.found, q->volid) : inventory_find_named(&l.found, q->name) != NULL))) {
+                local_deinit(&l);
+                l = (Local) { .query = q };
+                r = collect(j, &l, err);
+        }
+        if (r >= 0)
+                r = job_recall_unresolved(j, q, &l.found, err);
+        if (r >= 0 && q->volid)
+                r = add_twin_ids(job_get_core(j), q->volid, &l.found);
+        ret->lacks_layers |= l.found.lacks_layers;
+        INVENTORY_EACH (g, &l.found) {
+                if (r >= 0 && !g->node)
+                        r = str_printf(&g->node, "%s", job_get_core(j)->node);
+                if (r >= 0 && (!q->volid || q->part == INVENTORY_BEFORE_LOCK || guest_find_need(g, q->volid)))
+                        r = inventory_add(ret, g);
+        }
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}

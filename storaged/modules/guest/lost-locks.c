@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The test is a read from the guest's own descriptors: see helpers/guest/reach.c. */
+#include "modules/guest/lost-locks.h"
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/macro.h"
+#include "base/mounts.h"
+#include "core/storage/storage.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/pauses.h"
+#include "wire/json-rows.h"
+
+#define MOUNT_TABLE_MAX (16u << 20)
+#define AFTER_STALL_USEC (300 * USEC_PER_SEC) /* the kernel may take minutes to reconnect and notice the loss */
+
+/* A guest that gets its I/O errors is not paused, so a recent stall of its storage is the only sign. */
+static bool needs_test(Core *c, const Guest *g, const char *mounts, bool tests_all)
+{
+        const uint64_t now = now_usec(), recently = now > AFTER_STALL_USEC ? now - AFTER_STALL_USEC : 0;
+
+        if (pauses_has_lost_lock(c, g->id))
+                return true;
+        GUEST_EACH_NEED (disk, g) {
+                char id[STORAGE_ID_MAX];
+                const StorageConfig *s;
+                const char *volname;
+                Mount mount;
+
+                if (!disk->volid || !disk->path || volid_split(disk->volid, id, &volname, NULL) < 0)
+                        continue;
+                if (!tests_all && !str_eq(disk->io_status, "failed") && !storage_has_stalled_since(c, id, recently))
+                        continue;
+                s = config_find(c->config, id);
+                if (s && storage_get_status(c, s)->state == STORAGE_ACTIVE &&
+                    mounts_text_find(mounts, disk->path, &mount) == 1 && str_eq(mount.type, "nfs4"))
+                        return true;
+        }
+        return false;
+}
+
+static int note_readings(Pauses *pauses, const Inventory *guests, json_object *readings)
+{
+        json_object_put(pauses->readings);
+        pauses->readings = json_object_get(readings);
+        strlist_deinit(&pauses->lost_locks);
+        JSON_EACH (row, readings)
+                INVENTORY_EACH (g, guests)
+                        if (g->pid == json_get_uint(row, "pid", 0) && json_get_bool(row, "lock-lost", false) &&
+                            strlist_adds(&pauses->lost_locks, g->id) < 0)
+                                return -ENOMEM;
+        return 0;
+}
+
+int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *readings = NULL;
+        json_object *pids = json_ensure(args, "pids", json_object_new_array);
+        AUTO(freep) char *mounts = NULL;
+        Core *c = job_get_core(j);
+        int r = fs_read_file("/proc/self/mountinfo", MOUNT_TABLE_MAX, &mounts, NULL);
+
+        if (r < 0)
+                return error_set(err, r, "can't read %s: %s", "/proc/self/mountinfo", strerror(-r));
+        INVENTORY_EACH (g, guests)
+                if (g->pid > 0 && needs_test(c, g, mounts, tests_all) &&
+                    json_push(pids, json_object_new_uint64(g->pid)) < 0)
+                        return error_oom(err);
+        if (json_add_bool01(args, "only-these", true) < 0 ||
+            (c->pauses->readings && json_add(args, "before", json_object_get(c->pauses->readings)) < 0))
+                return error_oom(err);
+        r = json_count_rows(pids) > 0 ? job_agent(j, AGENT_QEMU, "reach", NULL, args, &readings, err) : 0;
+        if (r < 0)
+                return r;
+        return note_readings(c->pauses, guests, readings) < 0 ? error_oom(err) : 0;
+}
+
+int lost_locks_check(const Core *c, const Guest *g, struct storaged_error *err)
+{
+        if (!pauses_has_lost_lock(c, g->id))
+                return 0;
+        return error_set(err, -ENOLCK,
+                         "the NFS server has dropped its file lock: switch the guest off, and start it again");
+}

@@ -1,0 +1,470 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Live migrations, as the user sees them: whether one is possible, and which are under way. In a check, each disk
+ * passes the table below; the first row that fails gives the code and the reason.
+ */
+#include "modules/guest/migration.h"
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/nodes/node-call.h"
+#include "core/storage/preflight.h"
+#include "core/storage/sharing.h"
+#include "core/volume/managed.h"
+#include "core/volume/state.h"
+#include "core/volume/volume.h"
+#include "modules/guest/guest.h"
+#include "modules/guest/namesake.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+/* What job_preflight() has found for a storage. */
+typedef struct Proof {
+        char storage[STORAGE_ID_MAX];
+        const char *odd_node; /* the source or target, if it reaches another storage under that name; or NULL */
+} Proof;
+
+typedef struct Check {
+        char *name, *target; /* as asked */
+        const Guest *guest;
+        const char *source;
+        bool compares_bases; /* the caller does */
+        VEC(Proof) proofs;
+        /* The disk that is being checked. */
+        const Need *disk;
+        const char *volid, *volname;
+        char storage[STORAGE_ID_MAX];
+} Check;
+
+static void check_free(void *data)
+{
+        Check *c = data;
+
+        if (c) {
+                free(c->name);
+                free(c->target);
+                VEC_DEINIT(&c->proofs);
+        }
+        free(c);
+}
+
+static int check_managed(Job *j, Check *c, struct storaged_error *err)
+{
+        if (!c->volid)
+                return error_set(err, -ENOENT,
+                                 "it is on none of the storages, so it can't be checked on node %s: move it to one "
+                                 "with `pvesm move`, or detach it",
+                                 c->target);
+        if (volid_split(c->volid, c->storage, &c->volname, err) < 0)
+                return err->code;
+        return config_find(job_get_core(j)->config, c->storage)
+                       ? 0
+                       : error_set(err, -ENOENT, "storage '%s' does not exist", c->storage);
+}
+
+static int check_shared(Job *j, Check *c, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, c->storage);
+
+        if (s && s->is_shared)
+                return 0;
+        return error_set(err, -EXDEV, "storage '%s' is not shared: %s", c->storage,
+                         c->disk->is_cdrom ? "eject the medium" : "move the disk to a shared storage");
+}
+
+static bool is_on_shared_storage(const Core *c, const Need *n)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && volid_is_on(n->volid, c->config->storages[i]->id))
+                        return true;
+        return false;
+}
+
+bool guest_is_local_medium(const Core *c, const Need *drive)
+{
+        const bool is_medium = drive->is_cdrom || (drive->is_readonly && str_eq(drive->format, "raw"));
+        const bool is_file = path_is_local(drive->path) && !path_is_device(drive->path) && !drive->is_unresolved;
+
+        return is_medium && is_file && !is_on_shared_storage(c, drive);
+}
+
+bool guest_is_local_layer(const Core *c, const Need *drive, const Need *n)
+{
+        return (n->role == NEED_BACKING || n->role == NEED_DATA_FILE) && need_is_current(n) &&
+               str_eq(n->slot, drive->slot) && path_is_local(n->path) && is_on_shared_storage(c, drive) &&
+               !is_on_shared_storage(c, n);
+}
+
+const Need *guest_find_local_layer(const Core *c, const Guest *g, const Need *drive)
+{
+        GUEST_EACH_NEED (n, g)
+                if (guest_is_local_layer(c, drive, n))
+                        return n;
+        return NULL;
+}
+
+static int check_layers(Job *j, Check *c, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (n, c->guest)
+                if (guest_is_local_layer(job_get_core(j), c->disk, n) &&
+                    !(c->compares_bases && n->role == NEED_BACKING))
+                        return error_set(
+                                err, -EXDEV,
+                                "it is built on %s, which is not on a shared storage: merge that into the "
+                                "disk with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
+                                n->path);
+        return 0;
+}
+
+static int check_enabled(Job *j, Check *c, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, c->storage);
+
+        if (s && storage_config_is_enabled_on(s, c->target))
+                return 0;
+        return error_set(err, -ENODEV,
+                         "storage '%s' is not enabled on node %s: check its properties 'nodes' and 'disable'",
+                         c->storage, c->target);
+}
+
+/* Proxmox VE's own code activates a volume exclusively on the target, which the source's lock prevents. */
+static int check_locks(Job *j, Check *c, struct storaged_error *err)
+{
+        const StorageConfig *s;
+        Sharing sharing;
+        int r = c->guest->owner == GUEST_PVE ? job_managed_get(j, c->storage, err) : 1;
+
+        s = config_find(job_get_core(j)->config, c->storage);
+        if (r != 0 || !s)
+                return r;
+        r = job_ask_sharing(j, s, &sharing, err);
+        if (r < 0 || !sharing.locking[0])
+                return r;
+        return error_set(
+                err, -ENOLCK,
+                "storage '%s' has %s locks, which Proxmox VE's own code can't hand over: run 'pvesm manage %s'",
+                c->storage, sharing.locking, c->storage);
+}
+
+static int check_io(Job *j, Check *c, struct storaged_error *err)
+{
+        (void) j;
+        return c->disk->io_status ? error_set(err, -EIO, "it has an I/O error: resume the guest first") : 0;
+}
+
+static int check_reachable(Job *j, Check *c, struct storaged_error *err)
+{
+        const NodeCall call = { .node = c->target,
+                                .method = "GET",
+                                .path = { "storage", c->storage, "content", c->volid } };
+        const NodeCall for_loose = {
+                c->target, "GET", { "storage", c->storage, "holders" }, { { "volume", c->volid } }
+        };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_node_call(j, volume_is_lease_only(job_get_core(j), c->volid) ? &for_loose : &call, NULL, &why);
+
+        return r < 0 ? error_set(err, r, "node %s can't reach it: %s", c->target, why.text) : 0;
+}
+
+static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, c->storage);
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO_JSON *rows = NULL;
+
+        VEC_EACH (known, &c->proofs)
+                if (str_eq(known->storage, c->storage)) {
+                        *ret = *known;
+                        return 0;
+                }
+        if (!s || !preflight_is_needed(job_get_core(j), s))
+                return 0;
+        if (strlist_adds(&nodes, c->source) < 0 || strlist_adds(&nodes, c->target) < 0)
+                return error_oom(err);
+        /* Only a difference counts; check_reachable() has asked the target for the disk itself. */
+        if (job_preflight(j, s, false, &nodes, &rows, err) < 0 && !rows)
+                return err->code;
+        memcpy(ret->storage, c->storage, sizeof(ret->storage));
+        JSON_EACH (row, rows) {
+                const char *node = json_get_string(row, "node");
+
+                if (!ret->odd_node && str_eq(json_get_string(row, "state"), "differs"))
+                        ret->odd_node = str_eq(node, c->source)   ? c->source
+                                        : str_eq(node, c->target) ? c->target
+                                                                  : NULL;
+        }
+        return VEC_PUSH(&c->proofs, *ret) < 0 ? error_oom(err) : 0;
+}
+
+/* A volume of the same name proves nothing: it may be an old copy. */
+static int check_identity(Job *j, Check *c, struct storaged_error *err)
+{
+        Proof proof = { 0 };
+        int r = prove(j, c, &proof, err);
+
+        if (r < 0 || !proof.odd_node)
+                return r;
+        return error_set(err, -EXDEV, "node %s reaches a different storage under the name '%s': see 'pvesm doctor'",
+                         proof.odd_node, c->storage);
+}
+
+int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v, const char *target,
+                        struct storaged_error *err)
+{
+        if (v->is_moving || disk->mirror)
+                return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
+        if (!need_is_unshared(disk) || v->is_shared_disk)
+                return 0;
+        if (!volume_is_free(v))
+                return volume_check_migration(v, g->node, target, err);
+        /* Proxmox VE activates volumes by itself, without a lease. */
+        if (!disk->is_attached || g->owner == GUEST_PVE)
+                return 0;
+        return error_set(err, -ENOLCK, "it has no lease to hand over yet: try again, or see 'pvesm doctor' on node %s",
+                         g->node);
+}
+
+static int check_lease(Job *j, Check *c, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = job_read_records(j, c->volid, &v, err);
+
+        return r < 0 ? r : migrate_check_lease(c->guest, c->disk, v, c->target, err);
+}
+
+static const struct {
+        const char *code;
+        int (*run)(Job *j, Check *c, struct storaged_error *err);
+} checks[] = {
+        { "unmanaged", check_managed },     { "local", check_shared },       { "local", check_layers },
+        { "disabled", check_enabled },      { "locks", check_locks },        { "io-error", check_io },
+        { "unreachable", check_reachable }, { "different", check_identity }, { "lease", check_lease },
+};
+
+/* The code of the first check that fails, or NULL. A path that the configuration calls shared is taken at its word. */
+static const char *check_disk(Job *j, Check *c, const Need *disk, struct storaged_error *why)
+{
+        if (c->guest->owner == GUEST_LIBVIRT && guest_is_local_medium(job_get_core(j), disk))
+                return NULL; /* the migration itself compares that file on both nodes */
+        c->disk = disk;
+        c->volid = disk->volid;
+        GUEST_EACH_NEED (n, c->guest) /* an overlay that lies beside its volume migrates with it */
+                if (need_may_be_overlay(disk) && !volid_is_loose(disk->volid) &&
+                    file_has_same_stem(disk->volid, n->volid) && need_get_lease(c->guest, n) == NEED_LEASE_TAKE)
+                        c->volid = n->volid;
+        for (size_t i = 0; i < ELEMENTSOF(checks) && (disk->volid || !disk->is_everywhere); i++)
+                if (checks[i].run(j, c, why) < 0)
+                        return checks[i].code;
+        return NULL;
+}
+
+int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
+                            struct storaged_error *err)
+{
+        Check c = { .target = (char *) target, .guest = g, .source = g->node, .compares_bases = true };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = 0;
+
+        GUEST_EACH_NEED (disk, g)
+                if (r >= 0 && need_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
+                    check_disk(j, &c, disk, &why))
+                        r = error_set(err, why.code, "disk %s: %s", disk->slot, why.text);
+        VEC_DEINIT(&c.proofs);
+        return r;
+}
+
+static int check_guest(const Core *core, const Check *c, struct storaged_error *err)
+{
+        const Member *target = membership_find(core->members, c->target);
+
+        if (!target || !target->is_online)
+                return error_set(err, -EHOSTDOWN, "node %s is offline", c->target);
+        if (!c->guest->is_running)
+                return error_set(err, -ESRCH, "it is not running");
+        if (c->guest->problem)
+                return error_set(err, -EBUSY, "%s", c->guest->problem);
+        if (str_eq(c->guest->pinned, GUEST_IN_BACKUP))
+                return error_set(err, -EBUSY, "%s", c->guest->pinned);
+        if (c->guest->lock)
+                return error_set(err, -EBUSY, "it is locked (%s)", c->guest->lock);
+        return membership_check_quorum(core->members, err);
+}
+
+static int check_all(Job *j, Check *c, json_object *result)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        json_object *rows = json_ensure(result, "disks", json_object_new_array);
+        bool is_possible = check_guest(job_get_core(j), c, &why) >= 0;
+
+        if (!rows || json_add_string(result, "guest", c->guest->id) < 0 ||
+            json_add_string(result, "node", c->source) < 0 || json_add_string(result, "target", c->target) < 0 ||
+            json_add_text(result, "reason", why.text) < 0)
+                return -ENOMEM;
+        GUEST_EACH_NEED (disk, c->guest) {
+                const char *code;
+                json_object *row;
+
+                if (!need_is_drive(disk))
+                        continue;
+                code = check_disk(j, c, disk, &why);
+                row = json_push_object(rows);
+                if (json_add_bool01(row, "possible", !code) < 0 || json_add_string(row, "code", code) < 0 ||
+                    json_add_string(row, "reason", code ? why.text : NULL) < 0 ||
+                    json_add_string(row, "key", disk->slot) < 0 || json_add_string(row, "volume", disk->volid) < 0 ||
+                    json_add_string(row, "path", disk->path) < 0)
+                        return -ENOMEM;
+                is_possible &= !code;
+        }
+        return json_add_bool01(result, "possible", is_possible);
+}
+
+static size_t count_running(const Inventory *v, const char *name)
+{
+        size_t n = 0;
+
+        INVENTORY_EACH (g, v)
+                n += g->is_running && guest_has_name(g, name);
+        return n;
+}
+
+static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *result = json_object_new_object();
+        Check *c = data;
+        int r;
+
+        if (!c || !c->name || !c->target)
+                return error_oom(err);
+        if (!membership_find(job_get_core(j)->members, c->target))
+                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c->target);
+        r = job_inventory_of_online_nodes(j, c->name, &guests, err);
+        if (r < 0)
+                return r;
+        c->guest = inventory_find_named(&guests, c->name);
+        c->source = c->guest ? c->guest->node : NULL;
+        if (!c->source)
+                return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", c->name);
+        r = namesake_check(&guests, c->guest, c->name, err);
+        if (r < 0)
+                return r;
+        if (count_running(&guests, c->name) > 1)
+                return error_set_param(err, -EINVAL, "guest",
+                                       "several running guests are named '%s': see 'pvesm guest list'", c->name);
+        if (str_eq(c->source, c->target))
+                return error_set_param(err, -EINVAL, "target", "guest %s is already on node %s", c->name, c->target);
+        if (check_all(j, c, result) < 0)
+                return error_oom(err);
+        *ret = TAKE(result);
+        return job_check_stop(j, err);
+}
+
+void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata)
+{
+        Check *check = calloc(1, sizeof(*check));
+        JobSpec spec = {
+                .name = "migrate-check", .id = guest, .run = check_run, .data = check, .free_data = check_free
+        };
+
+        if (check) /* check_run() reports a failure */
+                *check = (Check) { .name = strdup(guest), .target = strdup(target) };
+        job_begin(c, &spec, fn, userdata);
+}
+
+/* --- the open tickets. They are read without a lock: each is replaced as a whole. */
+
+typedef struct Listed {
+        char *volume;
+        Ticket ticket;
+        struct storaged_error damage; /* its code is 0 if the ticket can be read */
+} Listed;
+
+typedef VEC(Listed) Listing;
+
+static void listing_deinit(Listing *l)
+{
+        VEC_EACH (one, l)
+                free(one->volume);
+        VEC_DEINIT(l);
+}
+
+static int add_ticket(const Core *c, const char *volume, Listing *l)
+{
+        Listed one = { 0 };
+        AUTO(freep) char *path = NULL;
+        int r = ticket_path(&c->paths, volume, &path) ?: ticket_load(path, volume, &one.ticket, &one.damage);
+
+        if (r != -EBADMSG && (r < 0 || one.ticket.state == TICKET_NONE))
+                return r;
+        one.damage.code = r;
+        return VEC_PUSH(l, one) ?: str_set(&l->items[l->n - 1].volume, volume);
+}
+
+static int read_tickets(Core *c, void *listing, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int r = ticket_list(&c->paths, &volumes);
+
+        for (size_t i = 0; r >= 0 && i < volumes.n; i++)
+                r = add_ticket(c, volumes.items[i], listing);
+        return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", fs_strerror(r)) : 0;
+}
+
+static int describe_ticket(const Listed *one, json_object *row)
+{
+        const Ticket *t = &one->ticket;
+
+        if (json_add_string(row, "volume", one->volume) < 0)
+                return -ENOMEM;
+        if (one->damage.code < 0)
+                return json_add_string(row, "state", "damaged") ?: json_add_string(row, "reason", one->damage.text);
+        if (json_add_string(row, "state", ticket_state_to_string(t->state)) < 0 ||
+            json_add_string(row, "source", t->source) < 0 || json_add_string(row, "target", t->target) < 0 ||
+            json_add_uint(row, "created", t->created) < 0)
+                return -ENOMEM;
+        return json_add_uint(row, "expires", t->expires);
+}
+
+static void describe_guest(Core *c, const Inventory *guests, const char *volume, json_object *row)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+        const Guest *guest;
+
+        if (volume_info(c, volume, &info, &why) < 0)
+                return;
+        (void) json_copy_members(row, info, (const char *const[]) { "vmid", NULL });
+        guest = inventory_find_configured(guests, volume, NULL)
+                        ?: guests_find_vmid(guests, json_get_uint(info, "vmid", 0));
+        if (guest)
+                (void) json_add_new(row, "guest", guest_to_summary(guest));
+}
+
+static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(listing_deinit) Listing listing = { 0 };
+        AUTO_JSON *rows = json_object_new_array();
+        int r = rows ? job_aside(j, read_tickets, &listing, err) : error_oom(err);
+
+        (void) data;
+        if (r >= 0 && listing.n > 0)
+                r = job_guests_recorded(j, &guests, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (one, &listing) {
+                json_object *row = json_push_object(rows);
+
+                if (describe_ticket(one, row) < 0)
+                        return error_oom(err);
+                describe_guest(job_get_core(j), &guests, one->volume, row);
+        }
+        *ret = TAKE(rows);
+        return 0;
+}
+
+void migrate_list(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "list", .id = "migrations", .run = list_run }, fn, userdata);
+}

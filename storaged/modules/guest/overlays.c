@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Storages protect only templates from being deleted under their clones, but qemu-img can build on any file. */
+#include "modules/guest/overlays.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "core/config/config.h"
+#include "core/storage/storage.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/places.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+#define STALL_USEC (2 * USEC_PER_SEC)
+#define OWN_TIMEOUT_USEC (80 * USEC_PER_SEC)
+#define OTHER_TIMEOUT_USEC (10 * USEC_PER_SEC)
+
+const Need *overlays_get(const Inventory *v, const char *volid)
+{
+        for (size_t i = 0; i < v->overlays.n; i++)
+                if (need_is_on(&v->overlays.items[i], volid) || need_is_on_snapshot_of(&v->overlays.items[i], volid))
+                        return &v->overlays.items[i];
+        return NULL;
+}
+
+/* Adds what an image needs. Takes the texts of `location`. */
+static int add_overlay(Inventory *v, json_object *row, Need *location)
+{
+        Need *n;
+
+        if (VEC_PUSH(&v->overlays, (Need) { 0 }) < 0)
+                return -ENOMEM;
+        n = &v->overlays.items[v->overlays.n - 1];
+        if (need_from_json(row, n) < 0)
+                return -ENOMEM;
+        n->volid = TAKE(location->volid);
+        n->aliases = location->aliases;
+        location->aliases = STRLIST_INIT;
+        return 0;
+}
+
+/* `storage` is the one whose volumes the images in `dir` may be built on. */
+static int read_directory(Job *j, const Places *places, const char *storage, const char *dir, uint64_t timeout_usec,
+                          Inventory *v, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *rows = NULL;
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        AUTO(locations_deinit) Locations direct = { 0 }, indirect = { 0 };
+        int r = json_add_string(args, "dir", dir) ?: job_agent_within(j, timeout_usec, "overlays", args, &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
+                r = strlist_adds(&paths, json_get_string(json_get_row(rows, i), "path") ?: "");
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { places, &paths }, &direct, err);
+        /* An image may name its backing file through a second mount of the storage. */
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { places, &paths, .subject = storage }, &indirect, err);
+        for (size_t i = 0; i < direct.n && r != -ENOMEM; i++) {
+                Need *other = i < indirect.n ? &indirect.items[i] : NULL;
+                bool is_new = other && other->volid && !need_has_id(&direct.items[i], other->volid);
+
+                if (add_overlay(v, json_get_row(rows, i), &direct.items[i]) < 0 ||
+                    (is_new && add_overlay(v, json_get_row(rows, i), other) < 0))
+                        r = -ENOMEM;
+        }
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
+
+/* The storage of a place that is a tree of images, if it is in use here; or NULL. */
+static const StorageConfig *find_storage(Core *c, const Place *place)
+{
+        return place->is_flat || place->prefix ? NULL : core_find_usable(c, place->storage, NULL);
+}
+
+/* Another storage that does not answer is left out, or it would stop the work on all. */
+int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(places_deinit) Places places = { 0 };
+        int r;
+
+        if (places_collect(c, NULL, &places) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        VEC_EACH (place, &places.all) {
+                const StorageConfig *s = find_storage(c, place);
+                bool is_own = s && str_eq(s->id, storage);
+
+                if (!s || (!is_own && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE))
+                        continue;
+                r = read_directory(j, &places, storage, place->dir, is_own ? OWN_TIMEOUT_USEC : OTHER_TIMEOUT_USEC, v,
+                                   err);
+                if (r < 0 && r != -ENOMEM && !is_own && (r = job_check_stop(j, err)) >= 0)
+                        log_warning("can't look for overlays on storage '%s': %s", place->storage, err->text);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(places_deinit) Places places = { 0 };
+
+        if (places_collect(c, volid, &places) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        VEC_EACH (place, &places.all) {
+                const StorageConfig *s = find_storage(c, place);
+                const char *rest = s ? str_skip(volid, s->id) : NULL;
+                const char *name = rest && rest[0] == ':' ? volname_canonical(rest + 1) : NULL;
+                uint64_t late_usec = now_usec() + STALL_USEC;
+                AUTO(freep) char *dir = NULL;
+                int r;
+
+                if (!name || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
+                        continue; /* the operation reports that, or repeats its check */
+                if (str_printf(&dir, "%s/%.*s", place->dir, (int) strcspn(name, "/"), name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+                r = read_directory(j, &places, place->storage, dir, OWN_TIMEOUT_USEC, v, err);
+                if (now_usec() > late_usec) /* the other nodes may have given up on its images meanwhile */
+                        storage_note_stall(c, place->storage);
+                return r;
+        }
+        return 0;
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* This decides nothing about resuming. A guest that fails whenever it is resumed counts as paused all the time. */
+#include "modules/guest/pauses.h"
+
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/macro.h"
+
+#define ALARM "guest-paused"
+#define MOMENT_USEC (5 * USEC_PER_SEC)
+
+static Pause *find(const Core *c, const Guest *g)
+{
+        for (size_t i = 0; c->pauses && i < c->pauses->all.n; i++)
+                if (str_eq(c->pauses->all.items[i].guest, g->id))
+                        return &c->pauses->all.items[i];
+        return NULL;
+}
+
+static void drop(Pauses *pauses, size_t i)
+{
+        free(pauses->all.items[i].guest);
+        free(pauses->all.items[i].why);
+        VEC_REMOVE(&pauses->all, i);
+}
+
+static bool may_be_paused(const Inventory *guests, const char *id)
+{
+        INVENTORY_EACH (g, guests)
+                if (str_eq(g->id, id) && g->is_running && (!g->state || guest_is_stalled(g)))
+                        return true;
+        return false;
+}
+
+static Pause *add(Pauses *pauses, const Guest *g)
+{
+        Pause p = { strdup(g->id), .first_usec = now_usec(), .since = (uint64_t) time(NULL) };
+
+        if (p.guest && VEC_PUSH(&pauses->all, p) >= 0)
+                return &pauses->all.items[pauses->all.n - 1];
+        free(p.guest);
+        return NULL;
+}
+
+int pauses_keep(Core *c, const Inventory *guests)
+{
+        if (!c->pauses && !(c->pauses = calloc(1, sizeof(Pauses))))
+                return -ENOMEM;
+        for (size_t i = c->pauses->all.n; i-- > 0;)
+                if (!may_be_paused(guests, c->pauses->all.items[i].guest))
+                        drop(c->pauses, i);
+        /* Until pauses_note() has judged it, an alarm from before a restart must not end. */
+        INVENTORY_EACH (g, guests)
+                if (guest_is_stalled(g) && !find(c, g) && !add(c->pauses, g))
+                        return -ENOMEM;
+        return 0;
+}
+
+int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
+{
+        Pause *p = find(c, g) ?: add(c->pauses, g);
+        const Need *disk = guest_find_failed_disk(g);
+        /* A thin disk is about to grow, and a migration brings a pause without a cause. */
+        bool may_pass = !why || !disk || (c->thin && str_eq(disk->io_status, "nospace"));
+        const char *volname;
+
+        if (!p)
+                return -ENOMEM;
+        if (is_resumed && p->why) { /* what it has waited for has come */
+                pauses_forget(c, g);
+                return 0;
+        }
+        if (!disk || !disk->volid || volid_split(disk->volid, p->storage, &volname, NULL) < 0)
+                p->storage[0] = '\0';
+        p->lasts = !may_pass || now_usec() - p->first_usec >= MOMENT_USEC;
+        return why ? str_set(&p->why, why) : 0;
+}
+
+void pauses_forget(Core *c, const Guest *g)
+{
+        const Pause *p = find(c, g);
+
+        if (p)
+                drop(c->pauses, (size_t) (p - c->pauses->all.items));
+}
+
+void pauses_end(Core *c)
+{
+        if (!c->pauses)
+                return;
+        while (c->pauses->all.n > 0)
+                drop(c->pauses, c->pauses->all.n - 1);
+        VEC_DEINIT(&c->pauses->all);
+        strlist_deinit(&c->pauses->lost_locks);
+        json_object_put(c->pauses->readings);
+        free(TAKE(c->pauses));
+}
+
+bool pauses_has_lost_lock(const Core *c, const char *guest)
+{
+        return c->pauses && strlist_has(&c->pauses->lost_locks, guest);
+}
+
+static void report_lost_lock(Problems *list, const char *guest)
+{
+        const Problem p = { "GUEST_LOCK_LOST", SEVERITY_ERROR, .object = guest,
+                            .remedy = "switch the guest off with `pvesm guest stop` or `qm stop`, and start it again",
+                            .alarm.name = ALARM };
+
+        problem_add(list, &p, "guest %s on node '%s' has lost its NFS lock in an outage, and can't use its disk", guest,
+                    list->core->node);
+}
+
+void pauses_report(Problems *list)
+{
+        if (!list->core->pauses) {
+                problem_undecided(list, ALARM, NULL);
+                return;
+        }
+        VEC_EACH (guest, &list->core->pauses->lost_locks)
+                report_lost_lock(list, *guest);
+        VEC_EACH (pause, &list->core->pauses->all) {
+                const Problem p = {
+                        "GUEST_PAUSED",
+                        SEVERITY_ERROR,
+                        pause->storage[0] ? pause->storage : NULL,
+                        .object = pause->guest,
+                        .since = pause->since,
+                        .remedy = "remove the cause; if the guest stays paused, run `pvesm guest resume` on its node",
+                        .alarm.name = ALARM
+                };
+
+                if (pauses_has_lost_lock(list->core, pause->guest))
+                        continue;
+                if (pause->lasts)
+                        problem_add(list, &p, "guest %s on node '%s' is paused by a disk error: %s", pause->guest,
+                                    list->core->node, pause->why ?: "its disk keeps failing");
+                else
+                        problem_undecided(list, ALARM, pause->guest);
+        }
+}

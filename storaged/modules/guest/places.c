@@ -1,0 +1,420 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Derived from storage.cfg alone: disabled storages and those that hang may have running guests, too. */
+#include "modules/guest/places.h"
+
+#include "core/config/traits.h"
+#include "core/volume/held.h"
+#include "core/volume/volume.h"
+#include "modules/guest/agent.h"
+#include "wire/json-struct.h"
+#include "wire/volname.h"
+
+#define BATCH_BYTES (32u << 10) /* of names; a call of storaged-guest has a size limit */
+
+static const JsonField place_fields[] = {
+        JSON_STRING(Place, storage, "storage"),
+        JSON_STRING(Place, dir, "dir"),
+        JSON_STRING(Place, prefix, "prefix"),
+        JSON_STRINGS(Place, hints, "hints"),
+        JSON_BOOL(Place, is_flat, "flat"),
+        JSON_BOOL(Place, is_strict, "strict"),
+        JSON_BOOL(Place, is_remote, "remote"),
+        JSON_BOOL(Place, is_whole, "whole"),
+        { 0 },
+};
+
+static const JsonField places_fields[] = {
+        JSON_STRUCTS(Places, all, "places", place_fields, JSON_ALWAYS),
+        JSON_STRING(Places, volid, "volume"),
+        { 0 },
+};
+
+typedef struct ContentDir {
+        const char *key, *dir, *prefix; /* in content-dirs; by default; of the volumes' names */
+} ContentDir;
+
+static const ContentDir content_dirs[] = {
+        { "images=", "images", NULL },
+        { "iso=", "template/iso", "iso/" },
+        { "snippets=", "snippets", "snippets/" },
+        { "import=", "import", "import/" },
+        { "vztmpl=", "template/cache", "vztmpl/" },
+        { "backup=", "dump", "backup/" },
+};
+
+static const ContentDir loose_files = { "loose=", "", VOLNAME_LOOSE };
+
+void places_deinit(Places *p)
+{
+        json_struct_deinit(places_fields, p);
+}
+
+json_object *places_to_args(const Places *p)
+{
+        return json_struct_new(places_fields, p);
+}
+
+/* Without repeated slashes, and without one at the end. */
+static char *join_path(const char *top, const char *below)
+{
+        AUTO(strlist_deinit) StrList parts = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf dir = STRBUF_INIT;
+
+        if (strlist_split(&parts, top, "/") < 0 || strlist_split(&parts, below, "/") < 0)
+                return NULL;
+        for (size_t i = 0; i < parts.n; i++)
+                strbuf_addf(&dir, "%s%s", i > 0 || path_is_local(top) ? "/" : "", parts.items[i]);
+        return strbuf_take(&dir);
+}
+
+static int list_servers(const StorageConfig *s, StrList *ret)
+{
+        AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
+        AUTO(freep) char *text = NULL;
+        int r = storage_expand(s, storage_get_traits(s)->servers, &text) ?: strlist_split(&hosts, text, " ,;");
+
+        for (size_t i = 0; r >= 0 && i < hosts.n; i++) {
+                char *port = strchr(hosts.items[i], ':');
+
+                if (port && port > hosts.items[i] && !strchr(port + 1, ':'))
+                        *port = '\0';
+                if (!strlist_has(ret, hosts.items[i]))
+                        r = strlist_adds(ret, hosts.items[i]);
+        }
+        return r == -ENOENT ? 0 : r;
+}
+
+/* They have ids for the sake of their leases, which only a shared storage needs. */
+static bool has_loose_files(const StorageConfig *s)
+{
+        return s->is_shared && storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES);
+}
+
+/* `content` NULL: the storage has all its volumes in `top`. */
+static int add_place(Places *places, const StorageConfig *s, const char *top, const ContentDir *content, bool may_hang)
+{
+        AUTO(strlist_deinit) StrList overrides = STRLIST_INIT;
+        const char *below = content ? content->dir : "";
+        Place *p;
+
+        if (strlist_split(&overrides, storage_config_get(s, "content-dirs") ?: "", ",") < 0 ||
+            VEC_PUSH(&places->all, (Place) { 0 }) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; content && i < overrides.n; i++)
+                below = str_skip(overrides.items[i], content->key) ?: below;
+        p = &places->all.items[places->all.n - 1];
+        p->storage = strdup(s->id);
+        p->dir = join_path(top, below);
+        p->is_flat = !content;
+        p->is_strict = content && has_loose_files(s) && path_is_local(top);
+        p->is_remote =
+                (content || !path_is_device(top)) && (may_hang || !storage_has_trait(s, STORAGED_TRAIT_LOCAL_PATH));
+        if (!p->storage || !p->dir || (content && content->prefix && !(p->prefix = strdup(content->prefix))))
+                return -ENOMEM;
+        return list_servers(s, &p->hints);
+}
+
+/* It must follow the storage's own place for disks: a volume's name leads to the first one. */
+static int add_qemu_place(Places *places, const StorageConfig *s)
+{
+        AUTO(freep) char *top = NULL;
+        int r = storage_expand(s, storage_get_traits(s)->qemu_location, &top);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        return add_place(places, s, top, &content_dirs[0], true);
+}
+
+/* Guests don't depend on such a storage. It counts only for changes through it, and for the leases that it has left. */
+static bool only_watches_luns(const StorageConfig *s)
+{
+        return s && storage_has_trait(s, STORAGED_TRAIT_LUNS) &&
+               (s->is_disabled || !(s->contents & STORAGED_CONTENT_IMAGES));
+}
+
+static int add_places(const Core *c, Places *places, const StorageConfig *s)
+{
+        bool may_hang = places->volid && !volid_is_on(places->volid, s->id);
+        bool is_tree = storage_has_trait(s, STORAGED_TRAIT_CONTENT_DIRS);
+        /* If its type declares nothing, `path` may have either layout. */
+        bool may_be_tree = is_tree || (s->type && !s->type->traits && !storage_get_volume_group(s));
+        AUTO(freep) char *location = NULL, *top = NULL;
+        int r;
+
+        if (only_watches_luns(s) && !places->with_watchers && !volid_is_on(places->volid, s->id))
+                return 0;
+        r = storage_expand(s, storage_get_traits(s)->location, &location);
+        if (r == -ENOENT)
+                return 0;
+        if (r >= 0)
+                r = paths_of_storage(&c->paths, location, &top);
+        for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
+                r = add_place(places, s, top, &content_dirs[i], may_hang);
+        if (r >= 0 && is_tree && has_loose_files(s))
+                r = add_place(places, s, top, &loose_files, may_hang);
+        if (r >= 0 && !is_tree)
+                r = add_place(places, s, top, NULL, may_hang);
+        return r < 0 ? r : add_qemu_place(places, s);
+}
+
+static int add_storage(const Core *c, Places *places, const StorageConfig *s)
+{
+        bool is_here = s->nodes.n == 0 || strlist_has(&s->nodes, c->node);
+
+        return is_here || volid_is_on(places->volid, s->id) ? add_places(c, places, s) : 0;
+}
+
+int places_collect_all(const Core *c, const Config *config, Places *ret)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < config->n_storages; i++)
+                r = add_places(c, ret, config->storages[i]);
+        return r;
+}
+
+int places_collect(const Core *c, const char *volid, Places *ret)
+{
+        int r = volid ? str_printf(&ret->volid, "%s", volid) : 0;
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
+                r = add_storage(c, ret, c->config->storages[i]);
+        return r;
+}
+
+int places_add_whole(const Core *c, const StorageConfig *s, Places *places)
+{
+        const char *path = storage_config_get(s, "path");
+        AUTO(freep) char *top = NULL;
+
+        if (!path)
+                return 0;
+        if (paths_of_storage(&c->paths, path, &top) < 0 || add_place(places, s, top, NULL, false) < 0)
+                return -ENOMEM;
+        places->all.items[places->all.n - 1].is_whole = true;
+        return 0;
+}
+
+json_object *places_make_args(const Core *c)
+{
+        AUTO(places_deinit) Places places = { 0 };
+
+        return places_collect(c, NULL, &places) < 0 ? NULL : places_to_args(&places);
+}
+
+int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *colon = strchr(subject, ':');
+        char id[STORAGE_ID_MAX];
+        VolumeCall call = { .op = VOLUME_PATH, .storage = id, .volname = colon ? colon + 1 : "vm-100-disk-0" };
+        AUTO_JSON *answer = NULL;
+        AUTO(freep) char *dir = NULL;
+        const StorageConfig *s;
+        char *name;
+        int r;
+
+        (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(subject, ":"), subject);
+        s = core_find_usable(job_get_core(j), id, NULL);
+        if (!s || s->type->traits || storage_get_traits(s)->location)
+                return 0;
+        r = job_volume(j, &call, &answer, &why);
+        /* `path` may fail for a volume that is missing or inactive. That must not block its removal. */
+        if (r < 0)
+                return r == -ENOMEM || r == -ETIMEDOUT ? error_set(err, r, "%s", why.text) : job_check_stop(j, err);
+        if (str_set(&dir, json_get_string(answer, "path") ?: "") < 0)
+                return error_oom(err);
+        name = strrchr(dir, '/');
+        s = config_find(job_get_core(j)->config, id);
+        if (!s || !name || !str_eq(name + 1, volid_get_file_name(call.volname)))
+                return 0;
+        *name = '\0';
+        return add_place(places, s, dir, NULL, true) < 0 ? error_oom(err) : 0;
+}
+
+/* --- questions to storaged-guest */
+
+void locations_deinit(Locations *l)
+{
+        for (size_t i = 0; i < l->n; i++)
+                need_deinit(&l->items[i]);
+        VEC_DEINIT(l);
+}
+
+/* Asks for the names from *next on, as many as fit into a call. */
+static int locate_batch(Job *j, const LocateQuery *q, size_t *next, Locations *ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_to_args(q->places), *found = NULL;
+        json_object *names = json_ensure(args, "names", json_object_new_array);
+        int r = json_add_bool01(args, "ids", q->with_ids) ?: json_add_string(args, "subject", q->subject);
+
+        for (size_t bytes = 0; r >= 0 && *next < q->names->n && bytes < BATCH_BYTES; ++*next) {
+                bytes += strlen(q->names->items[*next]) + strlen("\"\",");
+                r = json_push(names, json_object_new_string(q->names->items[*next]));
+        }
+        if (r >= 0)
+                r = job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++)
+                r = VEC_PUSH(ret, (Need) { 0 }) ?: need_from_json(json_get_row(found, i), &ret->items[ret->n - 1]);
+        return r;
+}
+
+int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t next = 0; r >= 0 && next < q->names->n;)
+                r = locate_batch(j, q, &next, ret, err);
+        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+}
+
+int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err)
+{
+        AUTO(places_deinit) Places places = { .with_watchers = true };
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
+        int r;
+
+        if (places_collect(job_get_core(j), NULL, &places) < 0 || strlist_adds(&names, name ?: "") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err);
+        if (r >= 0)
+                *ret = found.items[--found.n];
+        return r;
+}
+
+static const StorageConfig *storage_of(Job *j, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid_split(volid, storage, &volname, &ignored) < 0 ? NULL
+                                                                   : config_find(job_get_core(j)->config, storage);
+}
+
+int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
+{
+        const char *leased = n->aliases.n > 0 && storage_has_whole_luns(storage_of(j, n->aliases.items[0]))
+                                     ? job_held_pick(j, &n->aliases)
+                                     : NULL;
+
+        if (leased)
+                return str_set(&n->volid, leased) < 0 ? error_oom(err) : 0;
+        for (size_t i = 0; i < n->aliases.n; i++) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT;
+                char storage[STORAGE_ID_MAX];
+                VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+
+                if (volid_split(n->aliases.items[i], storage, &call.volname, &ignored) < 0 ||
+                    job_volume(j, &call, NULL, &ignored) < 0)
+                        continue;
+                free(n->volid);
+                n->volid = strdup(n->aliases.items[i]);
+                return n->volid ? 0 : error_set(err, -ENOMEM, "out of memory");
+        }
+        return job_check_stop(j, err);
+}
+
+int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err)
+{
+        int r = 0;
+
+        GUEST_EACH_NEED (n, g)
+                if (r >= 0)
+                        r = job_guest_choose_volume(j, n, err);
+        return r;
+}
+
+int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(places_deinit) Places places = { 0 };
+        AUTO_JSON *args = NULL, *answer = NULL;
+        VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+        const Core *c = job_get_core(j);
+        const StorageConfig *from, *to = config_find(c->config, storage);
+        AUTO(freep) char *other = NULL;
+        char id[STORAGE_ID_MAX];
+        int r = volid_split(volid, id, &call.volname, err);
+
+        if (r < 0 || !(from = config_find(c->config, id)) || !to)
+                return r;
+        if (add_storage(c, &places, from) < 0 || add_storage(c, &places, to) < 0 || !(args = places_to_args(&places)) ||
+            str_printf(&other, "%s:%s", storage, call.volname) < 0 || json_add_string(args, "volume", volid) < 0 ||
+            json_add_string(args, "other", other) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err);
+        if (r < 0 || !json_get_bool(answer, "same", false))
+                return r;
+        /* Storages of two types may share a volume group. */
+        return job_volume(j, &call, NULL, &ignored) >= 0 ? 1 : job_check_stop(j, err);
+}
+
+int job_is_link(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(places_deinit) Places places = { 0 };
+        AUTO_JSON *args = places_collect(job_get_core(j), volid, &places) < 0 ? NULL : places_to_args(&places),
+                  *chains = NULL;
+        json_object *disk = json_push_object(json_ensure(args, "disks", json_object_new_array));
+        int r;
+
+        if (json_add_string(disk, "volume", volid) < 0 || json_add_bool01(disk, "link", true) < 0 ||
+            json_add_bool01(disk, "header", false) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_agent(j, AGENT_QEMU, "layers", NULL, args, &chains, err);
+        return r < 0 ? r : json_count_rows(json_get_row(chains, 0)) > 0;
+}
+
+static int drop_watchers_without_lease(Job *j, Need *n)
+{
+        AUTO(strlist_deinit) StrList all = n->aliases;
+        AUTO(freep) char *first = TAKE(n->volid);
+        int r = first && all.n == 0 ? strlist_adds(&all, first) : 0;
+
+        n->aliases = STRLIST_INIT;
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                if (!only_watches_luns(storage_of(j, all.items[i])) ||
+                    job_held_pick(j, &(StrList) { all.items + i, 1 }))
+                        r = strlist_adds(&n->aliases, all.items[i]);
+        if (r >= 0 && n->aliases.n > 0)
+                r = str_set(&n->volid, n->aliases.items[0]);
+        if (n->aliases.n == 1)
+                strlist_deinit(&n->aliases);
+        return r;
+}
+
+int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (n, g)
+                if (drop_watchers_without_lease(j, n) < 0)
+                        return error_oom(err);
+        return 0;
+}
+
+/* Any file may lie in a storage's directory, but only one with a valid name is a volume. */
+static int locate_run(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+        AUTO(need_deinit) Need n = { 0 };
+        Core *c = job_get_core(j);
+        int r = name ? job_guest_locate(j, name, &n, err) : -ENOMEM;
+
+        if (r >= 0)
+                r = drop_watchers_without_lease(j, &n);
+        if (r >= 0)
+                r = job_guest_choose_volume(j, &n, err);
+        if (r < 0 || !n.volid || volume_info(c, n.volid, &info, &ignored) < 0)
+                return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        *ret = json_object_new_string(n.volid);
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+void guest_locate(Core *c, const char *name, reply_fn fn, void *userdata)
+{
+        job_begin(
+                c,
+                &(JobSpec) { .name = "locate", .id = name, .run = locate_run, .data = strdup(name), .free_data = free },
+                fn, userdata);
+}

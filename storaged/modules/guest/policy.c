@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One record for the cluster. It is read without its lock, since it is replaced atomically. */
+#include "modules/guest/policy.h"
+
+#include "base/clock.h"
+#include "core/job/record.h"
+#include "wire/json-struct.h"
+
+#define NOT_LISTED UINT64_MAX
+
+static const JsonField policy_fields[] = {
+        JSON_BOOL(ResumePolicy, is_auto, "auto", JSON_ALWAYS, JSON_LENIENT),
+        JSON_STRING(ResumePolicy, order, "order", JSON_LENIENT),
+        JSON_STRING(ResumePolicy, skip, "skip", JSON_LENIENT),
+        JSON_UINT(ResumePolicy, delay_s, "delay", JSON_ALWAYS, JSON_LENIENT),
+        JSON_REST(ResumePolicy, rest),
+        { 0 },
+};
+
+void policy_deinit(ResumePolicy *p)
+{
+        json_struct_deinit(policy_fields, p);
+}
+
+static uint64_t position_in(const char *list, const Guest *g)
+{
+        const char *at = list ?: "";
+
+        for (uint64_t i = 0; *(at += strspn(at, ", ")); i++, at += strcspn(at, ",")) {
+                char name[256];
+
+                (void) snprintf(name, sizeof(name), "%s", at);
+                name[strcspn(name, ",")] = '\0';
+                if (guest_has_name(g, name))
+                        return i;
+        }
+        return NOT_LISTED;
+}
+
+bool policy_skips(const ResumePolicy *p, const Guest *g)
+{
+        return position_in(p->skip, g) != NOT_LISTED;
+}
+
+uint64_t policy_get_position(const ResumePolicy *p, const Guest *g)
+{
+        return position_in(p->order, g);
+}
+
+int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
+{
+        uint64_t x = position_in(p->order, a), y = position_in(p->order, b);
+
+        if (x == y) {
+                x = a->has_order ? a->order : NOT_LISTED;
+                y = b->has_order ? b->order : NOT_LISTED;
+        }
+        return x != y ? (x < y ? -1 : 1) : strverscmp(a->id, b->id);
+}
+
+int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
+{
+        AUTO_JSON *stored = NULL;
+        int r = job_record_read(j, RECORD_POLICY, NULL, &stored, err);
+
+        if (r < 0)
+                return r;
+        if ((stored && json_struct_read(policy_fields, stored, ret, NULL) < 0) ||
+            str_set(&ret->order, ret->order ?: "") < 0 || str_set(&ret->skip, ret->skip ?: "") < 0)
+                return error_oom(err);
+        ret->is_auto = json_get_bool(stored, "auto", true);
+        return 0;
+}
+
+typedef struct Update {
+        PolicyChange change;
+        char *order, *skip; /* the copies that `change` points to */
+} Update;
+
+static void update_free(void *data)
+{
+        Update *u = data;
+
+        if (u) {
+                free(u->order);
+                free(u->skip);
+        }
+        free(u);
+}
+
+static int store_change(Job *j, ResumePolicy *p, const PolicyChange *change, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+
+        p->is_auto = change->has_auto ? change->is_auto : p->is_auto;
+        p->delay_s = change->has_delay ? change->delay_s : p->delay_s;
+        if (str_set(&p->order, change->order ?: p->order) < 0 || str_set(&p->skip, change->skip ?: p->skip) < 0 ||
+            !(record = json_struct_new(policy_fields, p)))
+                return error_oom(err);
+        return job_record_write(j, RECORD_POLICY, NULL, record, job_get_lock(j), err);
+}
+
+static int update_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(policy_deinit) ResumePolicy p = { 0 };
+        const Update *u = data;
+        int r = u ? job_read_policy(j, &p, err) : error_oom(err);
+
+        if (r >= 0 && job_get_lock(j))
+                r = store_change(j, &p, &u->change, err);
+        if (r < 0)
+                return r;
+        json_object_put(TAKE(p.rest));
+        *ret = json_struct_new(policy_fields, &p);
+        return *ret ? 0 : error_oom(err);
+}
+
+static Update *update_new(const PolicyChange *change)
+{
+        Update *u = calloc(1, sizeof(*u));
+
+        if (!u || str_set(&u->order, change->order) < 0 || str_set(&u->skip, change->skip) < 0) {
+                update_free(u);
+                return NULL;
+        }
+        u->change = *change;
+        u->change.order = u->order;
+        u->change.skip = u->skip;
+        return u;
+}
+
+void policy_update(Core *c, const PolicyChange *change, reply_fn fn, void *userdata)
+{
+        bool is_empty = !change->order && !change->skip && !change->has_auto && !change->has_delay;
+        JobSpec spec = { .name = "policy",
+                         .id = "guests",
+                         .lock = is_empty ? NULL : "storaged-resume",
+                         .lock_wait_usec = 10 * USEC_PER_SEC,
+                         .run = update_run,
+                         .data = update_new(change),
+                         .free_data = update_free };
+
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Nothing tells us when somebody starts QEMU by hand, or plugs a disk into it. So we watch QEMU's program for being
+ * opened, and compare the open files of running guests at intervals, and more rarely those of other processes. The
+ * guests' monitors are asked only after a change.
+ */
+#include "modules/guest/publish-running.h"
+
+#include <glob.h>
+#include <limits.h>
+#include <sys/utsname.h>
+
+#include "base/boot-id.h"
+#include "base/procfs.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "host/guest-process.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/follow.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/volumes.h"
+#include "wire/json-build.h"
+
+#define MOUNTS_MAX (16u << 20)
+#define START_USEC (500 * USEC_PER_MSEC) /* for a new QEMU to open its disks */
+/* The record protects a guest without a lease meanwhile, and a QEMU that only inspects a disk needs none. */
+#define FOLLOW_USEC (10 * USEC_PER_SEC)
+#define BUSY_USEC (5 * USEC_PER_SEC)
+#define IDLE_USEC (60 * USEC_PER_SEC) /* QEMU may be installed in another place */
+
+typedef struct RunningPublisher {
+        sd_event_source *watch;
+        char *published; /* the sketch that the record was made from; or NULL */
+        char *others;    /* the part of the sketch for what is not a guest; or NULL */
+        uint64_t others_usec;
+        uint64_t follow_usec; /* when guests get the leases that they lack; 0: none does */
+        StrList leased;       /* "PID VOLUME": known to have its lease, which stays while the guest runs */
+        bool doubts_all;      /* the record or leases may be gone, or paths may have become volumes */
+} RunningPublisher;
+
+void publish_running_end(Core *c)
+{
+        if (!c->running_publisher)
+                return;
+        (void) sd_event_source_disable_unref(c->running_publisher->watch);
+        free(c->running_publisher->published);
+        free(c->running_publisher->others);
+        strlist_deinit(&c->running_publisher->leased);
+        free(TAKE(c->running_publisher));
+}
+
+/* --- has anything changed? */
+
+/* A text that changes when a guest starts, ends, or opens or closes a file. It is empty if nothing runs. */
+typedef struct Sketch {
+        const char *root;
+        StrBuf text, others;
+        bool wants_others;
+} Sketch;
+
+static void sketch_deinit(Sketch *s)
+{
+        strbuf_deinit(&s->text);
+        strbuf_deinit(&s->others);
+}
+
+static int add_file(void *text, const OpenFile *f)
+{
+        strbuf_addf(text, " %s", f->path);
+        return 0;
+}
+
+static int add_image(void *text, const OpenFile *f)
+{
+        return strstr(f->path, "/images/") || str_skip(f->path, "/dev/dm-") ? add_file(text, f) : 0;
+}
+
+/* What the kernel has open: the files of loop devices, and the devices that are mounted or that others are built on. */
+static void add_kernel(StrBuf *text)
+{
+        AUTO(globfree) glob_t loops = { 0 }, holders = { 0 };
+        AUTO(freep) char *mounts = NULL;
+
+        (void) glob("/sys/block/loop*/loop/backing_file", 0, NULL, &loops);
+        for (size_t i = 0; i < loops.gl_pathc; i++) {
+                AUTO(freep) char *path = NULL;
+
+                if (fs_read_file(loops.gl_pathv[i], PATH_MAX, &path, NULL) >= 0)
+                        (void) add_image(text, &(OpenFile) { path });
+        }
+        (void) glob("/sys/block/dm-*/holders/*", 0, NULL, &holders);
+        for (size_t i = 0; i < holders.gl_pathc; i++)
+                strbuf_addf(text, " %s", holders.gl_pathv[i]);
+        (void) fs_read_file("/proc/self/mounts", MOUNTS_MAX, &mounts, NULL);
+        for (const char *at = mounts; at && (at = strstr(at, "/dev/mapper/")); at++)
+                strbuf_addf(text, " %.*s", (int) strcspn(at, " "), at);
+}
+
+static int add_process(void *sketch, pid_t pid)
+{
+        Sketch *s = sketch;
+        char name[64];
+
+        if (guest_process_is_qemu(pid)) {
+                strbuf_addf(&s->text, "\n%d", pid);
+                return procfs_each_file_of(pid, add_file, &s->text);
+        }
+        if (!s->wants_others || !guest_process_describe_foreign(pid, name, sizeof(name)))
+                return 0;
+        return procfs_each_file_of(pid, add_image, &s->others);
+}
+
+static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        AUTO_JSON *containers = json_object_new_array();
+        Sketch *s = data;
+        int r = containers ? guest_process_list_containers(s->root, containers) : -ENOMEM;
+
+        (void) is_ending;
+        JSON_EACH (vmid, containers)
+                strbuf_addf(&s->text, "\nct %s", json_object_get_string(vmid));
+        if (r >= 0)
+                r = procfs_each_process(add_process, s);
+        if (s->wants_others)
+                add_kernel(&s->others);
+        if (r >= 0)
+                r = strbuf_error(&s->text) ?: strbuf_error(&s->others);
+        return r < 0 ? error_set(err, r, "can't read /proc: %s", strerror(-r)) : 0;
+}
+
+void publish_running_soon(Core *c)
+{
+        if (membership_is_cluster(c->members))
+                duty_want(c, &publish_running_duty, START_USEC);
+}
+
+static int on_opened(sd_event_source *source, const struct inotify_event *event, void *core)
+{
+        (void) source, (void) event;
+        duty_want(core, &publish_running_duty, START_USEC);
+        return 0;
+}
+
+/* An upgrade replaces the program, so the watch is renewed. Without a watch, the intervals have to do. */
+static void watch_qemu(Core *c)
+{
+        AUTO(freep) char *path = NULL;
+        sd_event_source *watch = NULL;
+        struct utsname host;
+
+        if (uname(&host) == 0 && str_printf(&path, "%s/usr/bin/qemu-system-%s", c->paths.root, host.machine) >= 0)
+                (void) sd_event_add_inotify(c->event, &watch, path, IN_OPEN, on_opened, c);
+        (void) sd_event_source_disable_unref(c->running_publisher->watch);
+        c->running_publisher->watch = watch;
+}
+
+/* --- the record */
+
+static bool is_shared(const Core *c, const Need *n)
+{
+        for (size_t i = 0; n->volid && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (s->is_shared && volid_is_on(n->volid, s->id))
+                        return true;
+        }
+        return n->aliases.n > 0;
+}
+
+/* 1 if this node has the lease. Then `leased` notes that for the next time. */
+static int has_lease(Job *j, const Guest *g, const Need *n, StrList *leased, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *key = NULL;
+        GuestVolumeState state = { 0 };
+
+        if (str_printf(&key, "%ju %s", (uintmax_t) g->pid, n->volid) < 0)
+                return error_oom(err);
+        state.is_held = strlist_has(&job_get_core(j)->running_publisher->leased, key);
+        if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
+                return job_check_stop(j, err);
+        return state.is_held && strlist_adds(leased, key) < 0 ? error_oom(err) : state.is_held;
+}
+
+/* A lease says the same and ends on time, so leased volumes are left out. Then an ordinary start writes nothing. */
+static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, struct storaged_error *err)
+{
+        AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid, "owner",
+                               g->owner == GUEST_NONE ? guest_owners[GUEST_NONE].name : NULL);
+
+        GUEST_EACH_NEED (n, g) {
+                const Need kept = { n->role,
+                                    n->slot,
+                                    NULL,
+                                    n->volid,
+                                    n->aliases,
+                                    .is_drive = n->is_drive,
+                                    .is_configured = true,
+                                    .is_written = n->is_written,
+                                    .is_readonly = n->is_readonly,
+                                    .is_cdrom = n->is_cdrom,
+                                    .is_shareable = n->is_shareable };
+                int r;
+
+                if ((g->owner != GUEST_NONE && !need_is_in_use(g, n)) || !is_shared(job_get_core(j), n))
+                        continue;
+                r = has_lease(j, g, n, leased, err);
+                if (r < 0)
+                        return r;
+                if (r == 0 && json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept)) < 0)
+                        return error_oom(err);
+        }
+        return json_get(row, "needs") && json_push(rows, TAKE(row)) < 0 ? error_oom(err) : 0;
+}
+
+static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, struct storaged_error *err)
+{
+        RunningPublisher *p = job_get_core(j)->running_publisher;
+        AUTO(strlist_deinit) StrList leased = STRLIST_INIT;
+        const bool is_due = p->follow_usec > 0 && now_usec() >= p->follow_usec;
+        const size_t n_followed = followed->n;
+        bool lacks_leases = false;
+        int r = 0;
+
+        INVENTORY_EACH (g, v) {
+                size_t n_rows = json_count_rows(rows);
+
+                if (r >= 0)
+                        r = add_row(j, g, rows, &leased, err);
+                if (r >= 0 && json_count_rows(rows) > n_rows)
+                        lacks_leases |= (r = job_follow_guest(j, g, is_due ? followed : NULL, err)) > 0;
+        }
+        strlist_deinit(&p->leased);
+        p->leased = leased;
+        leased = STRLIST_INIT;
+        if (!lacks_leases)
+                p->follow_usec = 0;
+        else if (followed->n > n_followed) /* the next round takes them out of the record */
+                p->follow_usec = now_usec();
+        else if (is_due || p->follow_usec == 0)
+                p->follow_usec = now_usec() + (is_due ? 3 : 1) * FOLLOW_USEC;
+        return r < 0 ? r : 0;
+}
+
+static int write_record(Job *j, bool has_guests, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList followed = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO_JSON *record = json_object_new_object(), *old = NULL;
+        json_object *rows = json_ensure(record, "guests", json_object_new_array);
+        Core *c = job_get_core(j);
+        char boot[BOOT_ID_SIZE] = "";
+        int r = 0;
+
+        (void) boot_id_read(boot); /* without it, the record never counts */
+        if (!rows || json_add_string(record, "boot", boot) < 0)
+                return error_oom(err);
+        if (has_guests)
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err);
+        if (r >= 0)
+                r = job_record_read(j, RECORD_RUNNING, c->node, &old, err);
+        if (r >= 0)
+                r = job_follow_ends(j, &v, json_get(old, "followed"), &followed, err)
+                            ?: add_rows(j, &v, rows, &followed, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (volid, &followed)
+                if (json_push_unique(json_ensure(record, "followed", json_object_new_array), *volid) < 0)
+                        return error_oom(err);
+        if (old)
+                json_object_object_del(old, "version");
+        return json_object_equal(record, old) ? 0 : job_record_write(j, RECORD_RUNNING, c->node, record, NULL, err);
+}
+
+static int take_sketch(Job *j, RunningPublisher *p, Sketch *s, struct storaged_error *err)
+{
+        int r;
+
+        s->wants_others = !p->others || now_usec() >= p->others_usec + IDLE_USEC;
+        r = job_thread(j, "looking for guests", make_sketch, s, err);
+        if (r < 0)
+                return r;
+        if (s->wants_others) {
+                p->others_usec = now_usec();
+                if (str_set(&p->others, s->others.data ?: "") < 0)
+                        return error_oom(err);
+        }
+        strbuf_adds(&s->text, p->others);
+        return strbuf_error(&s->text) < 0 ? error_oom(err) : 0;
+}
+
+static int publish(Job *j, void *data, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        AUTO(sketch_deinit) Sketch s = { c->paths.root, STRBUF_INIT, STRBUF_INIT };
+        RunningPublisher *p;
+        int r;
+
+        (void) data;
+        if (!membership_is_quorate(c->members) || c->is_config_unknown)
+                return 0;
+        p = c->running_publisher = c->running_publisher ?: calloc(1, sizeof(*p));
+        if (!p)
+                return error_oom(err);
+        watch_qemu(c);
+        if (p->doubts_all) {
+                free(TAKE(p->published));
+                free(TAKE(p->others));
+                strlist_deinit(&p->leased);
+                p->doubts_all = false;
+        }
+        r = take_sketch(j, p, &s, err);
+        if (r >= 0 &&
+            (!str_eq(p->published, s.text.data ?: "") || (p->follow_usec > 0 && now_usec() >= p->follow_usec))) {
+                r = write_record(j, s.text.len > 0, err);
+                duty_want(c, &definitions_duty, BUSY_USEC); /* an image may have been made or rebased for this start */
+        }
+        free(p->published);
+        p->published = r < 0 ? NULL : strdup(s.text.data ?: "");
+        if (r >= 0)
+                duty_want(c, &publish_running_duty, s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);
+        else if (r != -ECANCELED) /* an outdated record must not answer for this node */
+                (void) job_record_remove(j, RECORD_RUNNING, c->node, NULL, &ignored);
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (c->is_stopping || !membership_is_cluster(c->members))
+                return;
+        if (c->running_publisher)
+                c->running_publisher->doubts_all = true;
+        duty_want(c, &publish_running_duty, 0);
+}
+
+const Duty publish_running_duty = {
+        .name = "publish",
+        .id = "running guests",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .on_event = on_event,
+        .run = publish,
+        .retry_first_usec = 2 * USEC_PER_SEC,
+        .retry_max_usec = IDLE_USEC,
+        .failure = "can't publish the volumes of running guests",
+};

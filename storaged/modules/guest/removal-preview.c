@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A shared storage is listed by one node, any other by each node that has it. */
+#include "modules/guest/removal-preview.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/nodes/everywhere.h"
+#include "core/volume/volume.h"
+#include "modules/guest/guest.h"
+#include "wire/json-rows.h"
+#include "wire/json-scan.h"
+#include "wire/message-codes.h"
+
+static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n), *best = NULL;
+
+        for (const Member *m = members; m < members + n; m++) {
+                if (!storage_config_is_enabled_on(s, m->name))
+                        continue;
+                if (!s->is_shared && strlist_adds(ret, m->name) < 0)
+                        return -ENOMEM;
+                if (!best || !best->is_online || m->is_local)
+                        best = m;
+        }
+        return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node); /* this one says why nobody has it */
+}
+
+static int add_answer(json_object *o, const NodeAnswer *a)
+{
+        json_object *contents = json_ensure(o, "contents", json_object_new_object);
+        json_object *unknown = json_ensure(o, "unknown", json_object_new_array), *row;
+        const char *text = json_object_get_string(a->data) ?: "[]";
+        AUTO_JSON *volume = NULL;
+        uint64_t size = 0, n = 0;
+        JsonScan s;
+        int r = json_scan_begin(&s, (Slice) { text, strlen(text) }, '[') ? 0 : -EINVAL;
+
+        if (!a->data) {
+                row = json_push_object(unknown);
+                if (json_add_string(row, "node", a->node) < 0 || message_code_add(row, "reason", a->err.text) < 0)
+                        return -ENOMEM;
+        }
+        for (; r >= 0 && (r = json_scan_parse_next(&s, &volume)) > 0; n++) {
+                size += json_get_uint(volume, "size", 0);
+                if (json_get_string(volume, "content") &&
+                    json_increase(contents, json_get_string(volume, "content"), 1) < 0)
+                        return -ENOMEM;
+        }
+        return r ?: json_increase(o, "volumes", n) ?: json_increase(o, "size", size);
+}
+
+static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_error *err)
+{
+        EverywhereCall call = { .method = "GET", .keeps_text = true };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO(freep) char *path = NULL;
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (choose_nodes(c, config_find(c->config, storage), &nodes) < 0 ||
+            str_printf(&path, "/storage/%s/content", storage) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        call.nodes = (const char *const *) nodes.items;
+        call.path = path;
+        r = job_ask(j, &call, &answers, err);
+        for (size_t i = 0; i < answers.n; i++) {
+                int n = add_answer(o, &answers.items[i]);
+
+                if (n < 0)
+                        return error_set(err, n == -EINVAL ? -EPROTO : n, "can't count the volumes on node '%s': %s",
+                                         answers.items[i].node, strerror(-n));
+        }
+        return answers.n > 0 ? 0 : r;
+}
+
+static int add_guests(const Inventory *guests, const char *storage, json_object *o)
+{
+        json_object *rows = json_ensure(o, "guests", json_object_new_array);
+        int r = guests_add_users(guests, storage, NULL, rows);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
+                const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0))
+                                         ?: inventory_find_named(guests, json_get_string(row, "guest"));
+
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && volid_is_on(n->volid, storage))
+                                r = volumes ? json_push_unique(volumes, n->volid) : -ENOMEM;
+        }
+        return r;
+}
+
+static int removal_preview_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *o = json_object_new_object();
+        AUTO(freep) char *text = NULL;
+        const Core *c = job_get_core(j);
+        int r = storage && o ? membership_check_quorum(c->members, err) : error_set(err, -ENOMEM, "out of memory");
+
+        if (r >= 0)
+                r = config_remove(c->config, storage, &text, err);
+        if (r >= 0)
+                r = add_volumes(j, storage, o, err);
+        if (r >= 0)
+                r = job_guests_recorded(j, &guests, err);
+        if (r < 0)
+                return r;
+        if (add_guests(&guests, storage, o) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(o);
+        return 0;
+}
+
+static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *o = json_object_new_object();
+        int r = job_guests_recorded(j, &guests, err);
+
+        if (r < 0)
+                return r;
+        if (!storage || add_guests(&guests, storage, o) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        *ret = json_object_get(json_get(o, "guests"));
+        return 0;
+}
+
+void removal_preview_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        JobSpec spec = {
+                .name = "guests", .id = storage, .run = guests_run, .data = strdup(storage), .free_data = free
+        };
+
+        job_begin(c, &spec, fn, userdata);
+}
+
+void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        JobSpec spec = { .name = "removal-preview",
+                         .id = storage,
+                         .run = removal_preview_run,
+                         .data = strdup(storage),
+                         .free_data = free };
+
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The storage chooses the new name. So the volume is recognized as the only one of its size and format that its new
+ * owner has gained, and that no other guest has.
+ */
+#include "modules/guest/renamed.h"
+
+#include "base/log.h"
+#include "core/job/record.h"
+#include "core/volume/volume.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/switch.h"
+#include "wire/json-build.h"
+#include "wire/json-struct.h"
+
+typedef struct Rename {
+        char *volume, *format;
+        uint64_t size, vmid;
+        StrList before; /* the new owner's volumes */
+        json_object *guests;
+} Rename;
+
+static const JsonField fields[] = {
+        JSON_STRING(Rename, volume, "volid", JSON_REQUIRED),
+        JSON_STRING(Rename, format, "format"),
+        JSON_UINT(Rename, size, "size"),
+        JSON_UINT(Rename, vmid, "vmid"),
+        JSON_STRINGS(Rename, before, "before"),
+        JSON_TREE(Rename, guests, "guests"),
+        { 0 },
+};
+
+static void rename_deinit(Rename *m)
+{
+        json_struct_deinit(fields, m);
+}
+
+static int ask(Job *j, enum volume_op op, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        return job_volume_by_id(j, (VolumeCall) { op, .is_patient = true }, volid, json_object_new_object(), ret, err);
+}
+
+static int list_owned(Job *j, const Rename *m, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(m->volume, strcspn(m->volume, ":"));
+
+        if (!storage)
+                return error_oom(err);
+        return job_volume_by_id(j, (VolumeCall) { VOLUME_LIST, .is_patient = true }, storage,
+                                json_with(json_object_new_object(), "vmid", json_object_new_uint64(m->vmid)), ret, err);
+}
+
+int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guests, struct storaged_error *err)
+{
+        AUTO(rename_deinit) Rename m = { .guests = json_object_get(guests) };
+        AUTO_JSON *stat = NULL, *rows = NULL, *record = NULL;
+        int r = ask(j, VOLUME_STAT, volid, &stat, err);
+
+        if (str_set(&m.volume, volid) < 0 || str_set(&m.format, json_get_string(stat, "format")) < 0)
+                return error_oom(err);
+        m.size = json_get_uint(stat, "size", 0);
+        m.vmid = vmid ?: json_get_uint(stat, "vmid", 0);
+        r = r ?: list_owned(j, &m, &rows, err);
+        JSON_EACH (row, rows)
+                if (strlist_adds(&m.before, json_get_string(row, "volid")) < 0)
+                        return error_oom(err);
+        record = json_struct_new(fields, &m);
+        return r ?: job_record_write(j, RECORD_RENAME, volid, record, NULL, err);
+}
+
+int job_rename_forget(Job *j, const char *volid, struct storaged_error *err)
+{
+        return job_record_remove(j, RECORD_RENAME, volid, NULL, err);
+}
+
+/* 1, 0 or an error. */
+static int is_candidate(Job *j, const Rename *m, const char *volid, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory users = { 0 };
+        AUTO_JSON *stat = NULL;
+        int r = ask(j, VOLUME_STAT, volid, &stat, err);
+
+        if (r < 0 || json_get_uint(stat, "size", 0) != m->size || !str_eq(json_get_string(stat, "format"), m->format))
+                return r;
+        r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &users, err);
+        INVENTORY_EACH (g, &users)
+                if (guest_find_drive(g, volid) && !json_find_row(m->guests, "id", g->id))
+                        return r;
+        return r ?: 1;
+}
+
+static int switch_guests(Job *j, const Rename *m, const char *to, struct storaged_error *err)
+{
+        AUTO_JSON *path = NULL;
+        int r = ask(j, VOLUME_PATH, to, &path, err);
+        const GuestSwitch pair = { m->volume, to, json_get_string(path, "path"), .with_snapshots = true };
+
+        JSON_EACH (row, m->guests) {
+                AUTO(guest_deinit) Guest g = { 0 };
+
+                if (r < 0)
+                        return r;
+                r = guest_from_json(row, &g) < 0 ? error_oom(err) : job_guest_switch(j, &g, &pair, 1, err);
+                if (r >= 0)
+                        log_info("guest %s now has '%s'", g.id, to);
+                if (r == -ESTALE || r == -ENOENT || r == -ESRCH) /* it was changed or removed since */
+                        r = 0;
+        }
+        return r;
+}
+
+static int follow(Job *j, const Rename *m, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        const char *to = NULL;
+        unsigned n = 0;
+        int r = list_owned(j, m, &rows, err);
+
+        if (r < 0)
+                return r == -ENOENT && !job_get_core(j)->is_config_unknown ? 0 : r;
+        JSON_EACH (row, rows) {
+                const char *volid = json_get_string(row, "volid");
+
+                r = strlist_has(&m->before, volid) ? 0 : is_candidate(j, m, volid, err);
+                if (r < 0)
+                        return r;
+                if (r > 0) {
+                        to = volid;
+                        n++;
+                }
+        }
+        if (n == 1)
+                return switch_guests(j, m, to, err);
+        log_warning("can't tell which volume was '%s' before its rename: correct its guests, see `pvesm doctor`",
+                    m->volume);
+        return 0;
+}
+
+static int settle(Job *j, void *volid, struct storaged_error *err)
+{
+        AUTO(rename_deinit) Rename m = { 0 };
+        AUTO_JSON *record = NULL;
+        int r = job_record_read(j, RECORD_RENAME, volid, &record, err);
+
+        if (r < 0 || !record)
+                return r;
+        r = json_struct_read(fields, record, &m, NULL) < 0 ? 0 : ask(j, VOLUME_STAT, volid, NULL, err);
+        if (r == -ENOENT)
+                r = follow(j, &m, err);
+        return r ?: job_rename_forget(j, volid, err);
+}
+
+void rename_settle_later(Core *c, const char *volid)
+{
+        char *copy = volid && !c->is_stopping && !duty_has(c, &rename_duty, volid) ? strdup(volid) : NULL;
+
+        if (copy)
+                (void) duty_add(c, &rename_duty, volid, copy); /* or the next storaged does */
+}
+
+static void on_start(Core *c, const DutyEvent *e)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList records = { 0 };
+
+        (void) e;
+        if (record_list(&c->paths, RECORD_RENAME, &records, &err) < 0)
+                log_warning("%s", err.text);
+        VEC_EACH (record, &records)
+                rename_settle_later(c, json_get_string(record->data, "volid"));
+}
+
+const Duty rename_duty = {
+        .name = "finish-rename",
+        .wake_on = DUTY_ON_START,
+        .on_event = on_start,
+        .run = settle,
+        .free_data = free,
+        .failure = "volume '%s': its guests can't follow its rename yet",
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+};

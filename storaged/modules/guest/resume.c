@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * QEMU itself records why a guest is paused: its state is io-error, and the disk has an io-status. So we act on no list
+ * that could be lost or outdated, and a guest that somebody paused is never touched. If the storage still fails, QEMU
+ * pauses the guest again, and the guest sees no error.
+ */
+#include "modules/guest/resume.h"
+
+#include <sys/param.h>
+#include <sys/sysmacros.h>
+
+#include "base/fault.h"
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/volume/state.h"
+#include "host/guest-process.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/control.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/lost-locks.h"
+#include "modules/guest/pauses.h"
+#include "modules/guest/policy.h"
+#include "modules/guest/volumes.h"
+#include "modules/ha-state/gate.h"
+#include "wire/json-rows.h"
+
+#define ROOM_ENOUGH (UINT64_C(256) << 20) /* or a hundredth of the storage */
+#define SPACING_USEC USEC_PER_SEC
+#define INTERVAL_USEC (30 * USEC_PER_SEC)
+#define FRESH_USEC (10 * USEC_PER_SEC) /* for somebody who reads the list of problems */
+
+enum outcome { OUTCOME_WAITING, OUTCOME_READY, OUTCOME_RESUMED };
+
+static const char *const outcomes[] = { "waiting", "ready", "resumed" };
+
+typedef struct Paused {
+        const Guest *guest;
+        enum outcome outcome;
+        struct storaged_error why; /* it is waiting */
+} Paused;
+
+/* One look at all guests. */
+typedef struct Round {
+        enum resume_mode mode;
+        bool only_flushes; /* automatic resuming is off */
+        ResumePolicy policy;
+        const StrList *grown; /* see job_resume_grown(); or NULL */
+        Inventory guests;
+        VEC(Paused) paused;
+        VEC(ResumeStorage) storages;
+} Round;
+
+static void round_deinit(Round *round)
+{
+        policy_deinit(&round->policy);
+        inventory_deinit(&round->guests);
+        VEC_DEINIT(&round->paused);
+        VEC_DEINIT(&round->storages);
+}
+
+/* --- may it run? */
+
+int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err)
+{
+        if (s->state != STORAGE_ACTIVE)
+                return error_set(err, -EAGAIN, "storage '%s' is %s", s->id, storage_state_to_string(s->state));
+        if (str_eq(disk->io_status, "nospace") && s->avail_bytes < ROOM_ENOUGH &&
+            s->avail_bytes <= s->total_bytes / 100)
+                return error_set(err, -ENOSPC, "storage '%s' is full", s->id);
+        return 0;
+}
+
+static void on_refreshed(void *call)
+{
+        job_call_done(call, NULL, NULL);
+}
+
+/* Each storage is asked once a round: if it came back in the middle, later guests would overtake earlier ones. */
+static int check_storage(Job *j, Round *round, const char *id, const Need *disk, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        const StorageStatus *status;
+        const StorageConfig *s;
+        ResumeStorage found;
+        JobCall *call;
+
+        VEC_EACH (known, &round->storages)
+                if (str_eq(known->id, id))
+                        return resume_check_storage(known, disk, err);
+        s = core_find_usable(c, id, err);
+        call = s ? job_call_new(j, err, "asking storage '%s'", id) : NULL;
+        if (!call)
+                return err->code;
+        storage_refresh(c, s, on_refreshed, call);
+        s = job_call_wait(call, NULL, NULL, NULL, err) < 0 ? NULL : core_find_usable(c, id, err);
+        if (!s)
+                return err->code;
+        status = storage_get_status(c, s);
+        found = (ResumeStorage) { "", status->state, status->avail_bytes, status->total_bytes };
+        (void) snprintf(found.id, sizeof(found.id), "%s", id);
+        return VEC_PUSH(&round->storages, found) < 0 ? error_oom(err) : resume_check_storage(&found, disk, err);
+}
+
+int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { 0 };
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        int r = 0;
+
+        GUEST_EACH_NEED (need, g)
+                if (r >= 0 && need->volid && need_is_current(need))
+                        r = volid_split(need->volid, storage, &volname, err)
+                                    ?: check_storage(j, &round, storage, need, err);
+        return r;
+}
+
+/* While the guest was paused, another node may have taken its disk over and written to it. */
+static int check_owner(Job *j, const Guest *g, const char *volid, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        const StorageConfig *s = storage ? config_find(c->config, storage) : NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r;
+
+        if (!s || !s->is_shared || !membership_is_cluster(c->members))
+                return storage ? 0 : error_oom(err);
+        r = membership_check_quorum(c->members, err);
+        if (r >= 0)
+                r = job_read_records(j, volid, &v, err);
+        /* Until the migration is committed, its manager may still continue the source's copy. */
+        if (r >= 0 && volume_get_place(v, c->node) == HELD_ARRIVING && !guest_find_failed_disk(g))
+                return error_set(err, -EBUSY, "its migration to this node is not committed yet");
+        /* Under Proxmox VE, a guest whose configuration is still on this node has run on no other. */
+        return r
+                       ?: volume_access_next(
+                                  v, &(VolumeAccess) { TO_RESUME, c->node, .needs_lease = g->owner != GUEST_PVE }, err);
+}
+
+static int check_grown(const Round *round, const Need *disk, struct storaged_error *err)
+{
+        if (str_eq(disk->io_status, "nospace") && strlist_has(round->grown, volid_get_file_name(disk->volid)))
+                return 0;
+        return error_set(err, -EIO, "its disk %s has failed for another reason", disk->slot);
+}
+
+/*
+ * The flush before a resume fails silently while a thin disk is still too small. If the disk grew just after that, the
+ * guest would continue without one. The watcher of thin disks makes the same comparison before it calls us.
+ */
+static int check_device_size(Job *j, const Guest *g, const Need *disk, struct storaged_error *err)
+{
+        AUTO_JSON *question = json_object_new_object(), *answer = NULL;
+        AUTO(freep) char *sectors = NULL;
+        char device[GUEST_DEVICE_SIZE], path[64];
+        uint64_t end;
+        dev_t number;
+        int r;
+
+        if (!str_skip(disk->path ?: "", "/dev/") || !guest_process_name_device(disk->path, device))
+                return 0;
+        number = strtoull(device, NULL, 10);
+        (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", major(number), minor(number));
+        r = fs_read_file(path, 64, &sectors, NULL);
+        if (r < 0)
+                return error_set(err, r, "can't read %s: %s", path, strerror(-r));
+        if (!json_ensure(question, device, json_object_new_object))
+                return error_oom(err);
+        r = job_guest_agent(j, g, NULL, "fill", TAKE(question), &answer, err);
+        end = json_get_uint(json_get(json_get(answer, "disks"), device), "end", 0);
+        if (end > strtoull(sectors, NULL, 10) * 512)
+                return error_set(err, -ENOSPC, "volume '%s' is full, and has not grown yet", disk->volid);
+        return r;
+}
+
+static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        bool has_cause = false;
+        int r = job_guest_volumes(j, g, &volumes, err);
+
+        VEC_EACH (v, &volumes)
+                if (r >= 0 && v->lease == NEED_LEASE_TAKE)
+                        r = check_owner(j, g, v->volid, err);
+        if (r < 0)
+                return r;
+        /* After an unfinished hibernation, its next start would load the saved memory over newer disks. */
+        if (guest_state_is_after_save(g->state) && g->lock && !str_eq(g->lock, "snapshot"))
+                return error_set(err, -EBUSY, "it is locked (%s): wait for that task, or clean up and run `qm unlock`",
+                                 g->lock);
+        GUEST_EACH_NEED (disk, g) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (need_is_drive(disk) && !disk->volid && disk->io_status)
+                        return error_set(err, -ENOENT, "its failed disk %s is on none of the storages", disk->slot);
+                if (!need_is_drive(disk) || !disk->volid || !disk->is_attached)
+                        continue;
+                has_cause |= disk->io_status != NULL;
+                r = volid_split(disk->volid, storage, &volname, err);
+                if (r >= 0 && disk->io_status)
+                        r = round->grown ? check_grown(round, disk, err) : check_storage(j, round, storage, disk, err);
+                if (r >= 0 && !round->grown && str_eq(disk->io_status, "nospace"))
+                        r = check_device_size(j, g, disk, err);
+                if (r < 0)
+                        return r;
+        }
+        /* A migration brings the pause along, but not its cause. */
+        return has_cause || round->grown ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");
+}
+
+/* --- resuming */
+
+/* Whoever resumes it in our place won't flush first (decision 0076). After a failure, the next look tries again. */
+static void flush(Job *j, const Guest *g)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (job_guest_agent(j, g, NULL, "stack-flush-all", json_object_new_object(), NULL, &err) < 0)
+                log_warning("guest %s: %s", g->id, err.text);
+}
+
+static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged_error *why)
+{
+        bool may_write = check_guest(j, round, g, why) >= 0 && lost_locks_check(job_get_core(j), g, why) >= 0 &&
+                         job_ha_gate_resume(j, g, why) >= 0;
+        bool is_skipped = policy_skips(&round->policy, g);
+
+        if (may_write && round->mode == RESUME_NOW && (is_skipped || round->only_flushes))
+                flush(j, g);
+        if (is_skipped && str_eq(g->state, "finish-migrate"))
+                (void) error_set(why, -EPERM, "only storaged can resume it: take it out of the policy's --skip");
+        else if (is_skipped)
+                (void) error_set(why, -EPERM, "the policy skips it");
+        if (is_skipped || !may_write)
+                return OUTCOME_WAITING;
+        if (round->mode == RESUME_DRY_RUN || round->only_flushes)
+                return OUTCOME_READY;
+        if (job_guest_resume(j, &(GuestControl) { g, PAUSE_IO_ERROR }, why) < 0)
+                return OUTCOME_WAITING;
+        log_info("guest %s: resumed after an I/O error", g->id);
+        return OUTCOME_RESUMED;
+}
+
+int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *names, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { .mode = RESUME_NOW, .grown = names };
+        const InventoryQuery query = { INVENTORY_VISIBLE, .volid = volid };
+        int r = job_read_policy(j, &round.policy, err) ?: job_inventory_here(j, &query, &round.guests, err);
+
+        INVENTORY_EACH (g, &round.guests) {
+                bool is_paused = guest_is_stalled(g);
+
+                if (r < 0 || g->pid != pid)
+                        continue;
+                if (is_paused && handle(j, &round, g, err) != OUTCOME_RESUMED)
+                        return err->code;
+                pauses_forget(job_get_core(j), g);
+                if (is_paused)
+                        return 0;
+        }
+        return r < 0 ? r : error_set(err, -EALREADY, "its state has changed meanwhile");
+}
+
+static int by_order(const void *a, const void *b, void *policy)
+{
+        return policy_compare(policy, ((const Paused *) a)->guest, ((const Paused *) b)->guest);
+}
+
+static const char *why_it_stays(const Round *round, const Paused *p)
+{
+        if (p->outcome == OUTCOME_WAITING)
+                return p->why.code == -EALREADY ? NULL : p->why.text;
+        return p->outcome == OUTCOME_READY && !round->policy.is_auto ? "automatic resuming is off" : NULL;
+}
+
+/* Brings Core.pauses up to date. If the locks can't be tested, the guests are resumed all the same. */
+static int note_guests(Job *j, const Round *round, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (pauses_keep(job_get_core(j), &round->guests) < 0)
+                return error_oom(err);
+        if (job_lost_locks_find(j, &round->guests, round->mode == RESUME_DRY_RUN, &why) < 0)
+                log_warning("can't test the guests' NFS locks: %s", why.text);
+        return 0;
+}
+
+/* The policy has been read. */
+static int handle_all(Job *j, Round *round, struct storaged_error *err)
+{
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err);
+
+        if (r >= 0)
+                r = note_guests(j, round, err);
+        INVENTORY_EACH (g, &round->guests)
+                if (r >= 0 && guest_is_stalled(g) && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
+                        r = error_oom(err);
+        if (round->paused.n > 0)
+                qsort_r(round->paused.items, round->paused.n, sizeof(Paused), by_order, &round->policy);
+        VEC_EACH (p, &round->paused) {
+                if (r >= 0 && p > round->paused.items && p[-1].outcome == OUTCOME_RESUMED)
+                        r = job_sleep(j, round->policy.delay_s * USEC_PER_SEC, err);
+                if (r >= 0)
+                        p->outcome = handle(j, round, p->guest, &p->why);
+                if (r >= 0 &&
+                    pauses_note(job_get_core(j), p->guest, why_it_stays(round, p), p->outcome == OUTCOME_RESUMED) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+static int request_run(Job *j, void *mode, json_object **ret, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { .mode = *(const enum resume_mode *) mode };
+        AUTO_JSON *rows = json_object_new_array();
+        int r = job_read_policy(j, &round.policy, err) ?: handle_all(j, &round, err);
+
+        if (r < 0)
+                return r;
+        if (round.mode == RESUME_NOW && round.paused.n > 0) /* to see whether they keep running */
+                duty_want(job_get_core(j), &resume_duty, SPACING_USEC);
+        VEC_EACH (p, &round.paused) {
+                json_object *row = json_push_object(rows);
+
+                if (json_add_string(row, "guest", p->guest->id) < 0 ||
+                    json_add_string(row, "state", outcomes[p->outcome]) < 0 ||
+                    json_add_string(row, "reason", p->outcome == OUTCOME_WAITING ? p->why.text : NULL) < 0)
+                        return error_oom(err);
+        }
+        *ret = TAKE(rows);
+        return *ret ? 0 : error_oom(err);
+}
+
+void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
+{
+        static enum resume_mode modes[] = { RESUME_NOW, RESUME_DRY_RUN }; /* to outlive this call */
+
+        job_begin(c, &(JobSpec) { .name = "resume", .id = "guests", .run = request_run, .data = &modes[mode] }, fn,
+                  userdata);
+}
+
+/*
+ * --- when to look
+ *
+ * We can't listen for QEMU's events, because that would occupy its monitor. So we look when a storage or LUN changes
+ * its state, and at intervals while guests run, since a short outage or a full storage may go unnoticed. A node without
+ * guests stays idle.
+ */
+
+/* 0 if no guest runs, else 1. */
+static int examine(Job *j, Round *round, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r;
+
+        if (!guest_process_any_qemu(c->paths.root))
+                return note_guests(j, round, err);
+        r = job_read_policy(j, &round->policy, err);
+        round->only_flushes = !round->policy.is_auto;
+        if (r >= 0)
+                r = handle_all(j, round, err);
+        return r < 0 ? r : 1;
+}
+
+static int look(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { .mode = RESUME_NOW };
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        c->resume_looked_usec = now_usec();
+        r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
+        if (r <= 0)
+                return r;
+        if (round.paused.n > 0)
+                return DUTY_E_AGAIN;
+        duty_want(c, &resume_duty, INTERVAL_USEC);
+        return 0;
+}
+
+/* Only the doctor waits for the guests' monitors. If that fails, the last look still counts. */
+void problems_of_paused_guests(Problems *list)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(round_deinit) Round round = { .mode = RESUME_DRY_RUN };
+        Core *c = list->core;
+
+        if (list->use == PROBLEMS_EXAMINED)
+                (void) examine(list->job, &round, &ignored);
+        if (round.paused.n > 0 || now_usec() - c->resume_looked_usec > FRESH_USEC)
+                duty_want(c, &resume_duty, 0);
+        pauses_report(list);
+}
+
+static bool has_changed(Core *c, const char *storage)
+{
+        const StorageConfig *s = c->config ? config_find(c->config, storage) : NULL;
+
+        return s && storage_get_status(c, s)->since + 1 >= (uint64_t) time(NULL);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        uint64_t ago = c->resume_looked_usec > 0 ? now_usec() - c->resume_looked_usec : UINT64_MAX;
+
+        if (e->trigger == DUTY_ON_VOLUME) {
+                if (str_skip(e->action, "activate")) /* a guest may be about to start */
+                        duty_want(c, &resume_duty, INTERVAL_USEC);
+        } else if (e->trigger == DUTY_ON_LUNS ? !e->inventory : has_changed(c, e->storage) || ago > 2 * INTERVAL_USEC) {
+                duty_reset_pause(c, &resume_duty);
+                duty_want(c, &resume_duty, SPACING_USEC - MIN(ago, SPACING_USEC));
+        }
+}
+
+const Duty resume_duty = {
+        .name = "resume",
+        .id = "guests",
+        .wake_on = DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
+        .on_event = on_event,
+        .run = look,
+        .retry_first_usec = 2 * SPACING_USEC,
+        .retry_max_usec = INTERVAL_USEC,
+        .failure = "can't look for paused guests",
+};

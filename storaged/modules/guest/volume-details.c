@@ -1,0 +1,206 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * People remove orphans, so in doubt a volume is none: not while it has a lease, and not in a cluster without any guest
+ * configuration, where guests are defined elsewhere (libvirt).
+ */
+#include "modules/guest/volume-details.h"
+
+#include <errno.h>
+
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/volume/held.h"
+#include "core/volume/volume.h"
+#include "modules/guest/guest.h"
+#include "wire/json-rows.h"
+
+typedef struct Listing {
+        const char *storage;
+        const Type *type;
+        json_object *rows;
+        json_object *leased; /* the ids of the volumes that have a lease, as keys */
+} Listing;
+
+static const char *volname_of(json_object *row)
+{
+        const char *volid = json_get_string(row, "volid"), *colon = volid ? strchr(volid, ':') : NULL;
+
+        return colon ? colon + 1 : "";
+}
+
+static bool is_disk(json_object *row)
+{
+        const char *content = json_get_string(row, "content");
+
+        return str_eq(content, "images") || str_eq(content, "rootdir");
+}
+
+/* --- guests */
+
+/* For lists of thousands of volumes. */
+typedef struct Index {
+        Inventory guests;
+        json_object *owners; /* {VOLID: the index of a guest that names it} */
+        json_object *words;  /* {WORD: 1} for each word of a configuration that may be the name of a disk */
+} Index;
+
+static void index_deinit(Index *x)
+{
+        inventory_deinit(&x->guests);
+        json_object_put(x->owners);
+        json_object_put(x->words);
+}
+
+static int index_words(const Index *x, const char *text)
+{
+        AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+        int r = strlist_split(&words, text, GUEST_WORD_ENDS "\n");
+
+        for (size_t i = 0; r >= 0 && i < words.n; i++)
+                r = json_add_bool01(x->words, words.items[i], true);
+        return r;
+}
+
+/* A disk may also be named by its path, through another storage, or in a line that was commented out. */
+static int index_guests(const Index *x)
+{
+        int r = 0;
+
+        INVENTORY_EACH (g, &x->guests) {
+                GUEST_EACH_NEED (n, g) {
+                        if (r >= 0 && n->volid && n->role != NEED_BACKING)
+                                r = json_add_uint(x->owners, n->volid, (uint64_t) (g - x->guests.guests.items));
+                        if (r >= 0)
+                                r = index_words(x, n->volid ?: n->path ?: "");
+                }
+                for (size_t i = 0; r >= 0 && i < g->comments.n; i++)
+                        r = index_words(x, g->comments.items[i]);
+        }
+        return r;
+}
+
+/* Only where guests have a <vmid>.conf does a volume's number suggest that one is missing. They come last. */
+static bool has_configs(const Inventory *v)
+{
+        return v->guests.n > 0 && v->guests.items[v->guests.n - 1].vmid > 0;
+}
+
+static int add_guest(const Listing *l, const Index *x, bool is_complete, json_object *row)
+{
+        const Guest *guest = guests_find_vmid(&x->guests, json_get_uint(row, "vmid", 0));
+        const char *volid = json_get_string(row, "volid") ?: "";
+
+        if (!guest && is_disk(row) && json_get(x->owners, volid))
+                guest = &x->guests.guests.items[json_get_uint(x->owners, volid, 0)];
+        if (guest)
+                return json_add_new(row, "guest", guest_to_summary(guest));
+        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || !has_configs(&x->guests) ||
+            json_get(l->leased, volid) || json_get(x->words, volid_get_file_name(volid)))
+                return 0;
+        return json_add_bool01(row, "orphan", true);
+}
+
+static int add_guests(Job *j, const Listing *l, struct storaged_error *err)
+{
+        AUTO(index_deinit) Index x = { .owners = json_object_new_object(), .words = json_object_new_object() };
+        int r = job_guests_recorded(j, &x.guests, err);
+
+        if (r == -ECANCELED)
+                return r;
+        if (r < 0)
+                log_debug("%s", err->text); /* one unreadable configuration must not hide all volumes */
+        if (index_guests(&x) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < json_count_rows(l->rows); i++)
+                if (add_guest(l, &x, r >= 0, json_get_row(l->rows, i)) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+/* --- snapshots */
+
+static int add_snapshots(Job *j, const Listing *l, json_object *row, struct storaged_error *err)
+{
+        VolumeCall call = { .op = VOLUME_LIST_SNAPSHOTS, .storage = l->storage, .volname = volname_of(row) };
+        const char *format = json_get_string(row, "format");
+        const Feature *feature = format ? type_find_feature(l->type, format, false) : NULL;
+        AUTO_JSON *snapshots = NULL;
+        int r;
+
+        if (!is_disk(row) || !feature || !(feature->current & STORAGED_FEATURE_SNAPSHOT))
+                return 0;
+        r = job_volume(j, &call, &snapshots, err);
+        if (r >= 0)
+                (void) json_add_uint(row, "snapshots", json_count_rows(snapshots));
+        return r == -ECANCELED || r == -ETIMEDOUT ? r : 0; /* a volume may be damaged, or just removed */
+}
+
+int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows, struct storaged_error *err)
+{
+        const StorageConfig *s = core_find_usable(job_get_core(j), storage, err);
+        AUTO_JSON *leased = json_object_new_object();
+        Listing l = { .storage = storage, .rows = rows, .leased = leased };
+        int r = 0;
+
+        if (!s)
+                return err->code;
+        l.type = s->type;
+
+        if (details & (DETAILS_GUEST | DETAILS_HOLDERS))
+                r = job_held_describe(j, s, rows, details & DETAILS_HOLDERS, leased, err);
+        if (r >= 0 && (details & DETAILS_GUEST))
+                r = add_guests(j, &l, err);
+        for (size_t i = 0; r >= 0 && (details & DETAILS_SNAPSHOTS) && i < json_count_rows(rows); i++)
+                r = add_snapshots(j, &l, json_get_row(rows, i), err);
+        return r;
+}
+
+/* --- uses */
+
+static const char *find_id_on(const Need *n, const char *storage)
+{
+        for (size_t i = 0; i < n->aliases.n; i++)
+                if (volid_is_on(n->aliases.items[i], storage))
+                        return n->aliases.items[i];
+        return volid_is_on(n->volid, storage) ? n->volid : NULL;
+}
+
+static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const Need *n)
+{
+        const char *state = g->is_unasked ? "unknown" : g->is_running ? "running" : "stopped";
+        json_object *row = json_push_object(rows);
+
+        if (json_add_string(row, "volid", volid) < 0 || json_add_text(row, "guest", g->id) < 0 ||
+            json_add_text(row, "name", g->name) < 0 || json_add_string(row, "node", g->node) < 0 ||
+            json_add_string(row, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0 ||
+            json_add_string(row, "slot", n->slot) < 0 ||
+            json_add_string(row, "owner", guest_owners[g->owner].name) < 0 ||
+            json_add_string(row, "role", need_role_to_string(n->role)) < 0 ||
+            json_add_text(row, "section", n->section) < 0 || json_add_bool01(row, "current", need_is_current(n)) < 0 ||
+            json_add_bool01(row, "open", need_is_in_use(g, n)) < 0 ||
+            (volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
+            (guest_is_stalled(g) && json_add_bool01(row, "io-error", true) < 0))
+                return -ENOMEM;
+        return json_add_string(row, "state", state);
+}
+
+int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        const InventoryQuery query = { INVENTORY_ALL, .storage = storage, .trusts_configs = true };
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO_JSON *rows = json_object_new_array();
+        int r = core_find_usable(job_get_core(j), storage, err) ? job_inventory(j, &query, &v, err) : err->code;
+
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, &v)
+                GUEST_EACH_NEED (n, g) {
+                        const char *volid = find_id_on(n, storage);
+
+                        if (volid && add_use(job_get_core(j), rows, volid, g, n) < 0)
+                                return error_oom(err);
+                }
+        *ret = TAKE(rows);
+        return 0;
+}

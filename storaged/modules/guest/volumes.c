@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* helpers/guest/place.c has given each file an id, and need_get_lease() is the rule. This adds what only the daemon
+ * knows. */
+#include "modules/guest/volumes.h"
+
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "core/config/config.h"
+#include "core/nodes/running.h"
+#include "core/volume/state.h"
+#include "core/volume/volume.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/places.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+#define HEADERS_TIMEOUT_USEC (60 * USEC_PER_SEC)
+
+void guest_volumes_deinit(GuestVolumes *v)
+{
+        VEC_EACH (volume, v) {
+                free(volume->volid);
+                free(volume->path);
+        }
+        VEC_DEINIT(v);
+}
+
+GuestVolume *guest_volumes_find(const GuestVolumes *v, const char *volid)
+{
+        VEC_EACH (volume, v)
+                if (volid_is_same(volume->volid, volid))
+                        return volume;
+        return NULL;
+}
+
+/* The overlay of a device may have any name, and QEMU can't open it until the device is active. */
+static bool is_inactive_base(const Guest *g, const Need *n)
+{
+        const Need *drive = guest_find_slot(g, n);
+
+        return n->role == NEED_BACKING && drive && need_may_be_overlay(drive) && path_is_device(n->path ?: "") &&
+               access(n->path, F_OK) < 0;
+}
+
+/* Clones only read such a device, on any number of nodes. A guest on its own snapshot will merge into it. */
+static bool is_golden_image(Job *j, const Guest *g, const Need *n)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        if (job_read_lease(j, n->volid, &v, &ignored) < 0 || v->is_local || !volume_is_free(v))
+                return false;
+        (void) job_running_find_nodes(j, n->volid, &nodes, &ignored);
+        return nodes.n > 0 || job_has_other_clone(j, g, n);
+}
+
+/* Any file may lie in a storage's directory. An overlay needs a lease only where another node could write to it. */
+bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease)
+{
+        struct storaged_volname name;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
+        int r = s && s->type ? volume_parse_leased(s, volname, &name, NULL) : -ENOENT;
+
+        return r == 0 || (r == VOLNAME_E_LEASE_ONLY && lease != NEED_LEASE_READ && s->is_shared &&
+                          core_find_usable(c, storage, NULL));
+}
+
+static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes *all, struct storaged_error *err)
+{
+        AUTO(freep) char *volid = lease == NEED_LEASE_READ ? strdup(n->volid) : volid_without_snapshot(n->volid);
+        GuestVolume *v;
+
+        if (!volid)
+                return error_oom(err);
+        v = guest_volumes_find(all, volid);
+        if (v) {
+                v->lease = MAX(v->lease, lease);
+                return 0;
+        }
+        if (!volume_can_have_lease(job_get_core(j), volid, lease))
+                return 0;
+        if (VEC_PUSH(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional })) < 0)
+                return error_oom(err);
+        v = &all->items[all->n - 1];
+        /* The name alone does not prove that it is ours: another Ceph cluster may have a pool of the same name. */
+        v->is_optional |= !volid_is_overlay(volid) && volume_is_lease_only(job_get_core(j), volid);
+        v->volid = TAKE(volid);
+        v->is_backing = n->role == NEED_BACKING;
+        return str_set(&v->path, n->path) < 0 ? error_oom(err) : 0;
+}
+
+int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged_error *err)
+{
+        int r = 0;
+
+        GUEST_EACH_NEED (n, g) {
+                enum need_lease lease = need_get_lease(g, n);
+
+                if (lease == NEED_LEASE_KEEP && is_inactive_base(g, n))
+                        lease = is_golden_image(j, g, n) ? NEED_LEASE_READ : NEED_LEASE_TAKE;
+                if (r >= 0 && lease != NEED_LEASE_NONE)
+                        r = add_volume(j, n, lease, ret, err);
+        }
+        return r;
+}
+
+int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *v = NULL;
+        int r = job_read_records(j, volid, &v, err);
+
+        if (r >= 0)
+                *ret = (GuestVolumeState) { .is_held = volume_is_held_by(v, job_get_core(j)->node),
+                                            .is_contested = !v->is_local && !v->is_shared_disk,
+                                            .is_moving = v->is_moving,
+                                            .is_migrating = volume_is_migrating(v),
+                                            .is_followed =
+                                                    volume_may_have_lapsed(v, NULL) && volume_get_activator(v) > 0 };
+        return r;
+}
+
+static bool lacks_layers(const Guest *g, const Need *drive)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->role == NEED_BACKING && guest_find_slot(g, n) == drive)
+                        return false;
+        return need_is_drive(drive) && !drive->is_unresolved && need_may_be_overlay(drive) &&
+               str_eq(drive->format, "qcow2");
+}
+
+static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
+{
+        AUTO_JSON *args = places_make_args(job_get_core(j)), *chains = NULL;
+        int r = json_push(json_ensure(args, "disks", json_object_new_array), need_to_json(g, &g->needs.items[drive]));
+
+        r = r < 0 ? error_oom(err) : job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
+        g->needs.items[drive].is_unresolved |= r == -ETIMEDOUT;
+        JSON_EACH (row, json_get_row(chains, 0)) {
+                AUTO(need_deinit) Need n = { 0 };
+
+                if (need_from_json(row, &n) < 0 || str_set(&n.slot, g->needs.items[drive].slot) < 0)
+                        return error_oom(err);
+                n.is_configured = true;
+                if (n.role == NEED_BACKING && guest_add_need(g, &n) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && !g->is_running && i < g->needs.n; i++)
+                if (lacks_layers(g, &g->needs.items[i]))
+                        r = add_bases(j, g, i, err);
+        return r;
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/ha-state/identity.h"
+
+#include "base/fs.h"
+#include "base/macro.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "modules/ha-state/report.h"
+#include "wire/domain-xml.h"
+#include "wire/guest.h"
+
+static HaUuid find_uuid(const char *xml)
+{
+        HaUuid uuid;
+
+        domain_xml_read_uuid(xml, uuid.text);
+        return uuid;
+}
+
+/* The caller frees it. NULL: there is no such domain. */
+static char *read_local(const Paths *p, const char *name)
+{
+        static const char *const tops[] = { "etc", "run" };
+
+        for (size_t i = 0; i < ELEMENTSOF(tops); i++) {
+                AUTO(freep) char *path = NULL, *xml = NULL;
+
+                if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", p->root, tops[i], name) >= 0 &&
+                    fs_read_file(path, RECORD_SIZE_MAX, &xml, NULL) >= 0)
+                        return TAKE(xml);
+        }
+        return NULL;
+}
+
+HaUuid ha_uuid_read_local(const Core *c, const char *name)
+{
+        AUTO(freep) char *xml = read_local(&c->paths, name);
+
+        return find_uuid(xml);
+}
+
+int ha_read_published_name(const Paths *p, const char *record, char **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = NULL;
+        int r = record_load_text(p, RECORD_HA_DEFINITION, record, &xml, err);
+        const char *name = r >= 0 && xml ? str_skip(strstr(xml, "<name>") ?: "", "<name>") : NULL;
+
+        if (!name)
+                return r;
+        *ret = strndup(name, strcspn(name, "</"));
+        if (!*ret)
+                return error_oom(err);
+        domain_xml_unescape(*ret);
+        return 0;
+}
+
+bool ha_is_defined_here(const Paths *p, const char *record)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *name = NULL, *local = NULL;
+
+        if (ha_read_published_name(p, record, &name, &ignored) >= 0 && name)
+                local = read_local(p, name);
+        return local != NULL;
+}
+
+int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = NULL;
+        int r = job_ha_definition_read(j, id, &xml, err);
+
+        if (r >= 0)
+                *ret = find_uuid(xml);
+        return r;
+}
+
+static bool has_had_guest(const Core *c, const char *id)
+{
+        AUTO(freep) char *path = NULL;
+
+        return record_path(&c->paths, RECORD_HA_SYNCED, id, &path) >= 0 && fs_exists(path) > 0;
+}
+
+static int list_own_disks(const char *xml, StrList *ret)
+{
+        AUTO(domain_disks_deinit) DomainDisks disks = { 0 };
+        int r = domain_xml_read_disks(xml, &disks);
+
+        VEC_EACH (disk, &disks.all)
+                r = r < 0 ? r : strlist_adds(ret, disk->image);
+        return r;
+}
+
+int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
+{
+        AUTO(strlist_deinit) StrList of_a = STRLIST_INIT, of_b = STRLIST_INIT;
+
+        if (list_own_disks(a, &of_a) < 0 || list_own_disks(b, &of_b) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < volumes->n; i++) {
+                size_t n_named = 0, n_common = 0; /* a local disk may have the same file name */
+
+                for (size_t k = 0; k < of_b.n; k++) {
+                        const char *slash = strrchr(of_b.items[k], '/');
+
+                        if (!slash || !str_eq(slash + 1, volid_get_file_name(volumes->items[i])))
+                                continue;
+                        n_named++;
+                        n_common += strlist_has(&of_a, of_b.items[k]);
+                }
+                if (n_common > 0 && n_common == n_named)
+                        return 1;
+        }
+        return 0;
+}
+
+/* Not while it is released: it may be on its way between two nodes. A record without an owner stays released. */
+bool ha_may_be_reinstalled(const HaRecord *r, HaNodeSet answering, int n_nodes)
+{
+        if (r->is_guarded || __builtin_popcountll(answering) != n_nodes) /* a silent node may have the guest */
+                return false;
+        return r->owner == HA_NONE || !r->is_released;
+}
+
+typedef struct ProfileQuery {
+        const char *id;
+        HaProfile *profile;
+} ProfileQuery;
+
+static int load_profile(Core *c, void *data, struct storaged_error *err)
+{
+        const ProfileQuery *q = data;
+
+        return ha_profile_load(&c->paths, q->id, q->profile, err);
+}
+
+int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        int r = job_aside(j, load_profile, &(ProfileQuery) { id, &profile }, err);
+
+        for (size_t i = 0; r >= 0 && i < profile.storages.n; i++) {
+                const StorageConfig *s = config_find(job_get_core(j)->config, profile.storages.items[i]);
+
+                for (size_t k = 0; s && s->is_shared && k < profile.volumes.n; k++)
+                        if (volid_is_on(profile.volumes.items[k], s->id) &&
+                            strlist_adds(ret, profile.volumes.items[k]) < 0)
+                                return error_oom(err);
+        }
+        return r;
+}
+
+int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *owned, struct storaged_error *err)
+{
+        AUTO(freep) char *local = read_local(&job_get_core(j)->paths, name), *published = NULL;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        HaUuid ours = find_uuid(local), theirs;
+        int r;
+
+        if (!local || !ours.text[0])
+                return HA_IDENTITY_UNKNOWN;
+        /* The cluster's copy follows the owner's, even if the guest was installed anew there. */
+        if (owned && (!owned->is_guarded || has_had_guest(job_get_core(j), id)))
+                return HA_IDENTITY_SAME;
+        r = job_ha_definition_read(j, id, &published, err);
+        if (r < 0)
+                return r;
+        theirs = find_uuid(published);
+        if (!published || !theirs.text[0])
+                return HA_IDENTITY_UNKNOWN;
+        if (str_eq(ours.text, theirs.text))
+                return HA_IDENTITY_SAME;
+        r = job_ha_list_shared_volumes(j, id, &volumes, err);
+        if (r < 0)
+                return r;
+        r = ha_domains_share_disk(local, published, &volumes);
+        if (r < 0)
+                return error_oom(err);
+        return r > 0 ? HA_IDENTITY_COPY : HA_IDENTITY_NAMESAKE;
+}

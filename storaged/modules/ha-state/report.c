@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A write wakes the manager, so an unchanged file is not written again. */
+#include "modules/ha-state/report.h"
+
+#include "core/job/record.h"
+#include "wire/json-struct.h"
+
+const char *const ha_outcome_names[HA_OUTCOME_MOVED + 1] = { "none",   "running", "stopped", "ended",
+                                                             "failed", "blocked", "moved" };
+
+static const char *const reach_names[] = { "ok", "fails", "stuck" };
+
+static const JsonField row_fields[] = {
+        JSON_STRING(HaReportRow, id, "id", JSON_REQUIRED),
+        JSON_UINT(HaReportRow, order, "order"),
+        JSON_ENUM(HaReportRow, outcome, "outcome", ha_outcome_names),
+        JSON_UINT(HaReportRow, ran_usec, "ran-usec"),
+        JSON_STRING(HaReportRow, error, "error"),
+        JSON_BOOL(HaReportRow, is_running, "running"),
+        JSON_BOOL(HaReportRow, is_defined, "defined"),
+        JSON_BOOL(HaReportRow, is_held_elsewhere, "held-elsewhere"),
+        JSON_BOOL(HaReportRow, has_namesake, "namesake"),
+        JSON_BOOL(HaReportRow, is_unfit, "unfit"),
+        JSON_STRING(HaReportRow, why_unfit, "why-unfit"),
+        JSON_ENUM(HaReportRow, reach, "reach", reach_names),
+        { 0 },
+};
+
+static const JsonField report_fields[] = {
+        JSON_CHARS(HaNodeReport, boot_id, "boot", JSON_REQUIRED),
+        JSON_UINT(HaNodeReport, memory, "memory"),
+        JSON_STRINGS(HaNodeReport, storages, "storages"),
+        JSON_BOOL(HaNodeReport, has_other_guests, "other-guests"),
+        JSON_STRUCTS(HaNodeReport, rows, "resources", row_fields),
+        { 0 },
+};
+
+static const JsonField profile_fields[] = {
+        JSON_STRINGS(HaProfile, storages, "storages", JSON_REQUIRED),
+        JSON_STRINGS(HaProfile, volumes, "volumes"),
+        JSON_UINT(HaProfile, memory, "memory"),
+        JSON_BOOL(HaProfile, can_migrate, "can-migrate"),
+        JSON_STRING(HaProfile, tie, "tie"),
+        JSON_UINT(HaProfile, last.confirmed_s, "confirmed"),
+        JSON_BOOL(HaProfile, last.has_block_job, "block-job"),
+        JSON_BOOL(HaProfile, last.has_idle_bases, "idle-bases"),
+        JSON_STRING(HaProfile, last.node, "node"),
+        JSON_BOOL(HaProfile, last.is_taking_snapshot, "taking-snapshot"),
+        JSON_BOOL(HaProfile, last.has_ended_unseen, "ended-unseen"),
+        JSON_UINT(HaProfile, last.status_ns, "status-time"),
+        JSON_STRINGS(HaProfile, last.mirrors, "mirrors"),
+        JSON_STRINGS(HaProfile, last.scratch, "scratch"),
+        JSON_UINT(HaProfile, n_optional, "optional"),
+        JSON_UINT(HaProfile, order, "order", JSON_IF(HaProfile, has_order)),
+        { 0 },
+};
+
+void ha_node_report_deinit(HaNodeReport *r)
+{
+        json_struct_deinit(report_fields, r);
+}
+
+void ha_profile_deinit(HaProfile *p)
+{
+        json_struct_deinit(profile_fields, p);
+        p->is_known = false;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+        return strcmp(((const HaReportRow *) a)->id, ((const HaReportRow *) b)->id);
+}
+
+static int compare_with_row(const void *id, const void *row)
+{
+        return strcmp(id, ((const HaReportRow *) row)->id);
+}
+
+const HaReportRow *ha_node_report_find(const HaNodeReport *r, const char *id)
+{
+        return r->rows.n > 0 ? bsearch(id, r->rows.items, r->rows.n, sizeof(HaReportRow), compare_with_row) : NULL;
+}
+
+/* 1 if it was read, 0 if it is missing or damaged. */
+static int load(const Paths *p, enum record_kind kind, const char *name, const JsonField *fields, void *ret,
+                struct storaged_error *err)
+{
+        AUTO_JSON *o = NULL;
+        int r = record_load(p, kind, name, &o, err);
+
+        if (r < 0 || !o)
+                return r;
+        r = json_struct_read(fields, o, ret, NULL);
+        return r == -ENOMEM ? error_oom(err) : r >= 0;
+}
+
+int ha_node_report_load(const Paths *p, const char *node, HaNodeReport *ret, struct storaged_error *err)
+{
+        int r = load(p, RECORD_HA_REPORT, node, report_fields, ret, err);
+
+        if (ret->rows.n > 0)
+                qsort(ret->rows.items, ret->rows.n, sizeof(HaReportRow), compare_rows);
+        return r < 0 ? r : 0;
+}
+
+int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+        int r = record_name(id, &name) < 0 ? error_oom(err)
+                                           : load(p, RECORD_HA_PROFILE, name, profile_fields, ret, err);
+
+        ret->is_known = r > 0;
+        return r < 0 ? r : 0;
+}
+
+typedef struct Loading {
+        const char *id;
+        HaProfile *profile;
+} Loading;
+
+static int load_profile(Core *c, void *data, struct storaged_error *err)
+{
+        const Loading *l = data;
+
+        return ha_profile_load(&c->paths, l->id, l->profile, err);
+}
+
+int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_error *err)
+{
+        return job_aside(j, load_profile, &(Loading) { id, ret }, err);
+}
+
+static int write_changed(Job *j, enum record_kind kind, const char *name, const JsonField *fields, const void *data,
+                         struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL, *o = json_struct_new(fields, data);
+        int r = o ? job_record_read(j, kind, name, &before, err) : error_oom(err);
+
+        return r < 0 || json_object_equal(before, o) ? r : job_record_write(j, kind, name, o, NULL, err);
+}
+
+int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err)
+{
+        return write_changed(j, RECORD_HA_REPORT, job_get_core(j)->node, report_fields, report, err);
+}
+
+int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (record_name(id, &name) < 0)
+                return error_oom(err);
+        return write_changed(j, RECORD_HA_PROFILE, name, profile_fields, profile, err);
+}
+
+int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        return record_name(id, &name) < 0 ? error_oom(err)
+                                          : job_record_read_text(j, RECORD_HA_DEFINITION, name, ret, err);
+}
+
+int job_ha_definition_write(Job *j, const char *id, const char *xml, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL, *before = NULL;
+        int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_definition_read(j, id, &before, err);
+
+        return r < 0 || str_eq(before, xml) ? r : job_record_write_text(j, RECORD_HA_DEFINITION, name, xml, NULL, err);
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The names of states and reasons, and what the reasons mean. */
+#include "modules/ha-state/rules/cluster.h"
+
+const char *const ha_state_names[HA_STATE_MAX] = {
+        [HA_STATE_NEW] = "queued",      [HA_STATE_STOPPED] = "stopped",
+        [HA_STATE_STARTED] = "started", [HA_STATE_REQUEST_STOP] = "request_stop",
+        [HA_STATE_MIGRATE] = "migrate", [HA_STATE_RELOCATE] = "relocate",
+        [HA_STATE_FENCE] = "fence",     [HA_STATE_RECOVERY] = "recovery",
+        [HA_STATE_FREEZE] = "freeze",   [HA_STATE_ERROR] = "error",
+        [HA_STATE_IGNORED] = "ignored",
+};
+
+const char *const ha_proof_names[HA_PROOF_MAX] = {
+        [HA_PROOF_NONE] = "none",   [HA_PROOF_WATCHDOG] = "watchdog",   [HA_PROOF_STORAGE] = "storage",
+        [HA_PROOF_POWER] = "power", [HA_PROOF_CONFIRMED] = "confirmed", [HA_PROOF_REBOOT] = "reboot",
+        [HA_PROOF_LEFT] = "left",
+};
+
+const char *const ha_reason_names[HA_REASON_MAX] = {
+        [HA_REASON_NONE] = "none",
+        [HA_REASON_NO_QUORUM] = "no-quorum",
+        [HA_REASON_NOT_FOUND] = "not-found",
+        [HA_REASON_DISARMED] = "disarmed",
+        [HA_REASON_MISTYPED] = "mistyped",
+        [HA_REASON_NODE_LOST] = "node-lost",
+        [HA_REASON_NODE_SILENT] = "node-silent",
+        [HA_REASON_NODE_SHUT_DOWN] = "node-shut-down",
+        [HA_REASON_NAMESAKE] = "namesake",
+        [HA_REASON_UNFIT] = "unfit",
+        [HA_REASON_CUT_OFF] = "cut-off",
+        [HA_REASON_NODE_NEEDED] = "node-needed",
+        [HA_REASON_MAY_RUN] = "may-run",
+        [HA_REASON_NO_WATCHDOG] = "no-watchdog",
+        [HA_REASON_UNGUARDED] = "unguarded",
+        [HA_REASON_MAY_WRITE] = "may-write",
+        [HA_REASON_STORAGE] = "storage",
+        [HA_REASON_APART] = "apart",
+        [HA_REASON_TOGETHER] = "together",
+        [HA_REASON_START_ORDER] = "start-order",
+        [HA_REASON_NO_NODE] = "no-node",
+        [HA_REASON_RULE] = "rule",
+        [HA_REASON_PRIORITY] = "priority",
+        [HA_REASON_MEMORY] = "memory",
+        [HA_REASON_IN_PROGRESS] = "in-progress",
+        [HA_REASON_BLOCKED] = "blocked",
+        [HA_REASON_RETRY] = "retry",
+        [HA_REASON_START_FAILED] = "start-failed",
+        [HA_REASON_STOP_FAILED] = "stop-failed",
+        [HA_REASON_MOVE_FAILED] = "move-failed",
+};
+
+/* %s is the subject. */
+static const char *const texts[HA_REASON_MAX] = {
+        [HA_REASON_NONE] = "",
+        [HA_REASON_NO_QUORUM] = "the cluster has no quorum",
+        [HA_REASON_NOT_FOUND] =
+                "it is not defined on exactly one node that is online, or another node holds its volumes",
+        [HA_REASON_DISARMED] = "HA is disarmed: run ha-manager crm-command arm-ha",
+        [HA_REASON_MISTYPED] = "its section in resources.cfg has a mistake, which pvesm doctor names",
+        [HA_REASON_NODE_LOST] = "node '%s' is lost, and is fenced unless it returns",
+        [HA_REASON_NODE_SILENT] = "storaged on node '%s' does not answer",
+        [HA_REASON_NODE_SHUT_DOWN] = "it waits for node '%s' to return from a shutdown",
+        [HA_REASON_NAMESAKE] = "node '%s' has another guest of the same name",
+        [HA_REASON_UNFIT] = "node '%s' can't run it",
+        [HA_REASON_CUT_OFF] = "it has lost its disks on node '%s', and restarts elsewhere unless they return",
+        [HA_REASON_NODE_NEEDED] = "its disks are stuck on node '%s', which is still needed: repair or fence it",
+        [HA_REASON_MAY_RUN] = "it may still run on node '%s'",
+        [HA_REASON_NO_WATCHDOG] = "it may still run on node '%s', which has no armed watchdog",
+        [HA_REASON_UNGUARDED] = "it may run on node '%s', which was lost before it could guard it",
+        [HA_REASON_MAY_WRITE] = "storage '%s' has not fenced its node",
+        [HA_REASON_STORAGE] = "storage '%s' is not active where it could run",
+        [HA_REASON_APART] = "a rule keeps it apart from %s",
+        [HA_REASON_TOGETHER] = "it is not yet on one node with %s",
+        [HA_REASON_START_ORDER] = "%s starts before it",
+        [HA_REASON_NO_NODE] = "no node is online and out of maintenance",
+        [HA_REASON_RULE] = "'%s' restricts it to other nodes",
+        [HA_REASON_PRIORITY] = "'%s' prefers another node, and would move it there: set failback to 0",
+        [HA_REASON_MEMORY] = "there is not enough free memory where it could run",
+        [HA_REASON_IN_PROGRESS] = "its node is working on it",
+        [HA_REASON_BLOCKED] = "its start has to wait",
+        [HA_REASON_RETRY] = "the last try has failed, and another follows",
+        [HA_REASON_START_FAILED] = "all tries to start it have failed: fix the cause, request disabled, then started",
+        [HA_REASON_STOP_FAILED] = "it could not be stopped: end it by hand, and request disabled",
+        [HA_REASON_MOVE_FAILED] = "all tries to move it have failed: fix the cause, and migrate or relocate it",
+};
+
+static const char *get_subject(const HaCluster *c, int resource, HaStatus s)
+{
+        if (s.reason >= HA_REASON_NODE_LOST && s.reason <= HA_REASON_UNGUARDED)
+                return c->policy->nodes[s.subject];
+        if (s.reason == HA_REASON_MAY_WRITE || s.reason == HA_REASON_STORAGE)
+                return c->storages[s.subject].id;
+        if (s.reason >= HA_REASON_APART && s.reason <= HA_REASON_START_ORDER)
+                return c->policy->resources[s.subject].section->id;
+        if (s.reason == HA_REASON_RULE || s.reason == HA_REASON_PRIORITY)
+                return c->policy->resources[resource].bundle->rule->section->id;
+        return "";
+}
+
+const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status, char *buf, size_t size)
+{
+        int n = snprintf(buf, size, texts[status.reason], get_subject(c, resource, status));
+        bool may_confirm =
+                status.reason == HA_REASON_NO_WATCHDOG || status.reason == HA_REASON_UNGUARDED ||
+                status.reason == HA_REASON_MAY_WRITE ||
+                (status.reason == HA_REASON_NODE_SHUT_DOWN && c->nodes[status.subject].state == HA_NODE_LEFT);
+
+        if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member) /* as in a forecast */
+                (void) snprintf(buf, size, "node '%s' does not guard it yet", get_subject(c, resource, status));
+        else if (may_confirm && (size_t) n < size)
+                (void) snprintf(buf + n, size - (size_t) n, ": if the node is off, run ha-manager confirm-off");
+        return buf;
+}
+
+enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f)
+{
+        return r->state != HA_STATE_NEW && f->report.order == r->order ? f->report.outcome : HA_OUTCOME_NONE;
+}
+
+bool ha_node_is_stopping(const HaNodeRecord *n)
+{
+        return n->shutdown != HA_SHUTDOWN_NONE && (n->shutdown != HA_SHUTDOWN_MIGRATE || n->is_evacuated);
+}
+
+bool ha_node_is_guarded(const HaNodeRecord *n)
+{
+        return n->watchdog_s > 0 || n->is_on_standby;
+}
+
+bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node)
+{
+        const bool is_at_rest = r->state == HA_STATE_STOPPED || r->state == HA_STATE_ERROR;
+
+        if (r->is_released || r->owner == HA_NONE)
+                return false;
+        return !r->is_guarded || r->target == node || (r->owner == node && !(is_at_rest && n->is_on_standby));
+}
+
+bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
+{
+        return n->state == HA_NODE_UP && f->is_member && f->is_answering && !f->is_fenced;
+}
+
+/*
+ * A manager stays in office, because a new one starts each wait again. A fenced node is the last resort: it can switch
+ * the power and raise alarms, but can neither fence nor unfence.
+ */
+int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming)
+{
+        HaNodeSet able = alive & ~fenced ?: alive;
+
+        return able ? ha_first_node(able & claiming ?: able) : HA_NONE;
+}
+
+void ha_node_set_down(HaNodeRecord *n)
+{
+        n->state = HA_NODE_DOWN;
+        n->proof = HA_PROOF_NONE;
+        n->shutdown = HA_SHUTDOWN_NONE;
+        n->is_evacuated = false;
+        n->fences++;
+}

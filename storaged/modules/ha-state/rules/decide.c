@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A decision works on a copy of the records, in stages: the nodes (nodes.c), the evidence about each resource
+ * (evidence.c), the choice of nodes (steer.c), and last the order of the starts. It remembers nothing between calls, so
+ * any node can take over at any time.
+ */
+#include "modules/ha-state/rules/decide.h"
+
+#include "modules/ha-state/rules/round.h"
+
+int ha_decision_init(HaDecision *d, const HaCluster *c)
+{
+        size_t n_nodes = (size_t) c->policy->n_nodes, n = (size_t) c->policy->n_resources;
+
+        *d = (HaDecision) { .nodes = calloc(n_nodes + 1, sizeof(*d->nodes)),
+                            .records = calloc(n + 1, sizeof(*d->records)),
+                            .statuses = calloc(n + 1, sizeof(*d->statuses)) };
+        if (!d->nodes || !d->records || !d->statuses)
+                return -ENOMEM;
+        for (size_t i = 0; i < n_nodes; i++)
+                d->nodes[i] = c->nodes[i];
+        for (size_t i = 0; i < n; i++)
+                d->records[i] = c->records[i];
+        return 0;
+}
+
+void ha_decision_deinit(HaDecision *d)
+{
+        free(d->nodes);
+        free(d->records);
+        free(d->statuses);
+        VEC_DEINIT(&d->actions);
+        *d = (HaDecision) { 0 };
+}
+
+/* The other members are the node's own to write. */
+static bool is_same_node(const HaNodeRecord *a, const HaNodeRecord *b)
+{
+        return a->state == b->state && a->proof == b->proof && a->fences == b->fences &&
+               a->is_in_maintenance == b->is_in_maintenance && a->is_evacuated == b->is_evacuated;
+}
+
+/* The other members change only with the order. */
+static bool is_same_resource(const HaRecord *a, const HaRecord *b)
+{
+        return a->order == b->order && a->wish == b->wish && a->home == b->home && a->origin == b->origin &&
+               a->lost_s == b->lost_s && a->tried == b->tried && a->lacking == b->lacking &&
+               a->restarts == b->restarts && a->relocations == b->relocations && a->failed_moves == b->failed_moves &&
+               a->stop_timeout_s == b->stop_timeout_s && a->is_wish_live == b->is_wish_live &&
+               a->is_evacuating == b->is_evacuating && a->is_queued == b->is_queued && a->is_guarded == b->is_guarded &&
+               a->is_unstoppable == b->is_unstoppable;
+}
+
+void ha_decision_finish(HaDecision *d, const HaCluster *c)
+{
+        for (int i = 0; i < c->policy->n_nodes; i++)
+                d->nodes[i].number += !is_same_node(&d->nodes[i], &c->nodes[i]);
+        for (int i = 0; i < c->policy->n_resources; i++)
+                d->records[i].number += !is_same_resource(&d->records[i], &c->records[i]);
+}
+
+bool ha_cluster_is_unchanged(const HaCluster *read, const HaCluster *now)
+{
+        for (int i = 0; i < read->policy->n_nodes; i++)
+                if (read->nodes[i].number != now->nodes[i].number)
+                        return false;
+        /* The order tells a record from one that was removed and added again. */
+        for (int i = 0; i < read->policy->n_resources; i++)
+                if (read->records[i].number != now->records[i].number ||
+                    read->records[i].order != now->records[i].order)
+                        return false;
+        return read->mode == now->mode;
+}
+
+static int compare_start_orders(const void *a, const void *b, void *userdata)
+{
+        const HaFacts *facts = ((const HaRound *) userdata)->c->facts;
+        int i = *(const int *) a, j = *(const int *) b;
+
+        return (facts[i].start_order > facts[j].start_order) - (facts[i].start_order < facts[j].start_order) ?: i - j;
+}
+
+static void steer(HaRound *round, int i)
+{
+        HaRecord before = round->d->records[i];
+
+        ha_steer(round, i);
+        ha_placer_update(&round->placer, i, &before);
+}
+
+/* Returns the nodes that have to reboot, because nothing else frees the disks of these guests. */
+static HaNodeSet steer_cut_off(HaRound *round)
+{
+        HaNodeSet stuck = 0;
+
+        for (int i = 0; i < round->c->policy->n_resources; i++) {
+                const HaStatus *status = &round->d->statuses[i];
+
+                if (round->c->facts[i].reach != HA_REACH_OK)
+                        steer(round, i);
+                if (status->reason == HA_REASON_NODE_NEEDED && ha_node_can_be_spared(round, status->subject))
+                        stuck |= ha_node_bit(status->subject);
+        }
+        return stuck;
+}
+
+/* Those that start first also choose first, in case there is not room for all. */
+static int steer_all(HaRound *round)
+{
+        int n = round->c->policy->n_resources;
+        AUTO(freep) int *turns = calloc((size_t) n + 1, sizeof(*turns));
+        HaNodeSet stuck;
+
+        if (!turns)
+                return -ENOMEM;
+        for (int i = 0; i < n; i++)
+                turns[i] = i;
+        qsort_r(turns, (size_t) n, sizeof(*turns), compare_start_orders, round);
+        ha_placer_init(&round->placer, round->c, round->d->nodes, round->d->records);
+        stuck = steer_cut_off(round);
+        round->placer.draining |= stuck;
+        for (int i = 0; i < n; i++)
+                if (round->c->facts[turns[i]].reach == HA_REACH_OK)
+                        steer(round, turns[i]);
+        HA_EACH_NODE (node, stuck)
+                ha_give_up_node(round, node);
+        return 0;
+}
+
+/* Whether it is about to run. One that waits for a proof, a node or another try holds nobody up. */
+static bool is_starting(const HaRound *round, int i)
+{
+        const HaRecord *r = &round->d->records[i];
+
+        if (round->c->policy->resources[i].section->request != HA_REQUEST_STARTED || !r->is_guarded ||
+            round->d->statuses[i].reason != HA_REASON_NONE || !(round->placer.online & ha_node_bit(r->owner)) ||
+            ha_node_is_stopping(&round->d->nodes[r->owner]))
+                return false;
+        return (r->state == HA_STATE_STARTED || r->state == HA_STATE_STOPPED || r->state == HA_STATE_RELOCATE) &&
+               ha_get_outcome(r, &round->c->facts[i]) == HA_OUTCOME_NONE;
+}
+
+/* A start that hangs, as with a libvirtd that does not answer, must not keep all later guests down. */
+static bool is_overdue(HaRound *round, int i)
+{
+        const HaRecord *before = &round->c->records[i];
+        uint64_t since = round->c->facts[i].order_usec;
+
+        return since > 0 && !before->is_queued && before->order == round->d->records[i].order &&
+               !round->d->records[i].is_queued && ha_round_is_due(round, since + HA_START_ORDER_S * USEC_PER_SEC);
+}
+
+/* The order holds across nodes. Resources with the same order start at once. */
+static void start_in_order(HaRound *round)
+{
+        const HaFacts *facts = round->c->facts;
+        int n = round->c->policy->n_resources, first = HA_NONE;
+
+        for (int i = 0; i < n; i++)
+                if (is_starting(round, i) && !is_overdue(round, i) &&
+                    (first == HA_NONE || facts[i].start_order < facts[first].start_order))
+                        first = i;
+        for (int i = 0; i < n; i++) {
+                if (!round->d->records[i].is_queued || !is_starting(round, i))
+                        continue;
+                if (facts[i].start_order == facts[first].start_order)
+                        round->d->records[i].is_queued = false;
+                else
+                        round->d->statuses[i] = (HaStatus) { HA_REASON_START_ORDER, first };
+        }
+}
+
+/* The reason of a resource to which no stage has given one. */
+static HaStatus explain(const HaRound *round, int i)
+{
+        const HaCluster *c = round->c;
+        const HaRecord *r = &round->d->records[i];
+        const HaNodeRecord *n = &round->d->nodes[r->owner];
+
+        if (r->state == HA_STATE_ERROR || r->is_unstoppable)
+                return (HaStatus) { r->is_unstoppable ? HA_REASON_STOP_FAILED : HA_REASON_START_FAILED };
+        if (c->mode != HA_ARMED)
+                return (HaStatus) { HA_REASON_DISARMED };
+        if (r->state == HA_STATE_STOPPED && c->policy->resources[i].section->request != HA_REQUEST_STARTED)
+                return (HaStatus) { HA_REASON_NONE };
+        if (n->state == HA_NODE_LEFT || ha_node_is_stopping(n))
+                return (HaStatus) { HA_REASON_NODE_SHUT_DOWN, r->owner,
+                                    n->state == HA_NODE_LEFT ? ha_node_get_return(c, r->owner) : 0 };
+        if (!c->node_facts[r->owner].is_member)
+                return (HaStatus) { HA_REASON_NODE_LOST, r->owner, ha_node_get_deadline(c, n, r->owner) };
+        if (!(round->placer.online & ha_node_bit(r->owner)))
+                return (HaStatus) { HA_REASON_NODE_SILENT, r->owner };
+        if (!r->is_guarded && c->facts[i].found_on == HA_NONE)
+                return (HaStatus) { HA_REASON_NOT_FOUND };
+        if (r->state != HA_STATE_STARTED || ha_get_outcome(r, &c->facts[i]) != HA_OUTCOME_RUNNING)
+                return (HaStatus) { HA_REASON_IN_PROGRESS };
+        return (HaStatus) { HA_REASON_NONE };
+}
+
+/* A node that migrates its guests before a shutdown waits only for those that can still be moved. */
+static void finish_evacuations(HaRound *round)
+{
+        HaNodeSet busy = 0;
+
+        for (int i = 0; i < round->c->policy->n_resources; i++) {
+                const HaRecord *r = &round->d->records[i];
+                enum ha_reason reason = round->d->statuses[i].reason;
+
+                if (r->state == HA_STATE_MIGRATE || r->state == HA_STATE_RELOCATE || reason == HA_REASON_IN_PROGRESS ||
+                    reason == HA_REASON_RETRY || reason == HA_REASON_NODE_SILENT)
+                        busy |= ha_node_bit(r->owner) | ha_node_bit(r->target);
+        }
+        for (int i = 0; i < round->c->policy->n_nodes; i++)
+                if (round->d->nodes[i].shutdown == HA_SHUTDOWN_MIGRATE && !(busy & ha_node_bit(i)))
+                        round->d->nodes[i].is_evacuated = true;
+}
+
+int ha_decide(const HaCluster *c, HaDecision *ret)
+{
+        HaRound round = { .c = c, .d = ret };
+        int n = c->policy->n_resources;
+        HaNodeSet rebooting = 0;
+
+        if (ha_decision_init(ret, c) < 0)
+                return -ENOMEM;
+        if (c->pulse_usec == 0 || c->pulse_usec + HA_PULSE_AGE_MAX_USEC < c->now_usec) {
+                for (int i = 0; i < n; i++)
+                        ret->statuses[i].reason = HA_REASON_NO_QUORUM;
+                ret->wake_usec = c->now_usec + HA_PULSE_INTERVAL_USEC;
+                return 0;
+        }
+        for (int i = 0; i < c->policy->n_nodes; i++) {
+                ha_judge_node(&round, i);
+                if (ret->nodes[i].state != HA_NODE_UP)
+                        rebooting |= ha_node_bit(i);
+        }
+        for (int i = 0; i < n; i++) {
+                ret->records[i].tried &= ~rebooting; /* that may mend what kept it from starting there */
+                ha_take_evidence(&round, i);
+        }
+        if (steer_all(&round) < 0)
+                return -ENOMEM;
+        start_in_order(&round);
+        for (int i = 0; i < n; i++)
+                if (c->policy->resources[i].section->is_mistyped)
+                        ret->statuses[i] = (HaStatus) { HA_REASON_MISTYPED };
+                else if (ret->statuses[i].reason == HA_REASON_NONE && ret->records[i].owner != HA_NONE &&
+                         !ret->records[i].is_released)
+                        ret->statuses[i] = explain(&round, i);
+        finish_evacuations(&round);
+        ha_decision_finish(ret, c);
+        return round.error;
+}

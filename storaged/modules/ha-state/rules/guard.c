@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * storaged may stall between reading a record and acting on it, while the node is lost, replaced and back again. So its
+ * word counts only if the pulse has had no gap since it asked.
+ */
+#include "modules/ha-state/rules/guard.h"
+
+static bool has_pulse(const HaGuard *g, uint64_t now_usec)
+{
+        return g->pulse_usec > 0 && now_usec <= g->pulse_usec + HA_PULSE_AGE_MAX_USEC;
+}
+
+static bool is_steady_since(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
+{
+        return !g->is_condemned && has_pulse(g, now_usec) && g->steady_usec <= asked_usec;
+}
+
+void ha_guard_note_pulse(HaGuard *g, uint64_t sent_usec)
+{
+        if (sent_usec <= g->pulse_usec)
+                return;
+        if (!has_pulse(g, sent_usec))
+                g->steady_usec = sent_usec;
+        g->pulse_usec = sent_usec;
+}
+
+HaGuardVerdict ha_guard_judge(HaGuard *g, const HaGuardFacts *f)
+{
+        if (g->is_condemned)
+                return (HaGuardVerdict) { .must_kill = true };
+        if (g->timeout_s == 0)
+                return (HaGuardVerdict) { .may_feed = true };
+        if (f->now_usec + HA_PAUSE_LEAD_S * USEC_PER_SEC >= g->pulse_usec + g->timeout_s * USEC_PER_SEC)
+                g->is_paused = true;
+        return (HaGuardVerdict) {
+                .must_pause = g->is_paused && !f->are_guests_paused,
+                .may_feed = has_pulse(g, f->now_usec) || (g->is_paused && f->are_guests_paused && f->can_be_fenced),
+        };
+}
+
+bool ha_guard_consents(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
+{
+        return !g->is_paused && is_steady_since(g, asked_usec, now_usec);
+}
+
+bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
+{
+        if (!is_steady_since(g, asked_usec, now_usec))
+                return false;
+        g->is_paused = false;
+        return true;
+}
+
+bool ha_guard_ends_hold(const HaGuard *g, uint64_t held_usec, bool has_note_returned, uint64_t now_usec)
+{
+        return g->timeout_s == 0 ||
+               (has_pulse(g, now_usec) && (has_note_returned || g->pulse_usec > held_usec + HA_PULSE_AGE_MAX_USEC));
+}
+
+static unsigned round_up_s(uint64_t usec)
+{
+        return (unsigned) ((usec + USEC_PER_SEC - 1) / USEC_PER_SEC);
+}
+
+unsigned ha_guard_get_least_timeout(uint64_t stall_usec)
+{
+        return round_up_s(stall_usec) + HA_PAUSE_LEAD_S + 1;
+}
+
+int ha_guard_check_timeout(unsigned timeout_s, uint64_t stall_usec, struct storaged_error *err)
+{
+        unsigned least_s = ha_guard_get_least_timeout(stall_usec);
+
+        if (timeout_s >= least_s)
+                return 0;
+        return error_set(err, -ERANGE,
+                         "watchdog-timeout is %u s, but Corosync may take %u s to drop a node: set it to %u or more",
+                         timeout_s, round_up_s(stall_usec), least_s);
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The plan is the real decision, on a copy of the cluster in which the wait is over. It assumes that the storages that
+ * can fence do so, but no power agent: a node without power has none.
+ */
+#include "modules/ha-state/rules/plan.h"
+
+#define SOME_TIME (3600 * USEC_PER_SEC)
+
+void ha_plan_deinit(HaPlan *plan)
+{
+        VEC_DEINIT(&plan->fates);
+}
+
+static size_t count_storages(const HaCluster *c)
+{
+        size_t n = 0;
+
+        for (int i = 0; i < c->policy->n_resources; i++)
+                for (size_t k = 0; k < c->facts[i].n_storages; k++)
+                        if ((size_t) c->facts[i].storages[k] >= n)
+                                n = (size_t) c->facts[i].storages[k] + 1;
+        return n;
+}
+
+static void fail_node(const HaCluster *c, HaNodeRecord *n, HaNodeFacts *f, HaPlan *plan)
+{
+        unsigned wait_s = n->watchdog_s + HA_PROOF_MARGIN_S;
+
+        f->is_member = f->is_answering = false;
+        if (n->state != HA_NODE_UP || c->mode != HA_ARMED)
+                return;
+        ha_node_set_down(n);
+        n->proof = ha_node_is_guarded(n) ? HA_PROOF_WATCHDOG : HA_PROOF_NONE;
+        wait_s = wait_s > c->fence_delay_s ? wait_s : c->fence_delay_s;
+        plan->wait_s = wait_s > plan->wait_s ? wait_s : plan->wait_s;
+}
+
+static int decide_after_failure(const HaCluster *c, HaNodeSet failing, HaPlan *plan, HaDecision *ret)
+{
+        size_t n_storages = count_storages(c), n_nodes = (size_t) c->policy->n_nodes;
+        AUTO(freep) HaNodeRecord *nodes = calloc(n_nodes + 1, sizeof(*nodes));
+        AUTO(freep) HaNodeFacts *facts = calloc(n_nodes + 1, sizeof(*facts));
+        AUTO(freep) HaStorage *storages = calloc(n_storages + 1, sizeof(*storages));
+        unsigned votes = c->device_votes;
+        HaCluster after = *c;
+
+        if (!nodes || !facts || !storages)
+                return -ENOMEM;
+        for (int i = 0; i < c->policy->n_nodes; i++) {
+                nodes[i] = c->nodes[i];
+                facts[i] = c->node_facts[i];
+                if (failing & ha_node_bit(i))
+                        fail_node(c, &nodes[i], &facts[i], plan);
+                votes += facts[i].is_member ? facts[i].votes : 0;
+        }
+        for (size_t i = 0; i < n_storages; i++) {
+                storages[i] = c->storages[i];
+                storages[i].fenced |= failing & storages[i].can_fence;
+        }
+        plan->has_quorum = votes >= c->quorum;
+        after.nodes = nodes;
+        after.node_facts = facts;
+        after.storages = storages;
+        after.now_usec = after.manager_usec = c->now_usec ?: SOME_TIME;
+        after.pulse_usec = plan->has_quorum ? after.now_usec : 0;
+        after.cold_start_usec = 0;
+        return ha_decide(&after, ret);
+}
+
+/* A survivor without quorum stops its guests only if its watchdog is armed. */
+static bool keeps_its_guests(const HaCluster *c, int node, HaNodeSet failing, bool has_quorum)
+{
+        if (failing & ha_node_bit(node))
+                return false;
+        return has_quorum || (c->node_facts[node].is_member && !ha_node_is_guarded(&c->nodes[node]));
+}
+
+int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret)
+{
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+
+        *ret = (HaPlan) { 0 };
+        if (decide_after_failure(c, failing, ret, &d) < 0)
+                return -ENOMEM;
+        for (int i = 0; i < c->policy->n_resources; i++) {
+                enum ha_request request = c->policy->resources[i].section->request;
+                HaFate fate = { .resource = i, .from = c->records[i].owner, .to = d.records[i].owner };
+
+                if (fate.from == HA_NONE || request == HA_REQUEST_IGNORED ||
+                    keeps_its_guests(c, fate.from, failing, ret->has_quorum))
+                        continue;
+                if (!ret->has_quorum || failing & ha_node_bit(fate.to)) {
+                        fate.to = HA_NONE;
+                        fate.status = d.statuses[i];
+                        fate.is_lost = request == HA_REQUEST_STARTED && c->records[i].state != HA_STATE_ERROR;
+                }
+                if (request == HA_REQUEST_STARTED && c->facts[i].unfit & ha_node_bit(fate.to))
+                        fate = (HaFate) { i, fate.from, HA_NONE, { HA_REASON_UNFIT, fate.to }, .is_lost = true };
+                ret->n_lost += fate.is_lost;
+                if (VEC_PUSH(&ret->fates, fate) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Each action on a node is a duty of its own, so a storage that hangs does not delay a power agent. It is repeated with
+ * growing pauses for as long as a new decision would ask for it.
+ */
+#include "modules/ha/actions.h"
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "modules/fencing/fence-node.h"
+#include "modules/fencing/locks.h"
+#include "modules/fencing/power.h"
+#include "modules/ha-state/rules/agent.h"
+#include "modules/ha/manager.h"
+
+typedef struct Action {
+        enum ha_action_kind kind;
+        uint64_t fences; /* of the node's record, when it was last found to be wanted */
+        char node[256];
+} Action;
+
+/* 1 or 0. The node may have rebooted since the decision, or another node may be the manager. */
+static int is_wanted(Job *j, const char *name, void *data, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+        Action *action = data;
+        int r = job_ha_view_load(j, &v, err), node = r < 0 ? HA_NONE : ha_policy_find_node(&v.store.policy, name);
+
+        if (node == HA_NONE || v.cluster.manager_usec == 0 || v.store.nodes[node].state != HA_NODE_DOWN)
+                return r;
+        if (ha_view_explain(&v, &d) < 0)
+                return error_oom(err);
+        /* An explanation takes no account of the pulse, so it must not lend the node a proof. */
+        if (action->kind == HA_ACTION_BREAK_LOCKS && v.store.nodes[node].proof == HA_PROOF_NONE)
+                return 0;
+        action->fences = v.store.nodes[node].fences;
+        VEC_EACH (a, &d.actions)
+                if (a->kind == action->kind && a->node == node)
+                        return 1;
+        return 0;
+}
+
+static int change_fence(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Action *a = data;
+        const FenceOrder order = { a->node, is_wanted, a };
+        int r = a->kind == HA_ACTION_FENCE ? job_fence_node(j, &order, err) : job_unfence_node(j, &order, err);
+
+        (void) ret;
+        if (r == FENCE_E_UNWANTED)
+                job_log(j, "this is no longer needed");
+        return r < 0 ? r : 0;
+}
+
+static int break_locks(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Action *a = data;
+
+        (void) ret;
+        return job_locks_break(j, a->node, err);
+}
+
+static int note_off(Job *j, const Action *a, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = job_ha_store_lock(j, &s, err), node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, a->node);
+        HaNodeRecord record;
+
+        if (node == HA_NONE)
+                return r;
+        record = s.nodes[node];
+        ha_node_note_off(&record, a->fences);
+        return record.number == s.nodes[node].number ? 0 : job_ha_store_write_node(j, &s, node, &record, err);
+}
+
+/* It is switched on even if the proof could not be written: its reboot is a proof, too. */
+static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Action *a = data;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_power_off(j, a->node, err);
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        job_undo(j);
+        if (note_off(j, a, &why) < 0)
+                job_log(j, "warning: can't note that node %s is off: %s", a->node, why.text);
+        return job_power_on(j, a->node, err);
+}
+
+typedef struct Kind {
+        Duty duty; /* its name is also the type of its task */
+        int (*run)(Job *j, void *action, json_object **ret, struct storaged_error *err);
+} Kind;
+
+static const Kind kinds[HA_ACTION_UNFENCE + 1];
+
+/* The task works on a copy, because it may outlast this job when storaged ends. */
+static int run_task(Job *j, const Action *a, struct storaged_error *err)
+{
+        AUTO(freep) Action *copy = malloc(sizeof(*copy));
+        const Kind *k = &kinds[a->kind];
+        JobCall *call;
+
+        if (!copy)
+                return error_oom(err);
+        call = job_call_new(j, err, "waiting for the task %s", k->duty.name);
+        if (!call)
+                return err->code;
+        *copy = *a;
+        job_begin(job_get_core(j),
+                  &(JobSpec) { .name = k->duty.name,
+                               .id = a->node,
+                               .has_task = true,
+                               .is_sync = true,
+                               .run = k->run,
+                               .data = TAKE(copy),
+                               .free_data = free },
+                  job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, NULL, err);
+}
+
+/* It ends only when it is no longer wanted, so that one without effect is not begun again at once. */
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        Action *a = data;
+        int r = is_wanted(j, a->node, a, err);
+
+        if (r > 0)
+                r = run_task(j, a, err) ?: is_wanted(j, a->node, a, err);
+        duty_want(job_get_core(j), &ha_manager_duty, 0);
+        return r > 0 ? DUTY_E_AGAIN : r;
+}
+
+#define ACTION_DUTY(type, text)                 \
+        { .name = (type),                       \
+          .failure = (text),                    \
+          .run = run,                           \
+          .free_data = free,                    \
+          .retry_first_usec = 2 * USEC_PER_SEC, \
+          .retry_max_usec = 60 * USEC_PER_SEC }
+
+static const Kind kinds[HA_ACTION_UNFENCE + 1] = {
+        [HA_ACTION_FENCE] = { ACTION_DUTY("fence", "HA: can't fence node %s"), change_fence },
+        [HA_ACTION_POWER_OFF] = { ACTION_DUTY("powercycle", "HA: can't switch node %s off and on"), cycle_power },
+        [HA_ACTION_BREAK_LOCKS] = { ACTION_DUTY("breaklocks", "HA: can't break the locks of node %s"), break_locks },
+        [HA_ACTION_UNFENCE] = { ACTION_DUTY("unfence", "HA: can't unfence node %s"), change_fence },
+};
+
+/* After a failure here, it comes again with the next decision. */
+static void begin(Core *c, enum ha_action_kind kind, const char *node)
+{
+        Action *a = duty_has(c, &kinds[kind].duty, node) ? NULL : calloc(1, sizeof(*a));
+
+        if (!a)
+                return;
+        a->kind = kind;
+        (void) snprintf(a->node, sizeof(a->node), "%s", node);
+        (void) duty_add(c, &kinds[kind].duty, node, a);
+}
+
+void ha_action_begin(Core *c, const HaView *v, const HaAction *a)
+{
+        const HaPolicy *p = &v->store.policy;
+        const char *node = a->node == HA_NONE ? "" : p->nodes[a->node];
+        const char *id = a->resource == HA_NONE ? "" : p->resources[a->resource].section->id;
+
+        switch (a->kind) {
+        case HA_ACTION_FENCE:
+        case HA_ACTION_UNFENCE:
+        case HA_ACTION_POWER_OFF:
+        case HA_ACTION_BREAK_LOCKS:
+                begin(c, a->kind, node);
+                break;
+        case HA_ACTION_NODE_DOWN:
+                log_warning("HA: node %s is down", node);
+                break;
+        case HA_ACTION_NODE_UP:
+                log_info("HA: node %s is up again", node);
+                break;
+        case HA_ACTION_NODE_SIDELINED:
+                log_warning("HA: node %s was fenced %d times in an hour, and stays in maintenance", node,
+                            HA_FENCES_PER_HOUR);
+                break;
+        case HA_ACTION_PROVEN:
+                log_info("HA: %s on node %s does not run (proof: %s), and can't write (proof: %s)", id, node,
+                         ha_proof_names[a->does_not_run], ha_proof_names[a->cannot_write]);
+                break;
+        case HA_ACTION_RECOVERED:
+        case HA_ACTION_MOVED:
+                log_info("HA: %s now belongs to node %s", id, node);
+                break;
+        case HA_ACTION_MOVE_FAILED:
+                log_warning("HA: can't move %s to node %s", id, node);
+                break;
+        case HA_ACTION_ERROR:
+                log_error("HA: %s has failed on node %s", id, node);
+                break;
+        }
+}

@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Each change is made by the node that gets the request, under HA_LOCK. None waits for the manager. */
+#include "modules/ha/admin.h"
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/cluster-file.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/ha-state/rules/command.h"
+#include "modules/ha/adopt.h"
+#include "modules/ha/setup.h"
+#include "wire/json.h"
+
+#define REMOVAL_PATIENCE_S 2
+
+typedef struct Texts {
+        StrBuf of[HA_FILE_MAX];
+} Texts;
+
+static void texts_deinit(Texts *t)
+{
+        for (size_t i = 0; i < HA_FILE_MAX; i++)
+                strbuf_deinit(&t->of[i]);
+}
+
+static int apply(const HaStore *s, const HaEdit *edit, Texts *ret, struct storaged_error *err)
+{
+        char none[] = "", *texts[HA_FILE_MAX];
+
+        for (size_t i = 0; i < HA_FILE_MAX; i++)
+                texts[i] = s->texts[i] ?: none;
+        return ha_edit_apply(edit, texts, &s->policy, ret->of, err);
+}
+
+static int make_directory(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, "%s/ha", c->paths.cluster);
+
+        (void) data;
+        r = r < 0 ? r : fs_mkdir_p(path, 0755);
+        return r < 0 ? error_set(err, r, "can't create %s/ha: %s", c->paths.cluster, fs_strerror(r)) : 0;
+}
+
+static int write_texts(Job *j, const HaStore *s, const Texts *t, struct storaged_error *err)
+{
+        int r = job_aside(j, make_directory, NULL, err);
+
+        for (size_t i = 0; r >= 0 && i < HA_FILE_MAX; i++)
+                if (!str_eq(t->of[i].data, s->texts[i] ?: ""))
+                        r = job_write_file(j, &(ClusterFileType) { ha_file_names[i], HA_LOCK }, s->lock, t->of[i].data,
+                                           err);
+        return r;
+}
+
+static const char *get_pair(const HaEdit *edit, const char *key)
+{
+        for (size_t i = 0; i < edit->n_pairs; i++)
+                if (str_eq(edit->pairs[i].key, key))
+                        return edit->pairs[i].value;
+        return NULL;
+}
+
+/* For a new resource, or new volumes. It turns autostart off, so all else that can refuse the change comes first. */
+static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(ha_config_deinit) HaConfig after = { 0 };
+        AUTO(texts_deinit) Texts t = { 0 };
+        const StrBuf *text = &t.of[HA_FILE_RESOURCES];
+        const HaSection *resource;
+        char what[160];
+        int r = job_ha_store_load(j, &s, err) ?: apply(&s, edit, &t, err);
+
+        if (r < 0)
+                return r;
+        if (ha_config_parse(&after, HA_FILE_RESOURCES, text->data, text->len) < 0)
+                return error_oom(err);
+        resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
+        if (edit->kind == HA_EDIT_SET)
+                return job_ha_adopt(j, resource, ret_xml, err);
+        (void) snprintf(what, sizeof(what), "add %s", edit->id);
+        return job_ha_check_setup(j, what, err) ?: job_ha_adopt(j, resource, ret_xml, err);
+}
+
+/* A failover would not wait for the fence of a volume that the unit still has open, and nobody would release it. */
+static int check_volumes(const HaStore *s, int resource, const HaEdit *edit, struct storaged_error *err)
+{
+        const StrList *old = &s->policy.resources[resource].section->volumes;
+        const char *volumes = get_pair(edit, "volumes") ?: strstr(edit->unset ?: "", "volumes") ? "" : NULL;
+        enum ha_state state = s->records[resource].state;
+        AUTO(strlist_deinit) StrList kept = STRLIST_INIT;
+
+        if (!volumes || !ha_store_is_managed(s, resource) || state == HA_STATE_NEW || state == HA_STATE_STOPPED ||
+            state == HA_STATE_RECOVERY || state == HA_STATE_ERROR)
+                return 0;
+        if (strlist_split(&kept, volumes, ",; ") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < old->n; i++)
+                if (!strlist_has(&kept, old->items[i]))
+                        return error_set(err, -EBUSY, "%s may still use volume '%s': set its state to stopped first",
+                                         edit->id, old->items[i]);
+        return 0;
+}
+
+static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error *err)
+{
+        int i = ha_policy_find_resource(&s->policy, edit->id);
+        const char *state = get_pair(edit, "state"), *domain = get_pair(edit, "domain");
+
+        if (i == HA_NONE)
+                return 0;
+        if (s->records[i].state == HA_STATE_ERROR && state && !str_eq(state, "disabled"))
+                return error_set(err, -EBUSY, "service '%s' in error state, must be disabled and fixed first",
+                                 edit->id);
+        if ((domain && !str_eq(domain, ha_resource_get_name(s->policy.resources[i].section))) ||
+            (edit->unset && strstr(edit->unset, "domain")))
+                return error_set_param(err, -EINVAL, "domain", "the domain of %s is fixed: remove it and add it again",
+                                       edit->id);
+        return check_volumes(s, i, edit, err);
+}
+
+static int break_lock(Core *c, void *data, struct storaged_error *err)
+{
+        (void) data, (void) err;
+        (void) cluster_lock_break_idle(c->paths.cluster, 0, HA_LOCK, REMOVAL_PATIENCE_S); /* else the caller waits */
+        return 0;
+}
+
+/* A storaged that hangs must not keep a resource under HA. Once it has lost the lock, its writes fail. */
+static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
+{
+        int r = job_lock(j, HA_LOCK, false, REMOVAL_PATIENCE_S * USEC_PER_SEC, &s->lock, err);
+
+        if (r != -ETIMEDOUT)
+                return r < 0 ? r : job_ha_store_load(j, s, err);
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        r = membership_is_majority(job_get_core(j)->members) ? job_aside(j, break_lock, NULL, err) : 0;
+        return r ?: job_ha_store_lock(j, s, err);
+}
+
+static bool has_definition(Job *j, const char *id)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *xml = NULL;
+
+        return job_ha_definition_read(j, id, &xml, &ignored) >= 0 && xml;
+}
+
+/* The guest's node may be dead, so this may be the only definition within reach. */
+static int forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err)
+{
+        AUTO(freep) char *xml = NULL;
+        int r = job_ha_definition_read(j, id, &xml, err);
+
+        if (r >= 0 && xml)
+                r = definition_set_aside(job_get_core(j), id, "removed", xml, err);
+        return r < 0 ? r : job_ha_store_forget(j, s, id, err);
+}
+
+int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
+{
+        bool is_resource = edit->file == HA_FILE_RESOURCES, is_new = is_resource && edit->kind == HA_EDIT_ADD;
+        bool is_removal = is_resource && edit->kind == HA_EDIT_REMOVE;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(texts_deinit) Texts t = { 0 };
+        AUTO(freep) char *xml = NULL;
+        int r = is_new || get_pair(edit, "volumes") ? adopt(j, edit, &xml, err) : 0;
+
+        if (r >= 0)
+                r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
+        /* A damaged record must not keep a resource under HA. The files are read before the records. */
+        if (r == -EBADMSG && is_removal && s.policy.n_resources > 0) {
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+                r = 0;
+        }
+        r = r ?: apply(&s, edit, &t, err);
+        if (r == -ENOENT && is_removal && s.lock && has_definition(j, edit->id)) { /* its section was deleted by hand */
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+                return forget(j, &s, edit->id, err);
+        }
+        if (r >= 0 && is_resource && edit->kind == HA_EDIT_SET)
+                r = check_set(&s, edit, err);
+        if (r >= 0 && is_new)
+                r = forget(j, &s, edit->id, err);
+        /* Its UUID tells the guest that was checked from a namesake that appears before the manager has found it. */
+        if (r >= 0 && is_new && xml)
+                r = job_ha_definition_write(j, edit->id, xml, err);
+        r = r ?: write_texts(j, &s, &t, err);
+        if (r >= 0 && is_removal) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and does no harm */
+
+                (void) forget(j, &s, edit->id, &ignored);
+        }
+        return r;
+}
+
+int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        const struct storaged_pair pair = { "domain", name };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(texts_deinit) Texts t = { 0 };
+        int other, r = job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        other = ha_store_find(&s, name);
+        if (other != HA_NONE && other != ha_store_find(&s, id))
+                return error_set(err, -EEXIST, "'%s' is already the HA resource %s: rename it with virsh domrename",
+                                 name, s.policy.resources[other].section->id);
+        r = apply(&s, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, &t, err);
+        if (r < 0)
+                return r;
+        return write_texts(j, &s, &t, err);
+}
+
+/* --- commands */
+
+int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struct storaged_error *err)
+{
+        int node = ha_policy_find_node(p, name);
+
+        return node != HA_NONE ? node : error_set_param(err, -EINVAL, param, "no such cluster node '%s'", name);
+}
+
+static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_error *err)
+{
+        int r = job_ha_view_lock(j, v, err);
+
+        if (r < 0)
+                return r;
+        r = ha_policy_find_resource(&v->store.policy, id);
+        return r != HA_NONE ? r : error_set(err, -ENOENT, "resource '%s' is not HA managed", id);
+}
+
+static int describe_move(const HaPolicy *p, const HaDecision *d, int resource, int node, json_object *o)
+{
+        AUTO_JSON *along = json_object_new_array();
+        int r = json_add_string(o, "sid", p->resources[resource].section->id)
+                        ?: json_add_string(o, "requested-node", p->nodes[node]);
+
+        VEC_EACH (i, &p->resources[resource].bundle->members)
+                if (*i != resource && d->records[*i].wish == node)
+                        r = r ?: json_push(along, json_object_new_string(p->resources[*i].section->id));
+        return r < 0 || !along || json_object_array_length(along) == 0
+                       ? r
+                       : json_add(o, "comigrated-resources", TAKE(along));
+}
+
+int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_object **ret, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+        AUTO_JSON *o = json_object_new_object();
+        int i = lock_resource(j, id, &v, err), to = i < 0 ? i : ha_locate_node(&v.store.policy, "node", node, err);
+        int r = to < 0 ? to : ha_command_move(&v.cluster, i, to, is_live, &d, err);
+
+        if (r >= 0 && describe_move(&v.store.policy, &d, i, to, o) < 0)
+                r = error_oom(err);
+        r = r ?: job_ha_view_write(j, &v, &d, err);
+        if (r >= 0)
+                *ret = TAKE(o);
+        return r;
+}
+
+int job_ha_stop(Job *j, const char *id, unsigned timeout_s, struct storaged_error *err)
+{
+        const HaEdit edit = { HA_EDIT_SET, .id = id, .pairs = &(struct storaged_pair) { "state", "stopped" },
+                              .n_pairs = 1 };
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+        AUTO(texts_deinit) Texts t = { 0 };
+        int i = lock_resource(j, id, &v, err);
+        int r = i < 0 ? i : ha_command_stop(&v.cluster, i, timeout_s, &d, err);
+
+        r = r ?: apply(&v.store, &edit, &t, err) ?: job_ha_view_write(j, &v, &d, err);
+        if (r < 0 || v.store.policy.resources[i].section->request == HA_REQUEST_DISABLED)
+                return r;
+        return write_texts(j, &v.store, &t, err);
+}
+
+int job_ha_set_maintenance(Job *j, const char *node, bool is_on, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+        int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
+
+        return i < 0 ? i : ha_command_maintenance(&v.cluster, i, is_on, &d, err) ?: job_ha_view_write(j, &v, &d, err);
+}
+
+int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+        int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
+        int r = i < 0 ? i : ha_command_confirm_off(&v.cluster, i, &d, err);
+
+        if (r == 0)
+                r = job_ha_view_write(j, &v, &d, err);
+        if (r == 0) /* without HA resources, no agent reads the record */
+                membership_set_confirmed_off(job_get_core(j)->members, node, true);
+        return r;
+}
+
+int job_ha_set_mode(Job *j, enum ha_mode mode, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = mode == HA_ARMED && ha_is_used(job_get_core(j)) ? job_ha_check_setup(j, "arm HA", err) : 0;
+
+        return r ?: job_ha_store_lock(j, &s, err) ?: ha_command_check_mode(s.mode, mode, err)
+                ?: job_ha_store_write_mode(j, &s, mode, err);
+}

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* All nodes check first, so a refusal changes nothing. */
+#include "modules/ha/adopt.h"
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/nodes/everywhere.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/ha/runner.h"
+#include "wire/json-rows.h"
+
+typedef struct Adoption {
+        HaGuest guest;
+        bool is_dry_run, with_definition;
+} Adoption;
+
+static void adoption_free(void *data)
+{
+        Adoption *a = data;
+
+        if (a)
+                ha_guest_deinit(&a->guest);
+        free(a);
+}
+
+static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        AUTO_JSON *answer = json_object_new_object();
+        json_object *storages = json_ensure(answer, "storages", json_object_new_array);
+        AUTO(domain_deinit) Domain domain = { 0 };
+        HaSighting seen = { 0 };
+        Adoption *a = data;
+        int r;
+
+        if (!a || !storages)
+                return error_oom(err);
+        r = a->guest.runner->find(j, &a->guest, false, &seen, err);
+        if (r >= 0)
+                r = a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err);
+        if (r >= 0 && a->with_definition && profile.is_known && a->guest.runner == &ha_domain_runner)
+                r = job_domain_read(j, a->guest.name, &domain, err);
+        if (r < 0)
+                return r;
+        if (json_add_string(answer, "xml", domain.xml) < 0)
+                return error_oom(err);
+        r = json_add_bool01(answer, "found", profile.is_known) ?: json_add_bool01(answer, "running", seen.pid > 0)
+                                                               ?: json_add_uint(answer, "memory", profile.memory);
+        for (size_t i = 0; r >= 0 && i < profile.storages.n; i++)
+                r = json_push_unique(storages, profile.storages.items[i]);
+        if (r < 0)
+                return error_oom(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        AUTO(freep) char *id = NULL;
+        Adoption *a;
+
+        if (ha_resource_id_parse(adoption->id, &id, &err) < 0) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        a = calloc(1, sizeof(*a));
+        if (a && (strlist_split(&volumes, adoption->volumes ?: "", ",") < 0 ||
+                  ha_guest_set(&a->guest, &(HaSection) { .type = str_skip(id, "unit:") ? HA_TYPE_UNIT : HA_TYPE_VM,
+                                                         .id = id,
+                                                         .domain = (char *) adoption->domain,
+                                                         .volumes = volumes }) < 0))
+                adoption_free(TAKE(a));
+        if (a) {
+                a->is_dry_run = adoption->is_dry_run;
+                a->with_definition = adoption->with_definition && !adoption->is_dry_run;
+        }
+        job_begin(c, &(JobSpec) { .name = "adopt", .id = id, .run = adopt_run, .data = a, .free_data = adoption_free },
+                  fn, userdata);
+}
+
+/* 1 or 0. The command deletes the record under the lock; a mistake in the file leaves it. */
+static int was_removed(Job *j, const char *id, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) char *name = NULL;
+        AUTO_JSON *record = NULL;
+        int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_store_lock(j, &s, err);
+
+        if (r >= 0)
+                r = job_record_read(j, RECORD_HA_GUEST, name, &record, err);
+        return r < 0 ? r : !record && ha_store_find(&s, id) == HA_NONE;
+}
+
+static int give_back_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Adoption *a = data;
+        int r = a ? was_removed(j, a->guest.id, err) : error_oom(err);
+
+        (void) ret;
+        return r <= 0 ? r : job_domain_do(j, a->guest.name, DOMAIN_AUTOSTART_ON, err);
+}
+
+static void on_given_back(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err && err->code != -ESRCH)
+                log_warning("a former HA guest will not start at a boot: %s", err->text);
+}
+
+void ha_give_back(Core *c, const char *id, const char *name)
+{
+        const HaSection section = { .type = HA_TYPE_VM, .id = (char *) id, .domain = (char *) name };
+        Adoption *a = calloc(1, sizeof(*a));
+
+        if (a && ha_guest_set(&a->guest, &section) < 0)
+                adoption_free(TAKE(a));
+        job_begin(c,
+                  &(JobSpec) {
+                          .name = "autostart", .id = id, .run = give_back_run, .data = a, .free_data = adoption_free },
+                  on_given_back, NULL);
+}
+
+/* --- on the node that adds it */
+
+static int ask(Job *j, const HaSection *s, const StrList *nodes, bool is_dry_run, Answers *ret,
+               struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO(freep) char *volumes = strlist_join(&s->volumes, ",");
+
+        everywhere_add_param(&form, "sid", s->id);
+        everywhere_add_param(&form, "dry-run", is_dry_run ? "1" : "0");
+        if (s->domain)
+                everywhere_add_param(&form, "domain", s->domain);
+        if (volumes && volumes[0])
+                everywhere_add_param(&form, "volumes", volumes);
+        if (!volumes || strbuf_error(&form) < 0)
+                return error_oom(err);
+        return job_ask(j, &(EverywhereCall) { (const char *const *) nodes->items, "POST", "/ha-adopt", form.data }, ret,
+                       err);
+}
+
+/* A unit exists on all nodes, and a domain on one. */
+static int choose(const HaSection *s, const Answers *answers, const NodeAnswer **ret, struct storaged_error *err)
+{
+        const char *key = s->type == HA_TYPE_UNIT ? "running" : "found";
+        const NodeAnswer *first = NULL;
+
+        for (const NodeAnswer *a = answers->items; a < answers->items + answers->n; a++) {
+                if (!json_get_bool(a->data, key, false))
+                        continue;
+                if (first)
+                        return error_set(err, -EINVAL,
+                                         "can't add %s: it is %s on nodes '%s' and '%s': %s on one of them", s->id,
+                                         s->type == HA_TYPE_UNIT ? "running" : "defined", first->node, a->node,
+                                         s->type == HA_TYPE_UNIT ? "stop it" : "run virsh undefine");
+                first = a;
+        }
+        if (!first && s->type == HA_TYPE_VM)
+                return error_set(err, -ENOENT, "can't add %s: no online node has a libvirt domain '%s'", s->id,
+                                 ha_resource_get_name(s));
+        *ret = first ?: answers->items;
+        return 0;
+}
+
+int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList online = STRLIST_INIT, home = STRLIST_INIT;
+        AUTO(answers_deinit) Answers checked = { 0 }, changed = { 0 };
+        const NodeAnswer *chosen = NULL;
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r = 0;
+
+        for (const Member *m = members; r >= 0 && m < members + n; m++)
+                if (m->is_online || m->is_local)
+                        r = strlist_adds(&online, m->name);
+        if (r < 0)
+                return error_oom(err);
+        r = ask(j, resource, &online, true, &checked, err) ?: choose(resource, &checked, &chosen, err);
+        if (r < 0)
+                return r;
+        if (strlist_adds(&home, chosen->node) < 0)
+                return error_oom(err);
+        r = resource->type == HA_TYPE_VM ? ask(j, resource, &home, false, &changed, err) : 0;
+        if (r < 0 || changed.n == 0)
+                return r;
+        return str_set(ret_xml, json_get_string(changed.items[0].data, "xml")) < 0 ? error_oom(err) : 0;
+}

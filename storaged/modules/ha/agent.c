@@ -1,0 +1,489 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A round reads the store, begins a job for each resource that needs one, and writes the report. It never waits for
+ * libvirt or a storage, so one guest that hangs delays no other.
+ */
+#include "modules/ha/agent.h"
+
+#include <sys/inotify.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/sysinfo.h>
+
+#include "base/boot-id.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "base/parse.h"
+#include "base/procfs.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/nodes/guard-client.h"
+#include "core/storage/storage.h"
+#include "host/guest-process.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/ha/adopt.h"
+#include "modules/ha/fitness.h"
+#include "modules/ha/own-node.h"
+#include "modules/ha/reach.h"
+#include "modules/ha/resident.h"
+#include "modules/migration/migration.h"
+
+#define PERIOD_USEC (10 * USEC_PER_SEC)
+#define MIGRATION_POLL_USEC (500 * USEC_PER_MSEC)
+#define RESUME_PATIENCE_USEC (15 * USEC_PER_SEC)
+#define REMOVAL_PATIENCE_USEC (5 * USEC_PER_SEC)
+#define EXPLAINED_ROWS_MAX 500 /* the report must fit into one file */
+#define STARTS_AT_ONCE 8
+#define START_TURN_USEC (30 * USEC_PER_SEC) /* a start that hangs for longer leaves its turn to another */
+#define MEASURE_USEC (60 * USEC_PER_SEC)
+#define HOST_MEMORY_MAX (UINT64_C(2) << 30) /* or an eighth */
+#define MEMORY_STEP (UINT64_C(64) << 20)    /* so that the report does not change all the time */
+
+HaAgent *ha_agent_get(Core *c)
+{
+        char boot[BOOT_ID_SIZE];
+
+        if (c->ha_agent || boot_id_read(boot) < 0)
+                return c->ha_agent;
+        c->ha_agent = calloc(1, sizeof(HaAgent));
+        if (c->ha_agent)
+                (void) snprintf(c->ha_agent->boot_id, sizeof(c->ha_agent->boot_id), "%.36s", boot);
+        return c->ha_agent;
+}
+
+void ha_agent_end(Core *c)
+{
+        HaAgent *a = TAKE(c->ha_agent);
+
+        if (!a)
+                return;
+        while (!LIST_EMPTY(&a->residents))
+                resident_free(a, LIST_FIRST(&a->residents));
+        strmap_deinit(&a->by_id);
+        (void) sd_event_source_disable_unref(a->definitions);
+        (void) sd_event_source_disable_unref(a->statuses);
+        (void) sd_event_source_disable_unref(a->guard);
+        json_object_put(a->readings);
+        free(a);
+}
+
+/* --- the resources */
+
+static int on_definition(sd_event_source *source, const struct inotify_event *event, void *core)
+{
+        (void) source, (void) event;
+        if (!ha_is_used(core)) /* the record of a lost node's guest may be left */
+                duty_want(core, &ha_use_duty, 0);
+        duty_want(core, &ha_agent_duty, 0);
+        return 0;
+}
+
+static void watch_domains(Core *c, const char *top, sd_event_source **source)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (*source || str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) < 0)
+                return;
+        /* libvirt may create this folder only with the first definition, and without resources no round would follow.
+         */
+        if (str_eq(top, "etc"))
+                (void) mkdir(path, 0755);
+        /* If this fails, the next round tries again, and sees any change. */
+        (void) sd_event_add_inotify(c->event, source, path, IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE, on_definition, c);
+}
+
+static bool is_first_online(const Core *c, const HaStore *s)
+{
+        for (int i = 0; i < s->self; i++) {
+                const Member *m = membership_find(c->members, s->policy.nodes[i]);
+
+                if (m && m->is_online)
+                        return false;
+        }
+        return true;
+}
+
+static bool is_same_guest(const HaGuest *g, const HaSection *resource)
+{
+        bool is_same = str_eq(g->name, ha_resource_get_name(resource)) && g->volumes.n == resource->volumes.n;
+
+        for (size_t i = 0; is_same && i < g->volumes.n; i++)
+                is_same = str_eq(g->volumes.items[i], resource->volumes.items[i]);
+        return is_same;
+}
+
+static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
+{
+        const HaSection *section = s->policy.resources[i].section;
+        const HaRecord *record = &s->records[i];
+        bool was_defined = r->is_defined, is_managed = record->state != HA_STATE_NEW && !record->is_released;
+        int n = str_set(&r->target, record->target == HA_NONE ? NULL : s->policy.nodes[record->target]);
+
+        if (n >= 0 && !is_same_guest(&r->guest, section)) {
+                strmap_remove(&a->by_id, &r->by_id);
+                n = ha_guest_set(&r->guest, section);
+                strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
+                r->is_stale = r->has_new_config = true;
+        }
+        r->is_owner = record->owner == s->self;
+        if (!r->is_owner || r->pid > 0 || section->request != HA_REQUEST_STARTED)
+                r->blocked_usec = r->restore_usec = 0;
+        r->is_held_back &= r->is_owner && r->pid == 0;
+        r->is_stale |= r->is_managed != is_managed;
+        r->is_managed = is_managed;
+        r->is_wanted = section->request == HA_REQUEST_STARTED;
+        r->is_stale |= record->order != r->record.order && (r->is_owner || r->pid > 0 || !record->is_guarded);
+        if (resident_has_namesake(r)) {
+                const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+
+                r->is_stale |= record->order != r->record.order || !str_eq(uuid.text, r->uuid.text);
+        }
+        if (!r->is_known ||
+            (resident_is_domain(r) && record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE))
+                ha_fitness_doubt(r);
+        r->record = *record;
+        /* A unit exists on all nodes. A stopped one begins where its volumes are held, or else on the first node. */
+        if (resident_is_domain(r))
+                r->is_defined = !resident_has_namesake(r) && ha_domain_look(r->core, r->guest.name).inode != 0;
+        else
+                r->is_defined =
+                        r->is_owner || (record->owner == HA_NONE && (r->is_held_here || is_first_online(r->core, s)));
+        r->is_stale |= r->is_defined != was_defined;
+        if (!r->is_defined || !is_managed || r->outcome != HA_OUTCOME_MOVED)
+                r->moved_usec = 0;
+        return n;
+}
+
+static int update_all(Core *c, HaAgent *a, const HaStore *s)
+{
+        Resident *r, *next;
+        int n = 0;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                r->is_removed = true;
+        for (int i = 0; n >= 0 && i < s->policy.n_resources; i++) {
+                const HaSection *section = s->policy.resources[i].section;
+
+                r = resident_find(c, section->id) ?: resident_new(a, c, section);
+                if (!r)
+                        return -ENOMEM;
+                r->is_removed = false;
+                n = r->is_busy ? 0 : update(a, r, s, i);
+        }
+        for (r = LIST_FIRST(&a->residents); n >= 0 && r; r = next) {
+                next = LIST_NEXT(r, entry);
+                if (!r->is_removed || r->is_busy || r->n_at_gate > 0)
+                        continue;
+                if (resident_is_domain(r) && r->is_owner && r->is_defined && r->is_wanted)
+                        ha_give_back(c, r->guest.id, r->guest.name);
+                definition_forget(c, r->guest.id);
+                resident_free(a, r);
+        }
+        return n;
+}
+
+static int load_report(Core *c, void *report, struct storaged_error *err)
+{
+        return ha_node_report_load(&c->paths, c->node, report, err);
+}
+
+/* Each order is carried out once, also across a restart of storaged. */
+static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
+{
+        AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
+        int n = a->has_answers ? 0 : job_aside(j, load_report, &report, err);
+
+        VEC_EACH (row, &report.rows) {
+                Resident *r = resident_find(job_get_core(j), row->id);
+
+                if (!r || !str_eq(report.boot_id, a->boot_id))
+                        continue;
+                r->answered = row->order;
+                r->outcome = row->outcome;
+                r->ran_usec = row->ran_usec;
+                r->error = TAKE(row->error);
+        }
+        a->has_answers |= n >= 0;
+        return n;
+}
+
+/* A source whose copy is gone gives the target some time to resume its own. */
+static HaLocal describe(Resident *r)
+{
+        bool may_migrate = resident_is_domain(r) && !resident_has_namesake(r);
+        enum migration_role role = may_migrate ? migration_get_role(r->core, r->guest.name) : MIGRATION_NONE;
+        HaLocal local = { r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE, r->is_defined, r->is_starting, r->answered };
+
+        r->orphan_usec = role == MIGRATION_SOURCE && r->pid == 0 ? r->orphan_usec ?: now_usec() : 0;
+        r->is_stale |= r->is_migrating && role == MIGRATION_NONE;
+        r->is_migrating = role != MIGRATION_NONE;
+        local.is_busy |= r->n_at_gate > 0; /* it may be admitted by a record from before the present order */
+        /* The manager may give it back to a source that still waits for a dead target. That migration is over, too. */
+        if (role == MIGRATION_TARGET ||
+            (r->orphan_usec > 0 && r->is_owner && r->record.is_guarded && r->record.target == HA_NONE))
+                local.copy = HA_COPY_INCOMING;
+        else if (role == MIGRATION_SOURCE && r->is_owner)
+                local.is_busy |= r->pid > 0 || now_usec() < r->orphan_usec + RESUME_PATIENCE_USEC;
+        return local;
+}
+
+/* `s` is NULL if the records can't be used. Returns the time until it needs another round; 0: none. */
+static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned *n_starts)
+{
+        enum ha_step step = HA_STEP_WAIT;
+        HaLocal local;
+
+        if (r->is_busy)
+                return 0;
+        if (r->retry_usec > now_usec())
+                return MAX(r->retry_usec - now_usec(), 1);
+        local = describe(r);
+        r->is_stale |= manual_start_was_resumed(r);
+        if (a->is_stopping && r->is_managed && r->pid > 0 && !r->is_migrating) {
+                resident_begin(r, HA_STEP_STOP);
+        } else if (r->is_stale || r->is_starting) {
+                resident_begin(r, HA_STEP_WAIT);
+        } else if (s && !a->is_stopping) {
+                step = ha_agent_next(&r->record, &s->nodes[s->self], s->self, &local);
+                if (step == HA_STEP_START && ++*n_starts > STARTS_AT_ONCE)
+                        return 0;
+                if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
+                        resident_begin(r, step);
+                else if (r->sync_retry_usec > now_usec() && !resident_has_new_firmware(r))
+                        return MAX(r->sync_retry_usec - now_usec(), 1);
+                else if (resident_needs_sync(r) || resident_has_new_firmware(r))
+                        resident_begin(r, HA_STEP_WAIT);
+        }
+        return r->is_migrating ? MIGRATION_POLL_USEC : 0;
+}
+
+static void drive_all(Core *c, HaAgent *a, const HaStore *s)
+{
+        uint64_t next = PERIOD_USEC;
+        unsigned n_starts = 0;
+        Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                n_starts += r->is_busy && r->step == HA_STEP_START && now_usec() < r->begun_usec + START_TURN_USEC;
+        LIST_FOREACH (r, &a->residents, entry) {
+                uint64_t usec = drive(a, r, s, &n_starts);
+
+                next = usec > 0 ? MIN(next, usec) : next;
+        }
+        duty_want(c, &ha_agent_duty, next);
+}
+
+/* --- the report */
+
+bool ha_agent_is_behind(const Core *c)
+{
+        const Resident *r;
+
+        if (!c->ha_agent || !c->ha_agent->has_answers)
+                return true;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                if ((r->is_owner && !r->is_known) || resident_is_unpublished(r))
+                        return true;
+        return false;
+}
+
+static bool is_ha_guest(const HaAgent *a, pid_t pid)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->pid == pid && r->is_managed)
+                        return true;
+        return false;
+}
+
+static uint64_t measure_memory(const HaAgent *a)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        struct sysinfo info = { 0 };
+        uint64_t total = sysinfo(&info) < 0 ? 0 : (uint64_t) info.totalram * info.mem_unit, pid, pages;
+        uint64_t used = MIN(total / 8, HOST_MEMORY_MAX) + procfs_get_memory("Hugetlb:");
+
+        (void) fs_list_dir("/proc", &names);
+        for (size_t i = 0; i < names.n; i++) {
+                AUTO(freep) char *path = NULL, *statm = NULL;
+
+                if (parse_u64(names.items[i], &pid) >= 0 && guest_process_is_qemu((pid_t) pid) &&
+                    !is_ha_guest(a, (pid_t) pid) && str_printf(&path, "/proc/%s/statm", names.items[i]) >= 0 &&
+                    fs_read_file(path, 256, &statm, NULL) >= 0 && strchr(statm, ' ')) {
+                        pages = strtoull(strchr(statm, ' '), NULL, 10);
+                        used += pages * (uint64_t) getpagesize();
+                }
+        }
+        return (total - MIN(used, total)) / MEMORY_STEP * MEMORY_STEP;
+}
+
+static bool is_libvirt_stuck(const HaAgent *a)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->moved_usec > 0 && now_usec() > r->moved_usec + REMOVAL_PATIENCE_USEC)
+                        return true;
+        return false;
+}
+
+static int add_row(HaNodeReport *report, const Resident *r)
+{
+        const char *obstacle = ha_fitness_get_obstacle(r);
+        /* Until a storaged that has restarted has looked, its last word stands. */
+        const bool was_running =
+                !r->is_known && r->is_owner && r->record.is_guarded && r->outcome == HA_OUTCOME_RUNNING;
+        HaReportRow row = { NULL,
+                            r->answered,
+                            r->outcome,
+                            r->ran_usec,
+                            .is_running = (resident_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
+                            r->is_defined,
+                            r->is_held_elsewhere,
+                            resident_has_namesake(r),
+                            .is_unfit = obstacle != NULL,
+                            .reach = r->reach };
+
+        if (r->is_removed || (!r->is_known && r->answered == 0) ||
+            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_namesake && !obstacle))
+                return 0;
+        if (str_set(&row.id, r->guest.id) >= 0 && str_set(&row.error, r->error) >= 0 &&
+            str_set(&row.why_unfit, report->rows.n < EXPLAINED_ROWS_MAX ? obstacle : NULL) >= 0 &&
+            VEC_PUSH(&report->rows, row) >= 0)
+                return 0;
+        free(row.id);
+        free(row.error);
+        free(row.why_unfit);
+        return -ENOMEM;
+}
+
+static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
+{
+        AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
+        Core *c = job_get_core(j);
+        const Resident *r;
+        int n = 0;
+
+        if (!a->has_reported && (c->is_config_unknown || storage_table_count_unknown(c->storages) > 0))
+                return 0;
+        if (a->measured_usec == 0 || now_usec() > a->measured_usec + MEASURE_USEC) {
+                a->memory = measure_memory(a);
+                a->measured_usec = now_usec();
+        }
+        memcpy(report.boot_id, a->boot_id, sizeof(report.boot_id));
+        report.has_other_guests = a->has_other_guests;
+        report.memory = is_libvirt_stuck(a) ? 0 : a->memory; /* so that no guest is sent here to wait */
+        for (size_t i = 0; n >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (core_find_usable(c, s->id, NULL) && storage_get_status(c, s)->state == STORAGE_ACTIVE)
+                        n = strlist_adds(&report.storages, s->id);
+        }
+        if (n >= 0)
+                n = strlist_adds(&report.storages, HA_FIRMWARE_STORAGE);
+        LIST_FOREACH (r, &a->residents, entry)
+                n = n < 0 ? n : add_row(&report, r);
+        a->has_reported = true;
+        return n < 0 ? error_oom(err) : job_ha_report_write(j, &report, err);
+}
+
+/* --- a round */
+
+/* HA may have been in use until a moment ago, or until this storaged was started. */
+static bool has_guard_duties(const Core *c)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+
+        return (c->ha_agent && !LIST_EMPTY(&c->ha_agent->residents)) ||
+               (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.is_in_charge);
+}
+
+/* The round that finds an order only looks for the guest. The next one starts it. */
+static bool is_about_to_recover(const HaAgent *a)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
+                    r->answered != r->record.order && !r->record.is_queued && r->is_busy && r->step == HA_STEP_WAIT)
+                        return true;
+        return false;
+}
+
+static int run_round(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        Core *c = job_get_core(j);
+        bool is_urgent;
+        HaAgent *a;
+        int r;
+
+        (void) data;
+        if (!ha_is_used(c) && !has_guard_duties(c))
+                return 0;
+        a = ha_agent_get(c);
+        if (!a)
+                return error_oom(err);
+        watch_domains(c, "etc", &a->definitions);
+        watch_domains(c, "run", &a->statuses);
+        if (!a->guard)
+                (void) guard_watch(c, &ha_agent_duty, &a->guard, err); /* a join fails without it, and says why */
+        r = membership_is_quorate(c->members) ? 0 : job_ha_own_node_check_stranded(j, err);
+        r = r ?: membership_check_quorum(c->members, err) ?: job_ha_store_load(j, &s, err);
+        if (r >= 0)
+                r = update_all(c, a, &s) < 0 ? error_oom(err) : recall_answers(j, a, err);
+        if (r >= 0)
+                r = job_ha_own_node_check_majority(j, &s, err) ?: job_ha_own_node_keep(j, &s, err);
+        if (r != -ECANCELED && a->has_answers)
+                drive_all(c, a, r > 0 ? &s : NULL);
+        is_urgent = is_about_to_recover(a);
+        duty_want(c, &ha_reach_duty, PERIOD_USEC);
+        if (r > 0)
+                r = job_ha_own_node_prune(j, &s, err);
+        if (r >= 0 && a->has_joined)
+                r = write_report(j, a, err);
+        if (is_urgent)
+                duty_hurry(c, &ha_agent_duty);
+        return r;
+}
+
+/* A guest that no node guards yet may have been started or moved by hand. False if there is none. */
+static bool doubt_unguarded(HaAgent *a)
+{
+        bool has_any = false;
+        Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (!r->record.is_guarded)
+                        r->is_stale = has_any = true;
+        return has_any;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        const StorageConfig *s = e->trigger == DUTY_ON_STATUS && c->config ? config_find(c->config, e->storage) : NULL;
+
+        if (!ha_is_used(c) && !c->ha_agent && e->trigger != DUTY_ON_READY)
+                return;
+        /* Most refreshes of a status change nothing. */
+        if (s && c->ha_agent && c->ha_agent->has_reported &&
+            storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
+                return;
+        if (e->trigger == DUTY_ON_VOLUME && c->ha_agent && !doubt_unguarded(c->ha_agent))
+                return;
+        duty_want(c, &ha_agent_duty, 0);
+}
+
+const Duty ha_agent_duty = {
+        .name = "ha",
+        .id = "agent",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_CONFIG,
+        .files = DUTY_FILES(HA_STORE_FILES, "cluster.cfg"),
+        .on_event = on_event,
+        .run = run_round,
+        .retry_first_usec = USEC_PER_SEC / 2,
+        .retry_max_usec = 2 * USEC_PER_SEC,
+        .failure = "HA agent",
+        .is_paced = true,
+};

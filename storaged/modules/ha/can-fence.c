@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The record names a storage before the guard relies on it, and for as long as the guard does. */
+#include "modules/ha/can-fence.h"
+
+#include "base/log.h"
+#include "core/nodes/guard-client.h"
+#include "core/storage/storage.h"
+#include "core/volume/held.h"
+#include "modules/fencing/ability.h"
+#include "modules/fencing/step.h"
+#include "modules/ha-state/fenceable.h"
+#include "modules/ha-state/survivor.h"
+#include "modules/ha/resident.h"
+
+#define ASK_USEC (300 * USEC_PER_SEC) /* nothing announces a new export hook */
+#define DELAY_USEC USEC_PER_SEC
+
+/* A storage that is not active, or does not answer, stays as it is in `before`; then the result is DUTY_E_AGAIN. */
+static int ask_storages(Job *j, const StrList *before, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList active = STRLIST_INIT, silent = STRLIST_INIT;
+        Core *c = job_get_core(j);
+        int r, result = 0;
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+                bool is_active;
+
+                if (!s->is_shared || !fencing_step_is_offered(s, "fence") || !storage_config_is_enabled_on(s, c->node))
+                        continue;
+                is_active = storage_get_status(c, s)->state == STORAGE_ACTIVE;
+                if (!is_active)
+                        result = DUTY_E_AGAIN;
+                if ((is_active || strlist_has(before, s->id)) && strlist_adds(is_active ? &active : ret, s->id) < 0)
+                        return error_oom(err);
+        }
+        r = job_fencing_list_able(j, &active, ret, &silent, err);
+        VEC_EACH (id, &silent) {
+                log_info("storage '%s' has not said whether it can fence this node, and will be asked again", *id);
+                if (strlist_has(before, *id) && strlist_adds(ret, *id) < 0)
+                        return error_oom(err);
+                result = DUTY_E_AGAIN;
+        }
+        return r ?: result;
+}
+
+static bool has_all(const StrList *list, const StrList *wanted)
+{
+        for (size_t i = 0; i < wanted->n; i++)
+                if (!strlist_has(list, wanted->items[i]))
+                        return false;
+        return true;
+}
+
+static bool is_up(const Core *c, const HaStore *s)
+{
+        return s->policy.n_resources > 0 && s->nodes[s->self].state == HA_NODE_UP &&
+               str_eq(s->nodes[s->self].boot_id, c->ha_agent->boot_id);
+}
+
+/* Swaps `list` with the record's. */
+static int write_list(Job *j, StrList *list, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        StrList old;
+        int r = job_ha_store_lock(j, &s, err);
+
+        if (r < 0 || !is_up(job_get_core(j), &s))
+                return r;
+        old = s.can_fence[s.self];
+        s.can_fence[s.self] = *list;
+        *list = old;
+        s.nodes[s.self].number++;
+        return job_ha_store_write_node(j, &s, s.self, &s.nodes[s.self], err);
+}
+
+static int keep_list(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList list = STRLIST_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int none, asked, r = job_ha_store_load_one(j, "", &s, &none, err);
+
+        if (r < 0 || !is_up(job_get_core(j), &s))
+                return r;
+        asked = ask_storages(j, &s.can_fence[s.self], &list, err);
+        if (asked < 0 || (list.n == s.can_fence[s.self].n && has_all(&list, &s.can_fence[s.self])))
+                return asked;
+        if (!has_all(&list, &s.can_fence[s.self]))
+                r = job_guard_set_fenceable(j, false, err);
+        return r < 0 ? r : write_list(j, &list, err) ?: asked;
+}
+
+static int keep_flag(Job *j, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        const Core *c = job_get_core(j);
+        int none, r = job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
+                              ?: guard_state_read(c->paths.root, &guard, err);
+
+        if (r < 0 || !guard.is_in_charge || guard.can_be_fenced)
+                return r;
+        r = job_ha_store_load_one(j, "", &s, &none, err) ?: job_held_or_damaged(j, c->node, &held, err);
+        if (r < 0 || !is_up(c, &s))
+                return r;
+        return ha_can_fence_all(&s.can_fence[s.self], &held) ? job_guard_set_fenceable(j, true, err) : 0;
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        HaAgent *a = c->ha_agent;
+        int r = 0;
+
+        (void) data;
+        if (!ha_is_used(c) || !a || !a->has_joined)
+                return 0;
+        if (now_usec() >= a->ask_storages_usec) {
+                a->ask_storages_usec = now_usec() + ASK_USEC;
+                r = keep_list(j, err);
+                if (r != 0)
+                        a->ask_storages_usec = 0;
+        }
+        duty_want(c, &ha_can_fence_duty, ASK_USEC);
+        return r < 0 ? r : keep_flag(j, err) ?: r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        if (!c->ha_agent || !ha_is_used(c))
+                return;
+        /* An activation shows that its storage is back, and the next retry may be minutes away. */
+        if (e->trigger == DUTY_ON_VOLUME && !str_eq(e->action, "deactivate_volume") &&
+            !(str_eq(e->action, "activate_volume") && c->ha_agent->ask_storages_usec == 0))
+                return;
+        if (e->trigger == DUTY_ON_CONFIG)
+                c->ha_agent->ask_storages_usec = 0;
+        duty_want(c, &ha_can_fence_duty, DELAY_USEC);
+}
+
+const Duty ha_can_fence_duty = {
+        .name = "ha",
+        .id = "can-fence",
+        .wake_on = DUTY_ON_CONFIG | DUTY_ON_VOLUME,
+        .on_event = on_event,
+        .run = run,
+        .retry_first_usec = 2 * USEC_PER_SEC,
+        .retry_max_usec = ASK_USEC,
+        .failure = "can't tell which storages can fence this node",
+};

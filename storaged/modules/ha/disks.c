@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
+#include "modules/ha/disks.h"
+
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/job/each.h"
+#include "core/nodes/node-call.h"
+#include "core/volume/access.h"
+#include "core/volume/state.h"
+#include "core/volume/volume.h"
+#include "modules/fencing/roster.h"
+#include "wire/json-rows.h"
+
+#define TAKEOVERS_AT_ONCE 8
+#define IMAGE_LOCK "QEMU (image lock)" /* as the plugins of files name that holder */
+
+enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
+{
+        if (n->state == HA_NODE_LEFT)
+                return HA_HOLDER_GONE;
+        if (n->state != HA_NODE_DOWN || n->proof == HA_PROOF_NONE)
+                return HA_HOLDER_ASK;
+        return n->proof == HA_PROOF_WATCHDOG && (can_fence || n->is_on_standby) ? HA_HOLDER_FENCED : HA_HOLDER_GONE;
+}
+
+static int call(Job *j, enum volume_op op, const char *volid, json_object *args, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        return volid_split(volid, storage, &volname, err)
+                       ?: job_volume(j, &(VolumeCall) { op, storage, volname, args, .is_part = true }, &answer, err);
+}
+
+typedef struct Taking {
+        const StrList *volumes;
+        StrList *active;
+} Taking;
+
+static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *active, struct storaged_error *err)
+{
+        const char *holders[2], *volname;
+        size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
+        AUTO_JSON *args = json_object_new_object();
+        char storage[STORAGE_ID_MAX];
+        int r = volid_split(v->volid, storage, &volname, err);
+
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                int node = ha_policy_find_node(&s->policy, holders[i]);
+                enum ha_holder verdict;
+
+                /* A node that was removed can't be asked. The takeover knows whether it is gone. */
+                verdict = node == HA_NONE ? HA_HOLDER_FENCED
+                                          : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
+                job_log(j, "node '%s' holds volume '%s': %s", holders[i], v->volid,
+                        verdict == HA_HOLDER_ASK ? "asking it to release that" : "taking it over");
+                if (verdict == HA_HOLDER_ASK)
+                        r = job_node_call(j,
+                                          &(NodeCall) { holders[i],
+                                                        "POST",
+                                                        { "storage", storage, "release" },
+                                                        .form = { { "volume", v->volid } } },
+                                          NULL, err);
+                else if (json_add_bool01(args, "force", true) < 0 ||
+                         (verdict == HA_HOLDER_GONE &&
+                          json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), holders[i], true) <
+                                  0))
+                        r = error_oom(err);
+        }
+        if (r < 0 || !json_get(args, "force"))
+                return r;
+        r = call(j, VOLUME_ACTIVATE, v->volid, args, err);
+        return r >= 0 && strlist_adds(active, v->volid) < 0 ? error_oom(err) : r;
+}
+
+static bool is_elsewhere(const VolumeRecords *v, const char *node)
+{
+        return !volume_is_free(v) && volume_get_place(v, node) != HELD_HERE;
+}
+
+static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Taking *t = data;
+        int none, r = job_read_records(j, t->volumes->items[i], &v, err);
+
+        if (r < 0 || !is_elsewhere(v, job_get_core(j)->node))
+                return r;
+        /* The nodes' records are read anew each time, since a takeover may take long. */
+        return job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, t->active, err);
+}
+
+int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struct storaged_error *err)
+{
+        return job_each(j, volumes->n, TAKEOVERS_AT_ONCE, take_one, &(Taking) { volumes, ret_active }, err);
+}
+
+static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
+{
+        int r = ticket_list(&c->paths, volumes);
+
+        return r < 0 ? error_set(err, r, "can't read the migration tickets: %s", strerror(-r)) : 0;
+}
+
+static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList active = STRLIST_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) VolumeRecords *v = NULL;
+        const char *here = job_get_core(j)->node, *other;
+        int none, node, r = job_read_records(j, volid, &v, err);
+
+        if (r < 0 || !volume_is_held_by(v, here))
+                return r;
+        other = volume_get_leaver(v, TICKET_NONE);
+        if (!other || str_eq(other, here))
+                return 0;
+        r = job_ha_store_load_one(j, "", &s, &none, err);
+        node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, other);
+        if (node == HA_NONE || roster_is_online(job_get_core(j), other) ||
+            ha_judge_holder(&s.nodes[node], true) == HA_HOLDER_ASK)
+                return r;
+        return take(j, &s, v, &active, err);
+}
+
+/* Continues after a failure. */
+static int end_tickets(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int r = job_aside(j, list_tickets, &volumes, err);
+
+        (void) data;
+        for (size_t i = 0; r != -ECANCELED && i < volumes.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (end_ticket(j, volumes.items[i], &why) < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+        }
+        return r;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        bool is_any_away = false;
+
+        (void) e;
+        for (size_t i = 0; i < n; i++)
+                is_any_away |= !members[i].is_online;
+        if (is_any_away && ha_is_used(c))
+                duty_want(c, &ha_tickets_duty, 0);
+}
+
+const Duty ha_tickets_duty = {
+        .name = "ha",
+        .id = "tickets",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"), /* the latter also when we join */
+        .on_event = on_event,
+        .run = end_tickets,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+        .failure = "can't end a migration with a dead node yet",
+};
+
+/* If the storage can't tell, the start will. */
+static bool is_locked(Job *j, const char *storage, const char *volname)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const StorageConfig *s = config_find(job_get_core(j)->config, storage);
+        AUTO_JSON *rows = NULL;
+
+        /* Only files have such locks, and other storages take long to list their holders. */
+        if (!s || !storage_config_get(s, "path") ||
+            job_volume(j, &(VolumeCall) { VOLUME_HOLDERS, storage, volname, .is_part = true }, &rows, &ignored) < 0)
+                return false;
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                if (str_eq(json_get_string(json_get_row(rows, i), "what"), IMAGE_LOCK) &&
+                    json_get_bool(json_get_row(rows, i), "exclusive", false))
+                        return true;
+        return false;
+}
+
+int job_ha_disks_check_unlocked(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        for (size_t i = 0; i < volumes->n; i++) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (volid_split(volumes->items[i], storage, &volname, NULL) >= 0 && is_locked(j, storage, volname))
+                        return error_set(err, -ENOLCK, "volume '%s' still has the image lock of another QEMU",
+                                         volumes->items[i]);
+        }
+        return job_check_stop(j, err);
+}
+
+int job_ha_disks_check_not_moving(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        for (size_t i = 0; i < volumes->n; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r = job_read_records(j, volumes->items[i], &v, err);
+
+                if (r >= 0 && v->is_moving && volume_is_held_by(v, v->mark.node) &&
+                    roster_is_online(job_get_core(j), v->mark.node))
+                        r = volume_access_next(v, &(VolumeAccess) { TO_RUN, v->mark.node }, err);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < volumes->n; i++)
+                if (!strlist_has(except, volumes->items[i]))
+                        r = call(j, VOLUME_ACTIVATE, volumes->items[i], NULL, err);
+        return r;
+}
+
+int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < volumes->n; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+
+                r = job_read_records(j, volumes->items[i], &v, err);
+                if (r >= 0 && volume_is_held_by(v, job_get_core(j)->node))
+                        r = call(j, VOLUME_DEACTIVATE, volumes->items[i], NULL, err);
+        }
+        return r;
+}
+
+static enum ha_disks_place locate(const Core *c, const VolumeRecords *v)
+{
+        const char *holders[2];
+        size_t n = volume_list_other_holders(v, c->node, holders), n_off = 0;
+
+        if (!is_elsewhere(v, c->node))
+                return volume_is_free(v) ? HA_DISKS_FREE : HA_DISKS_HERE;
+        for (size_t i = 0; i < n; i++) {
+                const Member *m = membership_find(c->members, holders[i]);
+
+                n_off += m && m->is_confirmed_off;
+        }
+        return n > 0 && n_off == n ? HA_DISKS_ORPHANED : HA_DISKS_ELSEWHERE;
+}
+
+int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret, struct storaged_error *err)
+{
+        enum ha_disks_place place = HA_DISKS_FREE;
+
+        for (size_t i = 0; i < volumes->n && place != HA_DISKS_ELSEWHERE; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r = job_read_records(j, volumes->items[i], &v, err);
+
+                if (r < 0)
+                        return r;
+                if (locate(job_get_core(j), v) > place)
+                        place = locate(job_get_core(j), v);
+        }
+        *ret = place;
+        return 0;
+}

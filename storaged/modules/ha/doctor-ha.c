@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
+#include "cluster/membership.h"
+#include "core/config/options.h"
+#include "core/problem/doctor.h"
+#include "modules/fencing/power.h"
+#include "modules/guest/inventory.h"
+#include "modules/ha-state/fenceable.h"
+#include "modules/ha-state/store.h"
+#include "modules/ha/outlook.h"
+#include "wire/json-rows.h"
+
+static const char *find_offline_node(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (!m->is_online)
+                        return m->name;
+        return NULL;
+}
+
+static void report_failure(Doctor *d, json_object *failure)
+{
+        const char *node = json_get_string(failure, "nodes");
+        json_object *fate, *first = NULL;
+        char action[320], others[48] = "";
+        size_t n_lost = 0;
+
+        for (size_t i = 0; (fate = json_get_row(json_get(failure, "resources"), i)); i++)
+                if (json_get_int(fate, "lost", 0) && n_lost++ == 0)
+                        first = fate;
+        /* HA_DISARMED says that once, for all nodes. */
+        if (!first || str_skip(json_get_string(first, "reason") ?: "", "HA is disarmed"))
+                return;
+        if (n_lost > 1)
+                (void) snprintf(others, sizeof(others), " and %zu more", n_lost - 1);
+        (void) snprintf(action, sizeof(action), "see `pvesm ha plan --fail %s`", node);
+        doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
+                   "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
+                   json_get_string(first, "reason") ?: "no node can take it");
+        if (str_eq(json_get_string(first, "reason"), HA_OUTLOOK_NO_QUORUM)) /* a missing vote is its cause */
+                (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
+                                       find_offline_node(d->core));
+}
+
+static int report_outlook(Doctor *d, struct storaged_error *err)
+{
+        AUTO_JSON *outlook = NULL, *options = NULL;
+        int r = job_ha_outlook(d->job, NULL, &outlook, err) ?: job_read_options(d->job, &options, err);
+        json_object *row;
+
+        for (size_t i = 0; (row = json_get_row(json_get(outlook, "problems"), i)); i++)
+                doctor_row(d, "error", json_get_string(row, "code"), json_get_string(row, "object"),
+                           json_get_string(row, "action"), "%s", json_get_string(row, "summary"));
+        for (size_t i = 0; (row = json_get_row(json_get(outlook, "failures"), i)); i++)
+                report_failure(d, row);
+        if (json_get_int(outlook, "ready", 0))
+                doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(outlook, "summary"));
+        if (json_get(options, "crs"))
+                doctor_row(d, "info", "HA_CRS_UNUSED", "datacenter.cfg", NULL,
+                           "'crs' is not used: guests are placed by their rules, storages, memory and number");
+        return r;
+}
+
+static int report_softdog(Doctor *d, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList switched = STRLIST_INIT;
+        int r;
+
+        if (!ha_depends_on_reset(d->core) || !inventory_has_file(d->core, "/sys/module/softdog"))
+                return 0;
+        r = job_power_list_nodes(d->job, &switched, err);
+        if (r >= 0 && !strlist_has(&switched, d->core->node))
+                doctor_row(d, "warning", "HA_WEAK_WATCHDOG", d->core->node,
+                           "replace softdog with a hardware watchdog, or run pvesm fence-device add",
+                           "softdog can hang with the kernel, and a storage can't fence this node: a disk could get "
+                           "two writers");
+        return r;
+}
+
+void check_ha(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (ha_is_used(d->core) && (report_outlook(d, &err) < 0 || report_softdog(d, &err) < 0))
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+}

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A new definition, a failed start, a failover and a change of the node each cause a check. */
+#include "modules/ha/fitness.h"
+
+#include <errno.h>
+#include <net/if.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/fs.h"
+#include "core/job/record.h"
+#include "modules/ha/agent.h"
+
+#define FIT_USEC (300 * USEC_PER_SEC)
+#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* nothing announces that libvirtd hangs, or that a file is gone */
+#define UNFIT_USEC (10 * USEC_PER_SEC)
+#define DOUBLINGS_MAX 3u
+
+const char *ha_fitness_get_obstacle(const Resident *r)
+{
+        const HaAgent *a = r->core->ha_agent;
+
+        if (a->watchdog.code < 0)
+                return a->watchdog.text;
+        return resident_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
+}
+
+void ha_fitness_doubt(Resident *r)
+{
+        r->fit_due_usec = 0;
+        duty_want(r->core, &ha_fitness_duty, 0);
+}
+
+void ha_fitness_note_failure(Resident *r, const char *why)
+{
+        if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has seen it */
+                return;
+        (void) str_set(&r->unfit, why);
+        r->fit_due_usec = r->unfit_until_usec = now_usec() + (UNFIT_USEC << MIN(r->n_unfit_starts, DOUBLINGS_MAX));
+        r->n_unfit_starts++;
+        duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
+}
+
+/* Those of guests and containers come and go. */
+static uint64_t look_at_interfaces(void)
+{
+        struct if_nameindex *all = if_nameindex();
+        uint64_t sum = 0;
+
+        for (const struct if_nameindex *i = all; i && i->if_name; i++)
+                if (!str_skip(i->if_name, "vnet") && !strstr(i->if_name, "tap") && !str_skip(i->if_name, "veth"))
+                        sum = sum * 31 + i->if_index;
+        if (all)
+                if_freenameindex(all);
+        return sum;
+}
+
+/* Doubts all answers if the node has changed. */
+static void follow_node(Core *c)
+{
+        static const char *const places[] = { "/run/libvirt/storage", "/etc/libvirt/secrets", "/etc/libvirt/nwfilter",
+                                              "/etc/libvirt/qemu/networks", "/var/log/dpkg.log" };
+        uint64_t sum = look_at_interfaces();
+        Resident *r;
+
+        for (size_t i = 0; i < ELEMENTSOF(places); i++) {
+                AUTO(freep) char *path = NULL;
+                FsSeen seen;
+
+                if (str_printf(&path, "%s%s", c->paths.root, places[i]) >= 0 && fs_look(path, &seen) >= 0)
+                        sum += seen.mtime_ns;
+        }
+        if (sum != c->ha_agent->node_seen)
+                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                        ha_fitness_doubt(r);
+        c->ha_agent->node_seen = sum;
+}
+
+static void take_answer(Resident *r, int code, const struct storaged_error *why)
+{
+        HaAgent *a = r->core->ha_agent;
+        bool is_down = resident_is_domain(r) && (code == -ECONNREFUSED || code == -ENOPKG || code == -ETIMEDOUT);
+
+        if (!str_eq(ha_fitness_get_obstacle(r), code < 0 ? why->text : NULL))
+                duty_want(r->core, &ha_agent_duty, 0);
+        if (resident_is_domain(r))
+                a->libvirt = is_down ? *why : (struct storaged_error) STORAGED_ERROR_INIT;
+        if (code == 0 && now_usec() < r->unfit_until_usec)
+                r->fit_due_usec = r->unfit_until_usec;
+        else if (!is_down)
+                (void) str_set(&r->unfit, code < 0 ? why->text : NULL); /* else the next check notes it */
+}
+
+void job_ha_fitness_check(Job *j, Resident *r)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *id = strdup(r->guest.id), *name = strdup(r->guest.name);
+        int code;
+
+        r->fit_due_usec = now_usec() + FIT_USEC;
+        if (!id || !name)
+                return;
+        code = r->guest.runner->check_fit(j, id, name, &why);
+        r = resident_find(job_get_core(j), id);
+        if (r && code != -ENODATA && code != -ECANCELED)
+                take_answer(r, code, &why);
+        if (r && code < 0) {
+                r->fit_due_usec = MIN(r->fit_due_usec, now_usec() + UNFIT_USEC);
+                duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
+        }
+}
+
+/* One resource in each run. While libvirt is down, one check speaks for all domains. */
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Resident *r, *next = NULL;
+        uint64_t now = now_usec();
+
+        (void) data, (void) err;
+        follow_node(c);
+        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                if (!next || r->fit_due_usec < next->fit_due_usec)
+                        next = r;
+        if (next && MIN(next->fit_due_usec, c->ha_agent->spot_check_usec) > now) {
+                duty_want(c, &ha_fitness_duty, MIN(next->fit_due_usec, c->ha_agent->spot_check_usec) - now);
+        } else if (next) {
+                c->ha_agent->spot_check_usec = now + SPOT_CHECK_USEC;
+                job_ha_fitness_check(j, next);
+                duty_want(c, &ha_fitness_duty, c->ha_agent->libvirt.code < 0 ? UNFIT_USEC : 0);
+        }
+        return 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        const char *file = e->path && str_ends_with(e->path, ".xml") ? strrchr(e->path, '/') : NULL;
+        Resident *r;
+
+        if (c->ha_agent && e->trigger == DUTY_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
+                c->ha_agent->spot_check_usec = 0;
+                duty_want(c, &ha_fitness_duty, 0);
+        }
+        if (!c->ha_agent || !file)
+                return;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                AUTO(freep) char *name = NULL;
+
+                if (record_name(r->guest.id, &name) >= 0 && str_eq(str_skip(file + 1, name), ".xml"))
+                        ha_fitness_doubt(r);
+        }
+}
+
+const Duty ha_fitness_duty = {
+        .name = "ha",
+        .id = "fitness",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/ha/guests*"),
+        .on_event = on_event,
+        .run = run,
+        .is_paced = true,
+};

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The agent of high availability on one node. */
+#include "access/access.h"
+#include "api/request.h"
+#include "api/route.h"
+#include "base/macro.h"
+#include "modules/guest/follow.h"
+#include "modules/ha/adopt.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/own-node.h"
+#include "modules/proxmox/claim-idle.h"
+
+static const char *const phases[] = {
+        [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
+};
+
+static void gate(Request *r)
+{
+        const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
+
+        if (domain) /* for the hook of an earlier release */
+                duty_want(r->core, &follow_duty, 0);
+        if (!domain == !unit)
+                request_fail_status(r, 400, "domain", "give either domain or unit");
+        else
+                ha_agent_admit(r->core, domain ? HA_TYPE_VM : HA_TYPE_UNIT, domain ?: unit, request_on_reply, r);
+}
+
+static void adopt(Request *r)
+{
+        const HaAdoption adoption = { request_get(r, "sid"), request_get(r, "domain"), request_get(r, "volumes"),
+                                      params_get_bool(&r->params, "dry-run", false),
+                                      .with_definition = str_eq(r->user, ROOT_USER) };
+
+        ha_adopt_here(r->core, &adoption, request_on_reply, r);
+}
+
+static void shut_down(Request *r)
+{
+        enum ha_shutdown_phase phase = HA_PHASE_POWEROFF;
+
+        for (size_t i = 0; phases[i]; i++)
+                if (str_eq(phases[i], request_get(r, "phase")))
+                        phase = i;
+        claim_idle_note_shutdown();
+        ha_agent_shut_down(r->core, phase, request_on_reply, r);
+}
+
+static int run_join(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        int result = job_ha_node_join(j, request_get(r, "member"), request_get(r, "boot"),
+                                      (unsigned) params_get_int(&r->params, "watchdog", 0), err);
+
+        if (result < 0)
+                return result;
+        *ret = json_object_new_object();
+        return json_add_bool01(*ret, "up", result == HA_JOIN_RESUME) < 0 ? error_oom(err) : 0;
+}
+
+static void join(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { "hajoin", request_get(r, "member"), .run = run_join, .data = r },
+                  request_on_reply, r);
+}
+
+static const ParamSpec join_params[] = {
+        { .name = "member", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The node that joins." },
+        { .name = "boot", .flags = PARAM_REQUIRED, .max_length = 36, .description = "Its boot id." },
+        { .name = "watchdog",
+          .type = PARAM_INTEGER,
+          .flags = PARAM_REQUIRED,
+          .max = 3600,
+          .description = "The timeout of its watchdog, in seconds." },
+        { 0 },
+};
+
+static const ParamSpec gate_params[] = {
+        { .name = "domain", .max_length = 1024, .description = "The name of a libvirt domain." },
+        { .name = "unit", .max_length = 255, .description = "Or that of a systemd unit." },
+        { 0 },
+};
+
+static const ParamSpec adopt_params[] = {
+        { .name = "sid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The id of the resource." },
+        { .name = "domain", .max_length = 255, .description = "The name of its libvirt domain." },
+        { .name = "volumes", .max_length = 65536, .description = "The volumes of its unit, separated by commas." },
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only check." },
+        { 0 },
+};
+
+static const ParamSpec shutdown_params[] = {
+        { .name = "phase",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = phases,
+          .description = "poweroff or reboot: apply the shutdown policy; leave: all other guests have stopped, too." },
+        { 0 },
+};
+
+const Route ha_agent_routes[] = {
+        { "POST", "/nodes/{node}/ha-gate", gate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Fails unless high availability lets the guest start on this node.", .handler = gate },
+        { "POST", "/nodes/{node}/ha-adopt", adopt_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Checks that a guest of this node can fail over, and turns its autostart off.",
+          .handler = adopt },
+        { "POST", "/nodes/{node}/ha-join", join_params, .permission = PERMIT_NODES,
+          .description = "Records the return of another node, which can't write to the cluster directory.",
+          .handler = join },
+        { "POST", "/nodes/{node}/ha-shutdown", shutdown_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Announces that this node shuts down. It starts no HA guest until its next boot.",
+          .handler = shut_down },
+        { 0 },
+};

@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* /cluster/ha: high availability, with the routes of Proxmox VE 8 and 9. */
+#include <errno.h>
+
+#include "api/hidden.h"
+#include "api/request.h"
+#include "base/macro.h"
+#include "core/nodes/nodes.h"
+#include "modules/ha/admin.h"
+#include "modules/ha/outlook.h"
+#include "modules/ha/sections.h"
+#include "modules/ha/setup.h"
+#include "modules/ha/status.h"
+#include "wire/json.h"
+
+/* The privilege on / does not reach a guest with NoAccess. */
+static int check_resources(const Request *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+
+        if (strlist_split(&ids, request_get(r, "sid") ?: request_get(r, "resources") ?: "", ",; ") < 0 ||
+            (request_get(r, "domain") && strlist_adds(&ids, request_get(r, "domain")) < 0))
+                return error_oom(err);
+        VEC_EACH (id, &ids)
+                if (!str_skip(*id, "unit:") && hidden_is_resource(r, str_skip(*id, "vm:") ?: *id))
+                        return error_set(err, -EACCES, "Permission check failed: " HIDDEN_TEXT);
+        return 0;
+}
+
+static void begin(Request *r, int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int n = check_resources(r, &err) ?: ha_check_host(r->core, &err);
+
+        if (n >= 0 && !str_eq(r->route->method, "GET"))
+                n = node_check_quorum(r->core, NULL, &err);
+        if (n < 0)
+                request_fail(r, n, &err);
+        else
+                job_begin(r->core, &(JobSpec) { .name = "ha", .id = "", .run = run, .data = r }, request_on_reply, r);
+}
+
+/* The id that the request names, or NULL. The caller frees *ret. */
+static int get_id(const Request *r, enum ha_file file, char **ret, struct storaged_error *err)
+{
+        const char *id = request_get(r, file == HA_FILE_RESOURCES ? "sid" : file == HA_FILE_GROUPS ? "group" : "rule");
+        AUTO(freep) char *typed = NULL;
+
+        /* Ansible sends only what follows the colon. */
+        if (id && file == HA_FILE_RESOURCES)
+                return str_printf(&typed, "%s%s", strchr(id, ':') ? "" : "vm:", id) < 0
+                               ? error_oom(err)
+                               : ha_resource_id_parse(typed, ret, err);
+        return id && str_set(ret, id) < 0 ? error_oom(err) : 0;
+}
+
+/* --- resources, groups and rules; `op` is the file */
+
+static int run_read(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        enum ha_file file = (enum ha_file) r->route->op;
+        const char *resource = request_get(r, "resource");
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO(freep) char *id = NULL;
+        AUTO(freep) char *sid = NULL;
+        int n = get_id(r, file, &id, err) ?: resource ? ha_resource_id_parse(resource, &sid, err) : 0;
+
+        (void) ret;
+        return n ?: job_ha_store_load(j, &s, err)
+                ?: ha_sections_write(&s, file, &(HaSectionFilter) { id, request_get(r, "type"), sid }, job_get_text(j),
+                                     err);
+}
+
+static int check_delete(const Request *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
+
+        if (strlist_split(&keys, request_get(r, "delete") ?: "", ",; ") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < keys.n; i++) {
+                const ParamSpec *p = r->route->params;
+
+                while (p->name && !str_eq(p->arg, keys.items[i]))
+                        p++;
+                if (!p->name)
+                        return error_set_param(err, -EINVAL, "delete", "no such option '%.64s'", keys.items[i]);
+        }
+        return 0;
+}
+
+static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        struct storaged_pair pairs[16];
+        AUTO(freep) char *id = NULL;
+        HaEdit edit = { .kind = str_eq(r->route->method, "POST")  ? HA_EDIT_ADD
+                                : str_eq(r->route->method, "PUT") ? HA_EDIT_SET
+                                                                  : HA_EDIT_REMOVE,
+                        .file = (enum ha_file) r->route->op,
+                        .type = request_get(r, "type"),
+                        .digest = request_get(r, "digest"),
+                        .pairs = pairs,
+                        .unset = request_get(r, "delete"),
+                        .purges = params_get_bool(&r->params, "purge", true) };
+        int n = get_id(r, edit.file, &id, err);
+
+        (void) ret;
+        edit.id = id;
+        for (const ParamSpec *p = r->route->params; p && p->name && edit.n_pairs < ELEMENTSOF(pairs); p++) {
+                const char *value = p->arg ? request_get(r, p->name) : NULL;
+
+                if (value && p->type == PARAM_BOOLEAN)
+                        value = params_get_bool(&r->params, p->name, false) ? "1" : "0";
+                if (value)
+                        pairs[edit.n_pairs++] = (struct storaged_pair) { p->arg, value };
+        }
+        return n ?: check_delete(r, err) ?: job_ha_configure(j, &edit, err);
+}
+
+static void on_sections(Request *r)
+{
+        begin(r, str_eq(r->route->method, "GET") ? run_read : run_edit);
+}
+
+/* --- the others; `op` is one of these */
+
+enum op { STATUS, MANAGER_STATUS, PLAN, MIGRATE, RELOCATE, STOP, MAINTENANCE, CONFIRM_OFF, DISARM, ARM };
+
+static int write_status(Job *j, enum op op, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        int n = job_ha_view_load(j, &v, err);
+
+        if (n >= 0 && op == MANAGER_STATUS)
+                ha_manager_status_write(job_get_core(j), &v, job_get_text(j));
+        else if (n >= 0 && ha_status_write(job_get_core(j), &v, job_get_text(j)) < 0)
+                n = error_oom(err);
+        return n;
+}
+
+static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        enum op op = (enum op) r->route->op;
+        AUTO(freep) char *id = NULL;
+        int n = get_id(r, HA_FILE_RESOURCES, &id, err);
+
+        if (n < 0)
+                return n;
+        switch (op) {
+        case PLAN:
+                return job_ha_outlook(j, request_get(r, "fail"), ret, err);
+        case MIGRATE:
+        case RELOCATE:
+                return job_ha_move(j, id, request_get(r, "node"), op == MIGRATE, ret, err);
+        case STOP:
+                return job_ha_stop(j, id, (unsigned) params_get_int(&r->params, "timeout", 0), err);
+        case MAINTENANCE:
+                return job_ha_set_maintenance(j, request_get(r, "member"),
+                                              params_get_bool(&r->params, "maintenance", false), err);
+        case CONFIRM_OFF:
+                return job_ha_confirm_off(j, request_get(r, "member"), err);
+        case DISARM:
+                return job_ha_set_mode(
+                        j, str_eq(request_get(r, "resource-mode"), "freeze") ? HA_DISARMED_FREEZE : HA_DISARMED_IGNORE,
+                        err);
+        case ARM:
+                return job_ha_set_mode(j, HA_ARMED, err);
+        default:
+                return write_status(j, op, err);
+        }
+}
+
+static void on_op(Request *r)
+{
+        begin(r, run_op);
+}
+
+static int run_probe(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_ha_probe_setup(j, ret, err);
+}
+
+static void probe(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "ha", .id = "setup", .run = run_probe }, request_on_reply, r);
+}
+
+static void list_index(Request *r)
+{
+        static const char *const top[] = { "status", "resources", "groups", "rules", "plan", NULL };
+        static const char *const status[] = { "current", "manager_status", "disarm-ha", "arm-ha", NULL };
+
+        request_reply_index(r, r->route->op ? "name" : "id", r->route->op ? status : top);
+}
+
+/* --- parameters; those with `arg` are keys of the file */
+
+#define WORDS(...) ((const char *const[]) { __VA_ARGS__, NULL })
+#define KEY(name_, text, ...) { .name = name_, .arg = name_, .description = text, __VA_ARGS__ }
+#define FLAG(name_, text) KEY(name_, text, .type = PARAM_BOOLEAN)
+#define TRIES(name_, text) KEY(name_, text, .type = PARAM_INTEGER, .max = HA_TRIES_MAX)
+#define LIST(name_, text) KEY(name_, text, .flags = PARAM_LIST, .max_length = 65536)
+#define COMMENT KEY("comment", "Description.", .flags = PARAM_EMPTY | PARAM_MULTILINE)
+#define NODES LIST("nodes", "Nodes, each with an optional priority: n1:2,n2. The highest wins.")
+#define ID(name_, text) { .name = name_, .flags = PARAM_REQUIRED, .max_length = 140, .description = text }
+#define TYPE(flags_, ...) { "type", PARAM_ENUM, flags_, .values = WORDS(__VA_ARGS__), .description = "Type." }
+#define CHANGE                                                                                     \
+        { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Keys to delete." }, \
+                { .name = "digest", .max_length = 64, .description = "Refuse if the file has another digest." }
+#define RESOURCE_KEYS                                                                                     \
+        TYPE(0, "vm", "unit"),                                                                            \
+                KEY("state", "Requested state; default: started.", .type = PARAM_ENUM,                    \
+                    .values = WORDS("started", "stopped", "enabled", "disabled", "ignored")),             \
+                KEY("group", "HA group.", .max_length = 128),                                             \
+                FLAG("failback", "Move it back when a node with a higher priority returns; default: 1."), \
+                TRIES("max_restart", "Further tries on a node after a failed start; default: 1."),        \
+                TRIES("max_relocate", "Other nodes to try after that; default: 1."),                      \
+                FLAG("auto-rebalance", "Stored, but not used."),                                          \
+                KEY("domain", "Name of the libvirt domain, if it is not the id.", .max_length = 255),     \
+                LIST("volumes", "The volumes of a unit."), COMMENT
+#define GROUP_KEYS                                                               \
+        TYPE(0, "group"), NODES, FLAG("restricted", "Run only on these nodes."), \
+                FLAG("nofailback", "Don't move back when a node with a higher priority returns."), COMMENT
+#define RULE_KEYS                                                                                            \
+        LIST("resources", "Resources: vm:100,unit:web."), NODES, FLAG("strict", "Run only on these nodes."), \
+                KEY("affinity", "Keep together, or apart.", .type = PARAM_ENUM,                              \
+                    .values = WORDS("positive", "negative")),                                                \
+                FLAG("disable", "The rule has no effect."), COMMENT
+#define RULE_TYPE(flags_) TYPE(flags_, "node-affinity", "resource-affinity")
+
+static const ParamSpec resource_list[] = { TYPE(0, "vm", "ct", "unit"), { 0 } };
+static const ParamSpec resource_add[] = { ID("sid", "vm:ID or unit:NAME; the default type is vm."),
+                                          RESOURCE_KEYS,
+                                          { 0 } };
+static const ParamSpec resource_set[] = { RESOURCE_KEYS, CHANGE, { 0 } };
+static const ParamSpec resource_remove[] = {
+        { "purge", PARAM_BOOLEAN, .description = "Also remove it from the rules; default: 1." },
+        { 0 },
+};
+static const ParamSpec group_add[] = { ID("group", "Name of the group."), GROUP_KEYS, { 0 } };
+static const ParamSpec group_set[] = { GROUP_KEYS, CHANGE, { 0 } };
+static const ParamSpec rule_list[] = {
+        RULE_TYPE(0),
+        { .name = "resource", .description = "Only the rules of this resource." },
+        { 0 },
+};
+static const ParamSpec rule_add[] = { ID("rule", "Name of the rule."), RULE_TYPE(PARAM_REQUIRED), RULE_KEYS, { 0 } };
+static const ParamSpec rule_set[] = { RULE_TYPE(0), RULE_KEYS, CHANGE, { 0 } };
+static const ParamSpec move_params[] = { ID("node", "Target node."), { 0 } };
+static const ParamSpec stop_params[] = {
+        { "timeout", PARAM_INTEGER, PARAM_REQUIRED, 0, INT32_MAX, .description = "Seconds until it is killed." },
+        { 0 },
+};
+static const ParamSpec node_params[] = {
+        { "maintenance", PARAM_BOOLEAN, PARAM_REQUIRED, .description = "Move its resources away, and keep them away." },
+        { 0 },
+};
+static const ParamSpec disarm_params[] = {
+        { "resource-mode", PARAM_ENUM, PARAM_REQUIRED, .values = WORDS("freeze", "ignore"),
+          .description = "Resources stay as they are, or may be managed by hand." },
+        { 0 },
+};
+static const ParamSpec plan_params[] = {
+        { .name = "fail", .flags = PARAM_LIST, .description = "Nodes that fail together. Default: each in turn." },
+        { 0 },
+};
+
+#define READ(path, params, op_, handler_, text)      \
+        { "GET",                                     \
+          "/cluster/ha" path,                        \
+          params,                                    \
+          .op = op_,                                 \
+          .permission = PERMIT("/", PRIV_SYS_AUDIT), \
+          .description = text,                       \
+          .handler = handler_ }
+#define WRITE(method, path, params, op_, handler_, text) \
+        { method,                                        \
+          "/cluster/ha" path,                            \
+          params,                                        \
+          .op = op_,                                     \
+          .permission = PERMIT("/", PRIV_SYS_CONSOLE),   \
+          .description = text,                           \
+          .handler = handler_ }
+
+const Route ha_routes[] = {
+        READ("", NULL, 0, list_index, "Index."),
+        { "GET", "/cluster/ha/status", .op = 1, .permission = PERMIT_USER, .description = "Index.",
+          .handler = list_index },
+        READ("/status/current", NULL, STATUS, on_op, "The state of the manager, the nodes and the resources."),
+        READ("/status/manager_status", NULL, MANAGER_STATUS, on_op, "The same by node and resource."),
+        WRITE("POST", "/status/disarm-ha", disarm_params, DISARM, on_op, "Disarms HA: no guest is recovered."),
+        WRITE("POST", "/status/arm-ha", NULL, ARM, on_op, "Arms HA again."),
+        READ("/plan", plan_params, PLAN, on_op, "What would happen if nodes failed now."),
+        READ("/resources", resource_list, HA_FILE_RESOURCES, on_sections, "The HA resources."),
+        WRITE("POST", "/resources", resource_add, HA_FILE_RESOURCES, on_sections, "Puts a guest under HA."),
+        READ("/resources/{sid}", NULL, HA_FILE_RESOURCES, on_sections, "One HA resource."),
+        WRITE("PUT", "/resources/{sid}", resource_set, HA_FILE_RESOURCES, on_sections, "Changes an HA resource."),
+        WRITE("DELETE", "/resources/{sid}", resource_remove, HA_FILE_RESOURCES, on_sections,
+              "Removes an HA resource. The guest stays as it is."),
+        WRITE("POST", "/resources/{sid}/migrate", move_params, MIGRATE, on_op, "Requests a live migration."),
+        WRITE("POST", "/resources/{sid}/relocate", move_params, RELOCATE, on_op,
+              "Requests a stop, and a start on another node."),
+        WRITE("POST", "/resources/{sid}/stop", stop_params, STOP, on_op, "Requests a stop with a timeout."),
+        READ("/groups", NULL, HA_FILE_GROUPS, on_sections, "The HA groups."),
+        WRITE("POST", "/groups", group_add, HA_FILE_GROUPS, on_sections, "Adds an HA group."),
+        READ("/groups/{group}", NULL, HA_FILE_GROUPS, on_sections, "One HA group."),
+        WRITE("PUT", "/groups/{group}", group_set, HA_FILE_GROUPS, on_sections, "Changes an HA group."),
+        WRITE("DELETE", "/groups/{group}", NULL, HA_FILE_GROUPS, on_sections, "Removes an HA group."),
+        READ("/rules", rule_list, HA_FILE_RULES, on_sections, "The HA rules."),
+        WRITE("POST", "/rules", rule_add, HA_FILE_RULES, on_sections, "Adds an HA rule."),
+        READ("/rules/{rule}", NULL, HA_FILE_RULES, on_sections, "One HA rule."),
+        WRITE("PUT", "/rules/{rule}", rule_set, HA_FILE_RULES, on_sections, "Changes an HA rule."),
+        WRITE("DELETE", "/rules/{rule}", NULL, HA_FILE_RULES, on_sections, "Removes an HA rule."),
+        WRITE("PUT", "/nodes/{member}", node_params, MAINTENANCE, on_op, "Begins or ends the maintenance of a node."),
+        WRITE("POST", "/nodes/{member}/confirm-off", NULL, CONFIRM_OFF, on_op,
+              "States that a lost node is powered off, so that its guests restart."),
+        { "GET", "/nodes/{node}/ha/setup", .permission = PERMIT_NODES,
+          .description = "What on this node decides whether HA is safe.", .handler = probe },
+        { 0 },
+};

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* It keeps nothing between rounds. A decision is made without the lock, and dropped if a record has changed since. */
+#include "modules/ha/manager.h"
+
+#include "base/fault.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "modules/ha/actions.h"
+#include "modules/ha/presence.h"
+#include "modules/ha/story.h"
+#include "modules/ha/view.h"
+
+static bool has_changes(const HaStore *s, const HaDecision *d)
+{
+        bool has = s->orphans.n > 0;
+
+        for (int i = 0; i < s->policy.n_nodes; i++)
+                has |= d->nodes[i].number != s->nodes[i].number;
+        for (int i = 0; i < s->policy.n_resources; i++)
+                has |= d->records[i].number != s->records[i].number;
+        return has;
+}
+
+/* 1 if it was written, 0 if it is outdated. */
+static int commit(Job *j, const HaView *read, const HaDecision *d, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView now = { 0 };
+        int r = job_ha_store_lock(j, &now.store, err);
+        const HaCluster current = { .mode = now.store.mode, .nodes = now.store.nodes, .records = now.store.records };
+
+        if (r < 0 || !ha_store_has_same_policy(&read->store, &now.store) ||
+            !ha_cluster_is_unchanged(&read->cluster, &current))
+                return r;
+        (void) fault_point("ha.manager.locked");
+        r = job_ha_view_write_nodes(j, &now, d, err);
+        /* A fence depends only on its node's record, and need not wait for those of many guests. */
+        VEC_EACH (a, &d->actions)
+                if (r >= 0 && a->kind == HA_ACTION_FENCE)
+                        ha_action_begin(job_get_core(j), read, a);
+        return r ?: job_ha_view_write_resources(j, &now, d, err) ?: job_ha_store_settle_orphans(j, &now.store, err) ?: 1;
+}
+
+static int manage(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_decision_deinit) HaDecision d = { 0 };
+        Core *c = job_get_core(j);
+        uint64_t now;
+        bool is_blind;
+        int r;
+
+        (void) data;
+        if (!ha_is_used(c) || ha_presence_get_manager_usec(c) == 0) {
+                ha_stories_end(ha_is_used(c) ? "this node is no longer the manager, and the next one continues" : NULL);
+                return 0;
+        }
+        membership_request_pulse(c->members, true);
+        if (membership_get_pulse_usec(c->members) + HA_PULSE_AGE_MAX_USEC < now_usec()) {
+                duty_want(c, &ha_manager_duty, HA_PULSE_INTERVAL_USEC);
+                return 0;
+        }
+        r = job_ha_view_load(j, &v, err);
+        if (r < 0 || v.cluster.manager_usec == 0)
+                return r;
+        if (ha_decide(&v.cluster, &d) < 0)
+                return error_oom(err);
+        is_blind = v.store.policy.n_resources > 0 && d.statuses[0].reason == HA_REASON_NO_QUORUM; /* no fresh pulse */
+        if (has_changes(&v.store, &d)) {
+                r = commit(j, &v, &d, err);
+                if (r >= 0)
+                        duty_want(c, &ha_manager_duty, 0);
+                if (r <= 0)
+                        return r;
+        }
+        VEC_EACH (a, &d.actions)
+                ha_action_begin(c, &v, a);
+        if (!is_blind)
+                ha_stories_follow(c, &v, &d);
+        now = now_usec();
+        if (d.wake_usec > 0)
+                duty_want(c, &ha_manager_duty, d.wake_usec > now ? d.wake_usec - now : 0);
+        return 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (ha_presence_get_manager_usec(c) > 0)
+                duty_want(c, &ha_manager_duty, 0);
+}
+
+void ha_manager_close(Core *c)
+{
+        ha_stories_end("storaged has stopped, and the next manager continues");
+        ha_presence_close(c);
+}
+
+const Duty ha_manager_duty = {
+        .name = "ha",
+        .id = "manager",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES(HA_STORE_FILES, HA_REPORT_FILES, "cluster.cfg", "datacenter.cfg", "priv/storaged/fenc*"),
+        .on_event = on_event,
+        .run = manage,
+        .retry_first_usec = USEC_PER_SEC / 2,
+        .retry_max_usec = 4 * USEC_PER_SEC,
+        .failure = "HA: the manager can't decide",
+        .is_paced = true,
+};

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt neither repeats nor undoes a start that its hook refuses; after a revert it has already changed the guest's
+ * definition. So the start passes, and HA follows it: a start requests `started`, as `virsh destroy` requests
+ * `stopped`.
+ *
+ * The hook is not told whether the guest will stay paused, as for a backup or to delete a snapshot. So the request is
+ * changed only once the guest runs. Until then the node reports it as stopped, or the manager would have it stopped.
+ * That is safe: the guard knows the process, and a stopped guest leaves its node only by a new report or by a proof.
+ */
+#include "modules/ha/resident.h"
+
+#include "base/log.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/ha/admin.h"
+
+static bool is_executing(const Resident *r)
+{
+        AUTO(freep) char *status = domain_read_file(r->core, "run", r->guest.name);
+
+        return status && strstr(status, "<domstatus state='running'");
+}
+
+void manual_start_note(Resident *r)
+{
+        if (!resident_is_alive(r))
+                r->manual_start = MANUAL_START_ADMITTED;
+}
+
+bool manual_start_was_resumed(const Resident *r)
+{
+        return r->manual_start == MANUAL_START_PAUSED && is_executing(r);
+}
+
+bool manual_start_is_pending(const Resident *r)
+{
+        return r->manual_start == MANUAL_START_ADMITTED || r->manual_start == MANUAL_START_PAUSED;
+}
+
+bool manual_start_is_wanted(const Resident *r)
+{
+        const enum ha_state state = r->record.state;
+
+        return r->manual_start == MANUAL_START_FOLLOWED && r->is_owner && r->is_managed &&
+               (state == HA_STATE_STARTED || state == HA_STATE_STOPPED || state == HA_STATE_REQUEST_STOP);
+}
+
+static int request_state(Job *j, const Resident *r, const char *state, struct storaged_error *err)
+{
+        const struct storaged_pair pair = { "state", state };
+
+        log_info("%s was started outside HA: requesting the state %s", r->guest.id, state);
+        return job_ha_configure(
+                j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, r->guest.id, .pairs = &pair, .n_pairs = 1 }, err);
+}
+
+static int follow(Job *j, Resident *r, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, n = job_ha_store_load_one(j, r->guest.id, &s, &i, err);
+        enum ha_request request;
+        bool is_error;
+
+        if (n < 0)
+                return n;
+        if (i == HA_NONE || s.policy.resources[i].section->request == HA_REQUEST_IGNORED) {
+                r->manual_start = MANUAL_START_NONE;
+                return 0;
+        }
+        request = s.policy.resources[i].section->request;
+        is_error = s.records[i].state == HA_STATE_ERROR;
+        if ((request != HA_REQUEST_STARTED || is_error) && !is_executing(r)) {
+                r->manual_start = MANUAL_START_PAUSED;
+                return 0;
+        }
+        r->manual_start = MANUAL_START_ADMITTED;
+        /* Only `disabled` leads out of an error. The manager's next order brings the agent back here. */
+        if (is_error)
+                return request == HA_REQUEST_DISABLED ? 0 : request_state(j, r, "disabled", err);
+        if (request != HA_REQUEST_STARTED) {
+                n = request_state(j, r, "started", err);
+                if (n < 0)
+                        return n;
+        }
+        r->manual_start = MANUAL_START_FOLLOWED;
+        if (r->outcome == HA_OUTCOME_ENDED || r->outcome == HA_OUTCOME_STOPPED)
+                r->answered = 0; /* the agent reports again */
+        return 0;
+}
+
+int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err)
+{
+        if (r->is_starting || r->is_admitted || r->n_at_gate > 0)
+                return 0; /* another look follows */
+        if (r->pid == 0 || !r->is_owner || !r->is_managed)
+                r->manual_start = MANUAL_START_NONE;
+        return manual_start_is_pending(r) ? follow(j, r, err) : 0;
+}
+
+bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE;
+
+        if (r->manual_start == MANUAL_START_NONE || r->record.state != HA_STATE_REQUEST_STOP ||
+            r->reach != HA_REACH_OK || r->core->ha_agent->is_stopping)
+                return false;
+        if (manual_start_is_pending(r))
+                return true;
+        return job_ha_store_load_one(j, r->guest.id, &s, &i, &ignored) >= 0 && i != HA_NONE &&
+               s.policy.resources[i].section->request == HA_REQUEST_STARTED;
+}

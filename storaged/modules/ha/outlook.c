@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* `ha-manager plan` and doctor show the same answer. */
+#include "modules/ha/outlook.h"
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "modules/ha-state/rules/plan.h"
+#include "modules/ha/admin.h"
+#include "modules/ha/setup.h"
+#include "wire/json-rows.h"
+
+#define START_S 3u /* an estimate, for activating the volumes and starting the guest */
+
+typedef struct Outlook {
+        const HaView *view;
+        const Core *core;
+        StrBuf json;
+        unsigned detect_s, restart_s;
+        char obstacle[640]; /* the first one */
+} Outlook;
+
+static bool is_local(const Outlook *o, size_t storage)
+{
+        const StorageConfig *s = config_find(o->core->config, o->view->storages[storage].id);
+
+        return s && !s->is_shared;
+}
+
+static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool has_quorum)
+{
+        const HaPolicy *p = &o->view->store.policy;
+        const char *id = p->resources[fate->resource].section->id;
+        const char *detail = fate->status.reason == HA_REASON_UNFIT
+                                     ? ha_view_get_error(o->view, fate->resource, fate->status)
+                                     : NULL;
+        char why[384] = HA_OUTLOOK_NO_QUORUM;
+
+        if (fate->status.reason == HA_REASON_STORAGE && is_local(o, (size_t) fate->status.subject))
+                (void) snprintf(why, sizeof(why), "its storage '%s' is not shared",
+                                o->view->storages[fate->status.subject].id);
+        else if (has_quorum)
+                (void) ha_status_describe(&o->view->cluster, fate->resource, fate->status, why, sizeof(why));
+        if (detail)
+                (void) snprintf(why + strlen(why), sizeof(why) - strlen(why), ": %s", detail);
+        jsonw_object_begin(&o->json);
+        jsonw_add_string(&o->json, "sid", id);
+        jsonw_add_string(&o->json, "from", p->nodes[fate->from]);
+        jsonw_add_string(&o->json, "to", fate->to == HA_NONE ? NULL : p->nodes[fate->to]);
+        jsonw_add_uint(&o->json, "lost", fate->is_lost);
+        jsonw_add_string(&o->json, "reason", fate->to == HA_NONE && *why ? why : NULL);
+        jsonw_object_end(&o->json);
+        if (fate->is_lost && !*o->obstacle)
+                (void) snprintf(o->obstacle, sizeof(o->obstacle), "If %s fails, %s does not restart: %s.", nodes, id,
+                                why);
+}
+
+static int write_failure(Outlook *o, HaNodeSet failing, const char *nodes)
+{
+        AUTO(ha_plan_deinit) HaPlan plan = { 0 };
+        unsigned restart_s;
+
+        if (ha_plan_failure(&o->view->cluster, failing, &plan) < 0)
+                return -ENOMEM;
+        restart_s = o->detect_s + plan.wait_s + START_S;
+        o->restart_s = restart_s > o->restart_s ? restart_s : o->restart_s;
+        jsonw_object_begin(&o->json);
+        jsonw_add_string(&o->json, "nodes", nodes);
+        jsonw_add_uint(&o->json, "quorate", plan.has_quorum);
+        jsonw_add_uint(&o->json, "absorbed", plan.n_lost == 0);
+        jsonw_add_uint(&o->json, "seconds", restart_s);
+        jsonw_key(&o->json, "resources");
+        jsonw_array_begin(&o->json);
+        VEC_EACH (fate, &plan.fates)
+                write_fate(o, fate, nodes, plan.has_quorum);
+        jsonw_array_end(&o->json);
+        jsonw_object_end(&o->json);
+        return 0;
+}
+
+static int write_failures(Outlook *o, const char *failing, struct storaged_error *err)
+{
+        const HaPolicy *p = &o->view->store.policy;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        HaNodeSet set = 0;
+        int r = strlist_split(&names, failing ?: "", ",");
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                int node = ha_locate_node(p, "fail", names.items[i], err);
+
+                if (node < 0)
+                        return node;
+                set |= ha_node_bit(node);
+        }
+        jsonw_key(&o->json, "failures");
+        jsonw_array_begin(&o->json);
+        if (r >= 0 && set)
+                r = write_failure(o, set, failing);
+        for (int i = 0; r >= 0 && !set && i < p->n_nodes; i++)
+                if (o->view->node_facts[i].is_member)
+                        r = write_failure(o, ha_node_bit(i), p->nodes[i]);
+        jsonw_array_end(&o->json);
+        return r < 0 ? error_oom(err) : 0;
+}
+
+static void write_hazards(Outlook *o, const HaHazards *hazards)
+{
+        jsonw_key(&o->json, "problems");
+        jsonw_array_begin(&o->json);
+        VEC_EACH (h, hazards) {
+                jsonw_object_begin(&o->json);
+                jsonw_add_string(&o->json, "code", h->code);
+                jsonw_add_string(&o->json, "object", *h->object ? h->object : NULL);
+                jsonw_add_string(&o->json, "summary", h->text);
+                jsonw_add_string(&o->json, "action", h->action);
+                jsonw_object_end(&o->json);
+                if (!*o->obstacle)
+                        (void) snprintf(o->obstacle, sizeof(o->obstacle), "HA is not safe: %s; %s.", h->text,
+                                        h->action);
+        }
+        jsonw_array_end(&o->json);
+}
+
+static const char *find_standstill(const Core *c, const HaStore *s)
+{
+        if (s->policy.n_resources == 0)
+                return "No guest is under HA.";
+        if (!membership_is_quorate(c->members))
+                return "This node has no quorum.";
+        return s->mode == HA_ARMED ? "" : "HA is disarmed: no guest restarts.";
+}
+
+int job_ha_outlook(Job *j, const char *failing, json_object **ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
+        Outlook o = { .view = &v, .core = c };
+        int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
+
+        if (r < 0)
+                return r;
+        o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);
+        (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s", find_standstill(c, &v.store));
+        jsonw_object_begin(&o.json);
+        write_hazards(&o, &hazards);
+        r = write_failures(&o, failing, err);
+        jsonw_add_uint(&o.json, "ready", !*o.obstacle);
+        if (!*o.obstacle)
+                (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s may fail; %s guests restart in about %u s.",
+                                failing ?: "Any one node", failing && strchr(failing, ',') ? "their" : "its",
+                                o.restart_s);
+        jsonw_add_string(&o.json, "summary", o.obstacle);
+        jsonw_object_end(&o.json);
+        if (r >= 0 && (strbuf_error(&o.json) < 0 || json_parse(o.json.data, o.json.len, ret) < 0))
+                r = error_oom(err);
+        strbuf_deinit(&o.json);
+        return r;
+}

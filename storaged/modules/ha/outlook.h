@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What the failure of a node would do, and one sentence that says whether the cluster is ready for it. */
+#include "core/job/job.h"
+
+/* *ret is an HaOutlook of modules/ha/ha.answers. `failing`: nodes that fail together; NULL: each node in turn. */
+int job_ha_outlook(Job *j, const char *failing, json_object **ret, struct storaged_error *err);
+
+#define HA_OUTLOOK_NO_QUORUM "the other nodes would have no quorum" /* a "reason" of a resource */

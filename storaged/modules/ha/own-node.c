@@ -1,0 +1,553 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Only a command announces a shutdown. The end of storaged never does, so a restart or an upgrade moves nothing. */
+#include "modules/ha/own-node.h"
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/options.h"
+#include "core/nodes/node-call.h"
+#include "core/nodes/releases.h"
+#include "core/volume/held.h"
+#include "host/guest-process.h"
+#include "modules/fencing/guard-watchdog.h"
+#include "modules/fencing/roster.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/ha-state/fenceable.h"
+#include "modules/ha-state/rules/guard.h"
+#include "modules/ha/admin.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/can-fence.h"
+#include "modules/ha/resident.h"
+#include "modules/ha/suspend.h"
+#include "modules/members/services.h"
+#include "wire/volname.h"
+
+#define REBOOT_TIMEOUT_S 30
+#define LINGER_USEC (120 * USEC_PER_SEC)
+#define LINGER_MAX_USEC (HA_STOP_TIMEOUT_MAX_S * USEC_PER_SEC) /* less than storaged-ha-leave.service allows */
+#define STANDBY_CHECK_USEC (5 * USEC_PER_SEC)
+#define POLL_USEC (200 * USEC_PER_MSEC)
+
+static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, struct storaged_error *err)
+{
+        return n->number == s->nodes[s->self].number ? 0 : job_ha_store_write_node(j, s, s->self, n, err);
+}
+
+/* Its guests run elsewhere by now, and writes of theirs may still wait in its kernel. */
+static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Resident *r;
+        int n;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->is_managed)
+                        resident_kill(r);
+        if (a->is_rebooting)
+                return 0;
+        log_error("%s: killing its HA guests, and rebooting", reason);
+        if (job_guard_condemn(j, &why) < 0)
+                log_warning("%s", why.text);
+        n = job_unit(j, "reboot", "system", REBOOT_TIMEOUT_S, NULL, err);
+        a->is_rebooting = n >= 0;
+        return n;
+}
+
+int job_ha_node_join(Job *j, const char *node, const char *boot_id, unsigned watchdog_s, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = job_ha_store_lock(j, &s, err) ?: ha_locate_node(&s.policy, "member", node, err);
+        enum ha_join result;
+        HaNodeRecord n;
+
+        if (i < 0)
+                return i;
+        n = s.nodes[i];
+        result = ha_node_join(&n, boot_id, watchdog_s);
+        return (n.number == s.nodes[i].number ? 0 : job_ha_store_write_node(j, &s, i, &n, err)) ?: (int) result;
+}
+
+/* Returns an enum ha_join, or `failure` if no other node has written it. */
+static int join_by_proxy(Job *j, const HaAgent *a, unsigned watchdog_s, int failure)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(roster_deinit) Roster roster = { 0 };
+        const Core *c = job_get_core(j);
+        char timeout[16];
+
+        if (job_roster_load(j, &roster, &ignored) < 0)
+                return failure;
+        (void) snprintf(timeout, sizeof(timeout), "%u", watchdog_s);
+        for (size_t i = 0; i < roster.nodes.n; i++) {
+                const NodeCall call = {
+                        roster.nodes.items[i],
+                        "POST",
+                        { "ha-join" },
+                        .form = { { "member", c->node }, { "boot", a->boot_id }, { "watchdog", timeout } }
+                };
+                AUTO_JSON *answer = NULL;
+
+                if (!str_eq(call.node, c->node) && roster_is_online(c, call.node) &&
+                    job_node_call(j, &call, &answer, &ignored) >= 0)
+                        return json_get_bool(answer, "up", false) ? HA_JOIN_RESUME : HA_JOIN_WAIT;
+        }
+        return failure;
+}
+
+/* A node whose disk is full or broken can't write to the cluster directory, but its guests must thaw. */
+static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_join *ret, struct storaged_error *err)
+{
+        int r = job_ha_node_join(j, job_get_core(j)->node, a->boot_id, watchdog_s, err);
+
+        if (r == -ENOSPC || r == -EIO)
+                r = join_by_proxy(j, a, watchdog_s, r);
+        if (r < 0)
+                return r;
+        *ret = (enum ha_join) r;
+        return 0;
+}
+
+/*
+ * The others go by the record, so it never promises a shorter timeout than the watchdog has: a longer one is written
+ * before it is set, and the watchdog is disarmed only after the record says so.
+ */
+static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned wanted_s, enum ha_join *ret,
+                struct storaged_error *err)
+{
+        HaAgent *a = job_get_core(j)->ha_agent;
+        unsigned real_s = 0;
+        uint64_t asked_usec;
+        int r = 0;
+
+        /* A node stays down until it reboots. It must not take the HA lock, which its reset would leave behind. */
+        if (n->state == HA_NODE_DOWN && n->proof != HA_PROOF_REBOOT && str_eq(n->boot_id, a->boot_id)) {
+                *ret = HA_JOIN_REBOOT;
+                return 0;
+        }
+        if (n->watchdog_s > 0 && wanted_s > n->watchdog_s && str_eq(n->boot_id, a->boot_id))
+                r = write_join(j, a, wanted_s, ret, err);
+        if (r >= 0 && wanted_s > 0)
+                r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, err);
+        asked_usec = now_usec();
+        if (r >= 0)
+                r = write_join(j, a, real_s, ret, err);
+        if (r >= 0 && *ret == HA_JOIN_RESUME && wanted_s == 0)
+                r = job_guard_arm(j, o->watchdog, 0, &real_s, err);
+        if (r >= 0 && *ret == HA_JOIN_RESUME)
+                r = job_guard_resume(j, asked_usec, err);
+        if (r >= 0)
+                a->armed_for_s = wanted_s;
+        return r;
+}
+
+/* More nodes, or a quorum device, may make the option too short. A node that then did not join would never thaw. */
+static unsigned choose_timeout(const Core *c, const FencingOptions *o)
+{
+        unsigned least_s = ha_guard_get_least_timeout(membership_get_stall_usec(c->members));
+
+        if (membership_needs_all(c->members)) /* nothing can fail over, and the survivor would lose its guests */
+                return 0;
+        return o->watchdog_s > least_s ? o->watchdog_s : least_s;
+}
+
+int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        GuardRequest q = { .op = GUARD_OP_SET_MAJORITY };
+        Core *c = job_get_core(j);
+
+        for (int i = 0; i < s->policy.n_nodes; i++)
+                membership_set_confirmed_off(c->members, s->policy.nodes[i], ha_node_is_confirmed_off(&s->nodes[i]));
+        /* Neither of two nodes can recover the other's guests, so each may keep its own running. */
+        if (!str_eq(membership_get_split_option(c->members), "two_node"))
+                q.majority = membership_get_majority(c->members);
+        if (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.majority != q.majority)
+                (void) job_guard_call(j, &q, -EBADF, NULL, &ignored); /* an earlier release's guard lacks this call */
+        if (q.majority == 0 || membership_is_majority(c->members))
+                return 0;
+        return error_set(
+                err, -EROFS,
+                "this quorum is no majority: switch the missing nodes off, and run ha-manager confirm-off for each");
+}
+
+/* --- the standby */
+
+/* 1 or 0. */
+static int holds_ha_volume(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT, asked = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        int r = job_held_volumes(j, job_get_core(j)->node, &held, err);
+
+        VEC_EACH (volid, &held) {
+                char storage[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (r < 0 || volid_split(*volid, storage, &volname, NULL) < 0 || strlist_has(&asked, storage))
+                        continue;
+                if (strlist_adds(&asked, storage) < 0)
+                        return error_oom(err);
+                r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = storage }, &v, err);
+        }
+        VEC_EACH (ha, &v.ha_volumes)
+                VEC_EACH (volid, &held)
+                        if (volid_is_same(ha->volid, *volid))
+                                return 1;
+        return r;
+}
+
+static bool needs_watchdog(const Core *c, const HaStore *s)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        const bool is_armed = !s->nodes[s->self].is_on_standby;
+
+        for (int i = 0; i < s->policy.n_resources; i++) {
+                const Resident *r = resident_find(c, s->policy.resources[i].section->id);
+                const HaLocal local = { r && r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE,
+                                        .is_busy = is_armed && (!r || !r->is_known || r->is_starting ||
+                                                                r->is_migrating || r->n_at_gate > 0) };
+
+                if (ha_needs_watchdog(&s->records[i], s->self, &local))
+                        return true;
+                /* A manual start waits at the gate until the watchdog is armed. */
+                if (r && r->n_at_gate > 0 && resident_is_domain(r) && !resident_has_namesake(r) && r->is_owner &&
+                    r->is_managed)
+                        return true;
+        }
+        /* A manager that is too old does not know the standby, and would take this node for reset. */
+        return !releases_are_announced(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
+}
+
+/* If the node died with the lease of an HA guest, only its reset would free that. */
+static int enter_standby(Job *j, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = holds_ha_volume(j, err) ?: job_ha_store_lock(j, &s, err);
+        HaNodeRecord n;
+
+        if (r != 0 || needs_watchdog(job_get_core(j), &s))
+                return r;
+        n = s.nodes[s.self];
+        ha_node_stand_by(&n);
+        return write_if_raised(j, &s, &n, err);
+}
+
+/* After a failure the watchdog just stays armed. */
+static void consider_standby(Job *j, HaAgent *a, const HaStore *s)
+{
+        if (a->armed_for_s == 0 || a->is_stopping || now_usec() < a->standby_usec || needs_watchdog(job_get_core(j), s))
+                return;
+        a->standby_usec = now_usec() + STANDBY_CHECK_USEC;
+        (void) enter_standby(j, &(struct storaged_error) STORAGED_ERROR_INIT);
+        duty_want(job_get_core(j), &ha_agent_duty, STANDBY_CHECK_USEC);
+}
+
+/* No reset would reveal a guard that has died, so it is asked. */
+static int keep_standby(Job *j, HaAgent *a, const GuardState *guard)
+{
+        unsigned timeout_s;
+
+        if (!a->has_joined)
+                duty_want(job_get_core(j), &ha_can_fence_duty, 0);
+        a->has_joined = true;
+        if (guard->timeout_s > 0)
+                (void) job_guard_arm(j, NULL, 0, &timeout_s, &a->watchdog);
+        else
+                (void) job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_PING }, -EBADF, NULL, &a->watchdog);
+        return 1;
+}
+
+/* The manager must learn of a watchdog that can't be armed, and choose another node. */
+static int arm_after_standby(Job *j, HaAgent *a, const FencingOptions *o, unsigned wanted_s)
+{
+        unsigned real_s;
+        int r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, &a->watchdog);
+
+        if (r >= 0 || r == -EAGAIN) /* a gap in the pulse passes */
+                a->watchdog.code = 0;
+        a->has_joined = true;
+        return a->watchdog.code;
+}
+
+int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        Core *c = job_get_core(j);
+        HaAgent *a = c->ha_agent;
+        const HaNodeRecord *n = &s->nodes[s->self];
+        bool is_this_boot = str_eq(n->boot_id, a->boot_id) && n->state != HA_NODE_LEFT;
+        enum ha_join result = HA_JOIN_WAIT;
+        unsigned wanted_s;
+        int r = job_roster_load_as(j, true, &roster, err) ?: guard_state_read(c->paths.root, &guard, err);
+
+        if (r < 0)
+                return r;
+        wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &roster.options) : 0;
+        a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
+        if (a->has_left || (is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT))
+                return 0;
+        a->is_on_standby = is_this_boot && n->state == HA_NODE_UP && n->is_on_standby;
+        if (a->is_on_standby && wanted_s > 0 && !guard.is_paused) {
+                if (a->watchdog.code == 0 && !needs_watchdog(c, s))
+                        return keep_standby(j, a, &guard);
+                if (arm_after_standby(j, a, &roster.options, wanted_s) < 0)
+                        return 1;
+        } else if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused &&
+                   a->armed_for_s == wanted_s && n->watchdog_s == guard.timeout_s && !n->is_on_standby) {
+                consider_standby(j, a, s);
+                return 1;
+        }
+        r = join(j, n, &roster.options, wanted_s, &result, err);
+        if (r < 0)
+                return r;
+        a->has_joined = true;
+        a->watchdog.code = 0;
+        if (result == HA_JOIN_RESUME) {
+                if (!a->is_on_standby) /* the storages have enough to do in a failover */
+                        a->ask_storages_usec = 0;
+                duty_want(c, &ha_can_fence_duty, 0);
+                duty_want(c, &ha_suspend_duty, 0);
+                duty_want(c, &ha_agent_duty, 0);
+        }
+        return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
+}
+
+/* Without HA, nobody would clear the flag. */
+static int retire(Job *j, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+
+        return job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
+                ?: job_guard_set_fenceable(j, false, err) ?: job_guard_retire(j, err);
+}
+
+/* dlm_controld ends with Corosync, and does not start again while the kernel has the lockspaces that it left. */
+static bool has_abandoned_lockspaces(const Core *c)
+{
+        AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL, *pid_file = NULL;
+
+        return str_printf(&dir, "%s/sys/kernel/dlm", c->paths.root) >= 0 &&
+               str_printf(&pid_file, "%s/run/dlm_controld/dlm_controld.pid", c->paths.root) >= 0 &&
+               fs_list_dir(dir, &spaces) >= 0 && spaces.n > 0 && fs_exists(pid_file) == 0;
+}
+
+/* When a lost node returns, the others' DLM kills its Corosync before it can read that it is down. */
+int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        Core *c = job_get_core(j);
+
+        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || c->ha_agent->is_stopping ||
+            !has_abandoned_lockspaces(c))
+                return 0;
+        if (guard.timeout_s > 0 ? !guard.is_paused
+                                : !c->ha_agent->is_on_standby || guest_process_any_qemu(c->paths.root))
+                return 0;
+        return reboot_fenced(j, c->ha_agent, "this node has lost the cluster, and DLM can't rejoin it", err);
+}
+
+int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        int r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
+
+        if (s->orphans.n > 0) { /* their records still promise that they are guarded */
+                duty_want(job_get_core(j), &ha_use_duty, 0);
+                return r;
+        }
+        VEC_EACH (g, &guard.guests) {
+                int i = ha_policy_find_resource(&s->policy, g->id);
+
+                if (r >= 0 && !g->suspended &&
+                    (i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released))
+                        r = job_guard_forget(j, g->id, err);
+        }
+        return r >= 0 && s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : r;
+}
+
+/* --- shutdown */
+
+/* An invalid one was reported when the file was read. */
+static enum ha_shutdown_policy get_policy(json_object *options)
+{
+        enum ha_shutdown_policy policy = HA_POLICY_CONDITIONAL;
+        char text[64];
+
+        (void) snprintf(text, sizeof(text), "shutdown_policy=%s",
+                        json_get_string(json_get(options, "ha"), "shutdown_policy") ?: "conditional");
+        (void) ha_shutdown_policy_parse(text, &policy);
+        return policy;
+}
+
+static int announce(Job *j, bool is_reboot, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO_JSON *options = NULL;
+        HaNodeRecord n;
+        int r = job_read_options(j, &options, err) ?: job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        n = s.nodes[s.self];
+        if (!str_eq(n.boot_id, job_get_core(j)->ha_agent->boot_id) || n.state != HA_NODE_UP)
+                return error_set(err, -ENOLINK, "it has not joined in this boot");
+        ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
+        log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);
+        for (int i = 0; r >= 0 && n.shutdown == HA_SHUTDOWN_MIGRATE && i < s.policy.n_resources; i++) {
+                HaRecord *record = &s.records[i];
+
+                if (record->owner != s.self || record->failed_moves == 0)
+                        continue;
+                record->failed_moves = 0; /* what has kept it here may be over */
+                record->number++;
+                r = job_ha_store_write_record(j, &s, i, record, err);
+        }
+        return r < 0 ? r : write_if_raised(j, &s, &n, err);
+}
+
+static const Resident *find_active(const HaAgent *a)
+{
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (r->is_managed && (r->pid > 0 || r->is_starting || (r->is_busy && r->step != HA_STEP_WAIT)))
+                        return r;
+        return NULL;
+}
+
+static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        int r = 0;
+
+        if (announce(j, is_reboot, &why) < 0) {
+                log_warning("can't announce this node's shutdown: %s", why.text);
+                a->is_stopping = true;
+        }
+        duty_want(c, &ha_agent_duty, 0);
+        while (r >= 0 && (!a->is_stopping || find_active(a))) {
+                if (!a->is_stopping && (!membership_is_quorate(c->members) || !ha_is_used(c) || a->is_rebooting)) {
+                        a->is_stopping = true;
+                        duty_want(c, &ha_agent_duty, 0);
+                }
+                r = job_sleep(j, POLL_USEC, err);
+        }
+        return r;
+}
+
+/* Other guests end with the node. But nothing may run on what HA is about to start elsewhere. 1: something may. */
+static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const Resident *resident;
+
+        if (find_active(a))
+                return 1;
+        if (!guest_process_any_qemu(c->paths.root))
+                return 0;
+        LIST_FOREACH (resident, &a->residents, entry)
+                if (resident->pid > 0)
+                        return 1;
+        return holds_ha_volume(j, err);
+}
+
+static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        HaNodeRecord n;
+        int r = job_ha_store_lock(j, &s, err);
+
+        if (r < 0)
+                return r;
+        n = s.nodes[s.self];
+        if (str_eq(n.boot_id, a->boot_id))
+                ha_node_leave(&n);
+        return write_if_raised(j, &s, &n, err);
+}
+
+/* When all nodes shut down, the slowest would lose its quorum, and its guests would be paused in their shutdown. It may
+ * not even have begun yet, because each node polls the UPS by itself. */
+static bool is_vote_needed(Job *j, uint64_t waited_usec)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        const Membership *members = job_get_core(j)->members;
+        uint64_t staying = membership_get_device_votes(members);
+        bool is_any_at_risk = false;
+        int none;
+
+        if (!membership_is_majority(members) || job_ha_store_load_one(j, "", &s, &none, &ignored) < 0)
+                return false;
+        for (int i = 0; i < s.policy.n_nodes; i++) {
+                const Member *m = membership_find(members, s.policy.nodes[i]);
+
+                if (!m || !m->is_online || m->is_local || s.nodes[i].state == HA_NODE_LEFT)
+                        continue;
+                staying += s.nodes[i].shutdown == HA_SHUTDOWN_NONE ? m->votes : 0;
+                if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE && s.nodes[i].watchdog_s > 0)
+                        is_any_at_risk |= waited_usec < LINGER_MAX_USEC;
+                else if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0 ||
+                         (s.mode == HA_ARMED && membership_needs_all(members))) /* it may be starting our guests */
+                        is_any_at_risk |= waited_usec < LINGER_USEC;
+        }
+        return is_any_at_risk && staying < membership_get_majority(members);
+}
+
+static int leave(Job *j, HaAgent *a, struct storaged_error *err)
+{
+        const uint64_t begun_usec = now_usec();
+        const Core *c = job_get_core(j);
+        unsigned timeout_s;
+        int r;
+
+        if (!a->is_stopping)
+                return error_set(err, -EINVAL, "node '%s' has not announced a shutdown: run pvesm ha-shutdown first",
+                                 c->node);
+        r = may_use_resources(j, a, err);
+        if (r != 0)
+                return r < 0 ? r
+                             : error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
+                                         c->node);
+        a->has_left = true;
+        r = write_leave(j, a, err);
+        /* Without that record the others count on the watchdog, unless there is no guest that it could stop. */
+        if (r < 0 && guest_process_any_qemu(c->paths.root))
+                return r;
+        if (r < 0)
+                job_log(j, "warning: %s", err->text);
+        r = job_guard_arm(j, NULL, 0, &timeout_s, err);
+        while (r >= 0 && is_vote_needed(j, now_usec() - begun_usec))
+                r = job_sleep(j, POLL_USEC, err);
+        return r;
+}
+
+static int shut_down_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        enum ha_shutdown_phase phase = *(const enum ha_shutdown_phase *) data;
+        Core *c = job_get_core(j);
+        HaAgent *a = ha_is_used(c) ? ha_agent_get(c) : NULL;
+
+        (void) ret;
+        if (!a)
+                return ha_is_used(c) ? error_oom(err) : 0;
+        return phase == HA_PHASE_LEAVE ? leave(j, a, err) : stop_guests(j, a, phase == HA_PHASE_REBOOT, err);
+}
+
+void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata)
+{
+        static enum ha_shutdown_phase phases[] = { HA_PHASE_POWEROFF, HA_PHASE_REBOOT, HA_PHASE_LEAVE };
+
+        job_begin(c,
+                  &(JobSpec) { .name = "hashutdown",
+                               .id = c->node,
+                               .has_task = true,
+                               .run = shut_down_run,
+                               .data = &phases[phase] },
+                  fn, userdata);
+}

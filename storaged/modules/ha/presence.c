@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The nodes' clocks are not compared: a node is alive while its signs of life keep changing. Writing them to files
+ * would wear every node's disk, so they are only sent once all files say that their nodes can hear them.
+ */
+#include "modules/ha/presence.h"
+
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "modules/fencing/locks.h"
+#include "modules/fencing/roster.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/ha-state/store.h"
+#include "modules/ha/beats.h"
+#include "modules/ha/manager.h"
+
+#define BEAT_USEC (3 * USEC_PER_SEC)
+#define SILENCE_USEC (10 * USEC_PER_SEC)
+
+typedef struct HaPresence {
+        json_object *beats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
+        json_object *times; /* {NODE: {"published", "member"}}: when it last was either, by our wall clock */
+        json_object *files; /* {NODE: its last stored beat} */
+        int fd;             /* for beats.h */
+        bool is_hearing;
+        bool was_out;         /* of the majority, since the last reading: the others may have a new manager */
+        bool may_have_missed; /* some that were sent */
+        json_object *seen;    /* {SUBJECT: {"value", "usec"}} */
+        json_object *fenced;  /* core/nodes/fenced.h */
+        uint64_t alive;       /* a bit for each member, to notice changes */
+        uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
+} HaPresence;
+
+static bool (*is_behind)(const Core *c);
+
+void ha_presence_open(bool (*check)(const Core *c))
+{
+        is_behind = check;
+}
+
+void ha_presence_close(Core *c)
+{
+        HaPresence *p = TAKE(c->ha);
+
+        if (p) {
+                json_object_put(p->beats);
+                json_object_put(p->times);
+                json_object_put(p->files);
+                closep(&p->fd);
+                json_object_put(p->seen);
+                json_object_put(p->fenced);
+        }
+        free(p);
+}
+
+static json_object *get_beat(const Core *c, const char *node)
+{
+        return c->ha ? json_get(c->ha->beats, node) : NULL;
+}
+
+/* Nobody can write while the members change, and silence counts only up to this node's last reading. */
+bool ha_presence_is_alive(const Core *c, const char *node)
+{
+        uint64_t heard = json_get_uint(get_beat(c, node), "heard", 0);
+
+        if (heard == 0 || !roster_is_online(c, node))
+                return false;
+        return (heard > c->ha->members_usec ? heard : c->ha->members_usec) + SILENCE_USEC > c->ha->read_usec;
+}
+
+uint64_t ha_presence_get_beat(const Core *c, const char *node)
+{
+        return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
+}
+
+void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_published_s, uint64_t *ret_member_s)
+{
+        json_object *times = c->ha ? json_get(c->ha->times, node) : NULL;
+
+        *ret_published_s = json_get_uint(times, "published", 0);
+        *ret_member_s = json_get_uint(times, "member", 0);
+        /* Its last sign of life may be read only when the quorum is back. */
+        if (*ret_member_s > 0 && *ret_published_s > *ret_member_s)
+                *ret_published_s = *ret_member_s;
+}
+
+const char *ha_presence_get_manager(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        HaNodeSet alive = 0, fenced = 0, claiming = 0;
+        int chosen;
+
+        if (!c->ha || c->ha->was_out || !membership_is_majority(c->members))
+                return NULL;
+        for (int i = 0; (size_t) i < n && i < HA_NODES_MAX; i++) {
+                const char *node = members[i].name;
+
+                alive |= ha_presence_is_alive(c, node) ? ha_node_bit(i) : 0;
+                fenced |= fenced_has(c->ha->fenced, node) ? ha_node_bit(i) : 0;
+                if (members[i].is_local ? c->ha->manager_usec > 0 : json_get_bool(get_beat(c, node), "manager", false))
+                        claiming |= ha_node_bit(i);
+        }
+        chosen = ha_elect(alive, fenced, claiming);
+        return chosen == HA_NONE ? NULL : members[chosen].name;
+}
+
+uint64_t ha_presence_get_manager_usec(const Core *c)
+{
+        return c->ha ? c->ha->manager_usec : 0;
+}
+
+uint64_t ha_presence_get_cold_start(const Core *c)
+{
+        return c->ha ? c->ha->cold_start_usec : 0;
+}
+
+uint64_t ha_presence_note(Core *c, const char *subject, uint64_t value)
+{
+        json_object *o = c->ha ? json_ensure(c->ha->seen, subject, json_object_new_object) : NULL;
+        uint64_t now = now_usec();
+
+        if (json_get(o, "value") && json_get_uint(o, "value", 0) == value)
+                return json_get_uint(o, "usec", now);
+        if (json_add_uint(o, "usec", now) >= 0)
+                (void) json_add_uint(o, "value", value); /* else it counts as new the next time, too */
+        return now;
+}
+
+static void elect(Core *c)
+{
+        HaPresence *p = c->ha;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        bool is_manager = str_eq(ha_presence_get_manager(c), c->node), was_manager = p->manager_usec > 0;
+        uint64_t alive = 0;
+
+        for (size_t i = 0; i < n; i++) {
+                alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
+                /* A node that has left the majority has lost the office, whatever its last sign of life says. */
+                if (membership_is_majority(c->members) && !members[i].is_online && get_beat(c, members[i].name))
+                        json_object_object_del(get_beat(c, members[i].name), "manager");
+        }
+        if (is_manager != was_manager)
+                p->manager_usec = is_manager ? now_usec() : 0;
+        if (is_manager != was_manager || (is_manager && alive != p->alive))
+                duty_want(c, &ha_manager_duty, 0);
+        if (is_manager != was_manager) /* the others learn it from the sign of life */
+                duty_want(c, &ha_presence_duty, 0);
+        p->alive = alive;
+}
+
+static int note_time(HaPresence *p, const char *node, const char *what, uint64_t wall_usec)
+{
+        return json_add_uint(json_ensure(p->times, node, json_object_new_object), what, wall_usec / USEC_PER_SEC);
+}
+
+/* The first one may come from a file of any age. */
+static int hear(HaPresence *p, const char *node, json_object *beat)
+{
+        if (!json_object_is_type(beat, json_type_object))
+                return 0;
+        if (json_get(p->beats, node) && !json_get_bool(beat, "behind", false) &&
+            note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
+                return -ENOMEM;
+        return json_add_uint(beat, "heard", now_usec()) ?: json_add(p->beats, node, json_object_get(beat));
+}
+
+static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList list = { 0 };
+        int r = job_record_list(j, RECORD_HA_BEAT, &list, err);
+
+        VEC_EACH (beat, &list) {
+                json_object *last = json_get(p->files, beat->name);
+
+                if (r < 0 || !beat->data || json_get_uint(last, "usec", 0) == json_get_uint(beat->data, "usec", 0))
+                        continue;
+                if (json_add(p->files, beat->name, json_object_get(beat->data)) < 0 ||
+                    hear(p, beat->name, beat->data) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+/* A damaged record must not stop the election, so the previous list is kept. */
+static void read_fenced(Job *j, HaPresence *p)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *record = NULL;
+
+        if (job_record_read(j, RECORD_FENCED, NULL, &record, &ignored) < 0)
+                return;
+        json_object_put(p->fenced);
+        p->fenced = json_object_get(json_get(record, "nodes"));
+}
+
+/* An earlier release, or one with an earlier clusterfs, writes a file without "hears". */
+static bool can_all_hear(const Core *c, const HaPresence *p)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++)
+                if ((m->is_online || m->is_local) && !json_get_bool(json_get(p->files, m->name), "hears", false))
+                        return false;
+        return true;
+}
+
+static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
+{
+        AUTO_JSON *self = NULL, *beat = json_object_new_object(), *heard = json_object_new_object();
+        const bool was_hearing = p->is_hearing;
+        const Core *c = job_get_core(j);
+        const char *last_boot = json_get_string(get_beat(c, c->node), "boot");
+        int r = roster_make_record(false, &self);
+
+        if (r < 0)
+                return error_set(err, r, "can't read this node's boot id: %s", strerror(-r));
+        if (last_boot && !str_eq(last_boot, json_get_string(self, "boot")))
+                p->cold_start_usec = now_usec();
+        if (json_add_uint(beat, "usec", clock_usec(CLOCK_REALTIME)) < 0 ||
+            json_add_string(beat, "boot", json_get_string(self, "boot")) < 0 ||
+            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 ||
+            ((!is_behind || is_behind(c)) && json_add_bool01(beat, "behind", true) < 0) || !heard)
+                return error_oom(err);
+        p->is_hearing = job_beats_exchange(j, &p->fd, beat, heard);
+        p->may_have_missed |= p->is_hearing != was_hearing;
+        json_object_object_foreach (heard, node, theirs)
+                if (hear(p, node, theirs) < 0)
+                        return error_oom(err);
+        /* A storaged that starts learns from the files who the manager is. */
+        if (was_hearing && p->is_hearing && can_all_hear(c, p) &&
+            json_get_bool(json_get(p->files, c->node), "manager", false) == (p->manager_usec > 0))
+                return 0;
+        return json_add_bool01(beat, "hears", p->is_hearing) < 0
+                       ? error_oom(err)
+                       : job_record_write(j, RECORD_HA_BEAT, c->node, beat, NULL, err);
+}
+
+static int open_presence(Core *c)
+{
+        if (c->ha)
+                return 0;
+        c->ha = calloc(1, sizeof(*c->ha));
+        if (c->ha)
+                c->ha->fd = -EBADF;
+        if (c->ha && (c->ha->beats = json_object_new_object()) && (c->ha->files = json_object_new_object()) &&
+            (c->ha->seen = json_object_new_object()) && (c->ha->times = json_object_new_object()))
+                return 0;
+        ha_presence_close(c);
+        return -ENOMEM;
+}
+
+/* They would stop every failover until they expire. A node that never had a sign of life runs an older release. */
+static int break_locks_of_silent(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = 0;
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && get_beat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
+                    strlist_adds(&silent, m->name) < 0)
+                        return error_oom(err);
+        for (size_t i = 0; r >= 0 && i < silent.n; i++)
+                r = job_locks_break_hung(j, silent.items[i], err);
+        return r;
+}
+
+static int note_members(Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        const uint64_t read_usec = clock_usec(CLOCK_REALTIME) - (now_usec() - c->ha->read_usec);
+
+        for (const Member *m = members; m < members + n; m++)
+                if (m->is_online && note_time(c->ha, m->name, "member", read_usec) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static int beat(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        uint64_t began;
+        int r;
+
+        (void) data;
+        if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
+                if (!c->ha)
+                        return 0;
+                ha_presence_close(c);
+                membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
+                duty_want(c, &ha_manager_duty, 0); /* it ends its tasks */
+                return 0;
+        }
+        if (open_presence(c) < 0)
+                return error_oom(err);
+        if (!membership_is_majority(c->members))
+                return 0;
+        duty_want(c, &ha_presence_duty, BEAT_USEC);
+        began = now_usec();
+        r = (get_beat(c, c->node) ? 0 : read_beats(j, c->ha, err)) ?: give_beat(j, c->ha, err) ?: read_beats(j, c->ha, err);
+        if (r < 0)
+                return r;
+        c->ha->read_usec = began;
+        if (note_members(c) < 0)
+                return error_oom(err);
+        if (c->ha->may_have_missed)
+                c->ha->members_usec = now_usec();
+        c->ha->may_have_missed = false;
+        c->ha->was_out = !membership_is_majority(c->members);
+        read_fenced(j, c->ha);
+        elect(c);
+        return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        if (c->is_stopping || (!c->ha && !ha_is_used(c)))
+                return;
+        if (c->ha && e->trigger == DUTY_ON_MEMBERS) {
+                c->ha->was_out |= !membership_is_majority(c->members);
+                c->ha->members_usec = now_usec();
+                elect(c);
+        }
+        duty_want(c, &ha_presence_duty, 0);
+}
+
+const Duty ha_presence_duty = {
+        .name = "ha",
+        .id = "presence",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("ha/resources.cfg"),
+        .on_event = on_event,
+        .run = beat,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = BEAT_USEC,
+        .failure = "HA: can't give a sign of life",
+        .is_vital = true,
+};

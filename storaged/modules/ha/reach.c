@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The state of a storage only raises the suspicion: guests keep working while a lock daemon is down, and stay cut off
+ * after sanlock has lost its lease. So their disks are read until both the storage and the disks are back.
+ */
+#include "modules/ha/reach.h"
+
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/storage/storage.h"
+#include "modules/guest/agent.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/resident.h"
+#include "wire/json-rows.h"
+
+#define STATUS_AGE_USEC (30 * USEC_PER_SEC)
+
+/* What has become of a guest's storages. */
+typedef struct Loss {
+        bool has_any;
+        bool has_devices;       /* their volumes can't be released meanwhile */
+        bool has_silent_server; /* to which QEMU itself may be connected */
+} Loss;
+
+static void add_loss(Core *c, const char *storage, Loss *loss)
+{
+        const StorageConfig *s = core_find_usable(c, storage, NULL);
+        enum storage_state state = s && s->is_shared ? storage_get_status(c, s)->state : STORAGE_UNKNOWN;
+
+        if (state == STORAGE_UNKNOWN || state == STORAGE_ACTIVE)
+                return;
+        loss->has_any = true;
+        if (storage_config_get(s, "path"))
+                return;
+        loss->has_devices = true;
+        loss->has_silent_server |= state == STORAGE_UNRESPONSIVE && !storage_get_volume_group(s);
+}
+
+static void on_refreshed(void *userdata)
+{
+        (void) userdata; /* a new state wakes the agent */
+}
+
+/* The manager relies on the other nodes' states, too, and nobody else may be asking for them. */
+static Loss refresh_storages(Core *c)
+{
+        Loss loss = { 0 };
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = core_find_usable(c, c->config->storages[i]->id, NULL);
+                const StorageStatus *status = s && s->is_shared ? storage_get_status(c, s) : NULL;
+
+                if (!status)
+                        continue;
+                add_loss(c, s->id, &loss);
+                if (status->state != STORAGE_UNRESPONSIVE && status->checked_usec + STATUS_AGE_USEC < now_usec())
+                        storage_refresh(c, s, on_refreshed, NULL);
+        }
+        return loss;
+}
+
+static enum ha_reach judge(json_object *reading, const Loss *loss)
+{
+        if (json_get(reading, "reader") || (loss->has_silent_server && json_get_bool(reading, "remote", false)))
+                return HA_REACH_STUCK;
+        if (json_get_bool(reading, "fails", false))
+                return loss->has_devices ? HA_REACH_STUCK : HA_REACH_FAILS;
+        return HA_REACH_OK;
+}
+
+static json_object *find_reading(const HaAgent *a, pid_t pid)
+{
+        JSON_EACH (reading, a->readings)
+                if (json_get_int(reading, "pid", 0) == pid)
+                        return reading;
+        return NULL;
+}
+
+static int read_disks(Job *j, HaAgent *a, const Loss *loss, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
+        json_object *pids = json_ensure(args, "pids", json_object_new_array);
+        int n = a->readings ? json_add(args, "before", json_object_get(a->readings)) : 0;
+        const Resident *r;
+
+        LIST_FOREACH (r, &a->residents, entry)
+                if (n >= 0 && r->is_managed && r->pid > 0)
+                        n = json_push(pids, json_object_new_int(r->pid));
+        n = n < 0 ? error_oom(err) : job_agent(j, AGENT_QEMU, "reach", NULL, args, &answer, err);
+        if (n < 0)
+                return n;
+        json_object_put(a->readings);
+        a->readings = TAKE(answer);
+        a->has_other_guests = false;
+        for (size_t i = json_count_rows(pids); i < json_count_rows(a->readings); i++)
+                a->has_other_guests |= judge(json_get_row(a->readings, i), loss) == HA_REACH_OK;
+        return 0;
+}
+
+/* The disks of all guests are read at once, when the first needs that. */
+static int examine(Job *j, const char *id, const Loss *all, bool *has_read, struct storaged_error *err)
+{
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        Core *c = job_get_core(j);
+        int n = job_ha_profile_read(j, id, &profile, err);
+        Resident *r = resident_find(c, id);
+        Loss loss = { 0 };
+
+        VEC_EACH (storage, &profile.storages)
+                add_loss(c, *storage, &loss);
+        if (n < 0 || !r || (!loss.has_any && !r->has_lost_storage))
+                return n;
+        n = *has_read ? 0 : read_disks(j, c->ha_agent, all, err);
+        *has_read = true;
+        r = resident_find(c, id);
+        if (n < 0 || !r)
+                return n;
+        r->reach = judge(find_reading(c->ha_agent, r->pid), &loss);
+        r->has_lost_storage = loss.has_any || r->reach != HA_REACH_OK;
+        duty_want(c, &ha_agent_duty, 0);
+        return 0;
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        Core *c = job_get_core(j);
+        const Loss loss = refresh_storages(c);
+        bool has_read = false;
+        Resident *r;
+        int n = 0;
+
+        (void) data;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                if (r->pid > 0 && (loss.has_any || r->has_lost_storage) && strlist_adds(&ids, r->guest.id) < 0)
+                        return error_oom(err);
+        for (size_t i = 0; n >= 0 && i < ids.n; i++)
+                n = examine(j, ids.items[i], &loss, &has_read, err);
+        if (n < 0) /* an old finding must not kill a guest */
+                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                        r->reach = HA_REACH_OK;
+        return n;
+}
+
+const Duty ha_reach_duty = {
+        .name = "ha",
+        .id = "reach",
+        .run = run,
+        .failure = "HA: can't tell whether the guests reach their disks",
+};

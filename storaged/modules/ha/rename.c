@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * An HA guest is its UUID, so HA follows `virsh domrename`: the resource keeps its id, and gets the new name as its
+ * `domain`. libvirt is not asked, because its hook may be waiting for this to start the guest.
+ */
+#include "modules/ha/resident.h"
+
+#include "base/log.h"
+#include "core/job/record.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/ha/admin.h"
+#include "wire/domain-xml.h"
+
+static bool has_uuid(const Core *c, const char *name, const char *uuid)
+{
+        const HaUuid found = ha_uuid_read_local(c, name);
+
+        return str_eq(found.text, uuid);
+}
+
+/* The definition that this node and the cluster last agreed on, or NULL. The caller frees it. */
+static char *read_agreed(const Resident *r)
+{
+        char *xml = NULL;
+
+        if (resident_is_domain(r) && r->is_owner && !resident_is_alive(r))
+                (void) record_load_text(&r->core->paths, RECORD_HA_SYNCED, r->guest.id, &xml, NULL);
+        return xml;
+}
+
+char *resident_find_new_name(const Resident *r)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(freep) char *agreed = read_agreed(r);
+        char uuid[DOMAIN_UUID_SIZE];
+
+        domain_xml_read_uuid(agreed, uuid);
+        if (!uuid[0] || has_uuid(r->core, r->guest.name, uuid))
+                return NULL;
+        (void) domain_list_names(r->core, "etc", &names, NULL);
+        VEC_EACH (name, &names)
+                if (has_uuid(r->core, *name, uuid))
+                        return strdup(*name);
+        return NULL;
+}
+
+/* `xml` with the name that `model` has, or NULL. The caller frees it. */
+static char *copy_with_name(const char *xml, const char *model)
+{
+        const char *old = strstr(xml, "<name>"), *rest = strstr(old ?: "", "</name>");
+        const char *name = strstr(model ?: "", "<name>"), *end = strstr(name ?: "", "</name>");
+        char *renamed = NULL;
+
+        if (rest && end)
+                (void) str_printf(&renamed, "%.*s%.*s%s", (int) (old - xml), xml, (int) (end - name), name, rest);
+        return renamed;
+}
+
+/* Changes only the name in the cluster's definition: that may have newer disks than this node's. */
+static int rename_definition(Job *j, const Resident *r, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *local = domain_read_file(r->core, "etc", name), *agreed = read_agreed(r);
+        AUTO(freep) char *published = NULL, *renamed = NULL;
+        int n = job_ha_definition_read(j, r->guest.id, &published, err);
+
+        if (n < 0 || !published)
+                return n;
+        renamed = copy_with_name(published, local);
+        if (!renamed)
+                return error_set(err, -EAGAIN, "guest %s is no longer defined", name);
+        n = job_ha_definition_write(j, r->guest.id, renamed, err);
+        if (n < 0 || !str_eq(agreed, published))
+                return n;
+        return record_store_text(&r->core->paths, RECORD_HA_SYNCED, r->guest.id, renamed, NULL, err);
+}
+
+int job_resident_follow_rename(Job *j, Resident *r, struct storaged_error *err)
+{
+        AUTO(freep) char *name = resident_find_new_name(r);
+        int n;
+
+        if (!name)
+                return 0;
+        /* All nodes go by the name in the definition. It comes last, so that an interrupted rename is repeated. */
+        n = job_ha_set_domain(j, r->guest.id, name, err);
+        if (n >= 0)
+                n = rename_definition(j, r, name, err);
+        if (n < 0) {
+                (void) str_set(&r->sync_error, err->text); /* for doctor */
+                return n;
+        }
+        log_info("%s: its domain was renamed from '%s' to '%s'", r->guest.id, r->guest.name, name);
+        return str_set(&r->guest.name, name) < 0 ? error_oom(err) : 0;
+}

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What libvirt, systemd and their users ask of the agent. */
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/ha-state/gate.h"
+#include "modules/ha/admin.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/presence.h"
+#include "modules/ha/resident.h"
+#include "modules/migration/migration.h"
+
+#define SERVICE ".service"
+#define AGENT_WAIT_USEC (5 * USEC_PER_SEC)
+#define POLL_USEC (100 * USEC_PER_MSEC)
+
+/* By the name that job_ha_gate() takes. Borrowed, or NULL. */
+static Resident *find(const Core *c, const char *name)
+{
+        Resident *r = resident_find(c, name);
+
+        if (!r && c->ha_agent)
+                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                        if (resident_is_domain(r) && str_eq(r->guest.name, name))
+                                break;
+        return r;
+}
+
+static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Resident *r = find(c, name);
+        int n;
+
+        if (!r)
+                return job_ha_gate(j, name, entry, err);
+        r->n_at_gate++;
+        if (entry == HA_ENTRY_MANUAL && c->ha_agent->is_on_standby) /* the agent has to arm the watchdog */
+                duty_want(c, &ha_agent_duty, 0);
+        n = job_ha_gate(j, name, entry, err);
+        r->n_at_gate--;
+        if (n < 0) /* the agent has just passed the gate itself */
+                r->refusal = -EAGAIN;
+        r->is_stale = r->is_admitted = true;
+        if (!r->is_busy) /* else the end of its job wakes the agent */
+                duty_want(c, &ha_agent_duty, 0);
+        if (n >= 0 && r->is_managed && !resident_has_namesake(r) && c->ha_agent->is_stopping)
+                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
+                                 c->node);
+        if (n >= 0 && entry != HA_ENTRY_INCOMING && r->is_managed && resident_is_domain(r) &&
+            !resident_has_namesake(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s))
+                return error_set(err, -EPERM,
+                                 "%s is an HA resource, and its disks may be outdated: see ha-manager status",
+                                 r->guest.id);
+        if (n >= 0 && entry == HA_ENTRY_MANUAL && r->is_managed)
+                manual_start_note(r);
+        return n;
+}
+
+static enum ha_entry choose_entry(Core *c, const char *name)
+{
+        const Resident *r = find(c, name);
+
+        if (migration_get_role(c, name) == MIGRATION_TARGET)
+                return HA_ENTRY_INCOMING;
+        return r && r->is_busy && r->step == HA_STEP_START ? HA_ENTRY_START : HA_ENTRY_MANUAL;
+}
+
+/* Right after storaged's start, the agent does not know its guests yet, and could not follow a manual start. */
+static int await_agent(Job *j, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
+        Core *c = job_get_core(j);
+        int r = 0;
+
+        while (r >= 0 && now_usec() < end_usec && ha_is_used(c) && membership_is_quorate(c->members) &&
+               !(c->ha_agent && c->ha_agent->has_answers))
+                r = job_sleep(j, POLL_USEC, err);
+        return r;
+}
+
+/* The resource whose domain has just been renamed to `name`, or from it. Borrowed, or NULL. */
+static Resident *find_renamed(const Core *c, const char *name)
+{
+        const HaUuid uuid = ha_uuid_read_local(c, name);
+        Resident *r;
+
+        if (!c->ha_agent)
+                return NULL;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                const bool has_name = str_eq(r->guest.name, name);
+                const bool is_suspect = has_name || !r->uuid.text[0] || str_eq(r->uuid.text, uuid.text);
+                AUTO(freep) char *new_name = is_suspect ? resident_find_new_name(r) : NULL;
+
+                if (new_name && (has_name || str_eq(new_name, name)))
+                        return r;
+        }
+        return NULL;
+}
+
+/* The gate goes by names, so a start right after `virsh domrename` waits until the agent has followed. */
+static int await_rename(Job *j, const char *name, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
+        Resident *r;
+        int n = 0;
+
+        while (n >= 0 && (r = find_renamed(job_get_core(j), name))) {
+                if (now_usec() > end_usec)
+                        return error_set(err, -EAGAIN, "HA has not followed the new name of %s yet: see `pvesm doctor`",
+                                         r->guest.id);
+                r->is_stale = true;
+                duty_want(r->core, &ha_agent_duty, 0);
+                n = job_sleep(j, POLL_USEC, err);
+        }
+        return n;
+}
+
+bool ha_agent_is_starting(Core *c, const char *name)
+{
+        return choose_entry(c, name) == HA_ENTRY_START;
+}
+
+int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r = await_agent(j, err);
+
+        if (r >= 0)
+                r = await_rename(j, name, err);
+        if (r < 0)
+                return r;
+        /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
+        r = admit(j, name, choose_entry(c, name), err);
+        if (r >= 0 || r == -EPERM)
+                return r;
+        /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
+        return !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers && !find(c, name)) ? job_check_stop(j, err)
+                                                                                             : r;
+}
+
+void ha_agent_note_refusal(const Core *c, const char *name, int code)
+{
+        Resident *r = find(c, name);
+
+        if (r && r->refusal == 0)
+                r->refusal = code;
+}
+
+static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return name ? job_ha_admit_domain(j, name, err) : error_oom(err);
+}
+
+/* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */
+static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *id = NULL, *other = NULL;
+        int r = name ? str_printf(&id, "unit:%s", (char *) name) : -ENOMEM;
+
+        (void) ret;
+        if (r >= 0)
+                r = str_ends_with(id, SERVICE) ? str_printf(&other, "%.*s", (int) (strlen(id) - strlen(SERVICE)), id)
+                                               : str_printf(&other, "%s" SERVICE, id);
+        return r < 0 ? error_oom(err) : admit(j, id, HA_ENTRY_START, err) ?: admit(j, other, HA_ENTRY_START, err);
+}
+
+void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata)
+{
+        job_begin(c,
+                  &(JobSpec) { .name = "hagate",
+                               .id = name,
+                               .run = type == HA_TYPE_UNIT ? admit_unit : admit_domain,
+                               .data = strdup(name),
+                               .free_data = free },
+                  fn, userdata);
+}
+
+/* --- migrations */
+
+static int has_guest(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+
+        return r < 0 ? r : i != HA_NONE && ha_store_is_managed(&s, i);
+}
+
+static int request_migration(Job *j, const char *name, const char *target, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        AUTO_JSON *answer = NULL;
+        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+
+        if (r < 0)
+                return r;
+        if (i == HA_NONE)
+                return error_set(err, -EAGAIN, "guest %s is no longer an HA resource: try again", name);
+        job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);
+        return job_ha_move(j, s.policy.resources[i].section->id, target, true, &answer, err);
+}
+
+static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* a full disk must not keep the guest paused */
+        int n = admit(j, name, HA_ENTRY_INCOMING, err);
+        const Resident *r = find(job_get_core(j), name);
+        AUTO(freep) char *id = n >= 0 && r && r->is_managed && !resident_has_namesake(r) ? strdup(r->guest.id) : NULL;
+
+        if (id)
+                (void) job_definition_note_arrival(j, id, &ignored);
+        return n;
+}
+
+void ha_agent_open(void)
+{
+        static const GuestManager manager = { has_guest, request_migration, admit_arrival };
+
+        migration_set_manager(&manager);
+        ha_presence_open(ha_agent_is_behind);
+}

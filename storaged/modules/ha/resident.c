@@ -1,0 +1,903 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A job that fails is repeated after a pause, and has answered nothing. A step that fails is an answer: the job
+ * succeeds, and the manager decides about another try.
+ */
+#include "modules/ha/resident.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <sys/param.h>
+#include <sys/syscall.h>
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "base/timer.h"
+#include "core/nodes/guard-client.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/ha-state/gate.h"
+#include "modules/ha/admin.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/disks.h"
+#include "modules/ha/fitness.h"
+#include "modules/migration/migration.h"
+
+#define RETRY_USEC (2 * USEC_PER_SEC)
+#define POLL_USEC (100 * USEC_PER_MSEC)
+#define FIRMWARE_POLL_USEC USEC_PER_SEC /* a boot writes hundreds of times */
+#define WATCH_USEC USEC_PER_SEC
+#define STOP_TIMEOUT_S 60
+#define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
+#define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
+#define BLOCKED_USEC (30 * USEC_PER_SEC)   /* then another node gets its turn */
+#define RESTORE_USEC (3600 * USEC_PER_SEC) /* a script may copy its disks meanwhile */
+#define KILL_WAIT_USEC (20 * USEC_PER_SEC)
+
+Resident *resident_find(const Core *c, const char *id)
+{
+        return c->ha_agent ? strmap_get(&c->ha_agent->by_id, id) : NULL;
+}
+
+const char *resident_find_other_id(const Core *c, const char *guest)
+{
+        const Resident *r;
+
+        if (!c->ha_agent || !guest)
+                return NULL;
+        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+                const char *id = str_skip(r->guest.id, "vm:");
+
+                if (str_eq(id, guest))
+                        return r->guest.name;
+                if (id && str_eq(r->guest.name, guest))
+                        return id;
+        }
+        return NULL;
+}
+
+Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource)
+{
+        Resident *r = calloc(1, sizeof(*r));
+
+        if (!r || ha_guest_set(&r->guest, resource) < 0) {
+                free(r);
+                return NULL;
+        }
+        r->core = c;
+        r->is_stale = true;
+        LIST_INSERT_HEAD(&a->residents, r, entry);
+        strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
+        return r;
+}
+
+void resident_free(HaAgent *a, Resident *r)
+{
+        LIST_REMOVE(r, entry);
+        strmap_remove(&a->by_id, &r->by_id);
+        (void) sd_event_source_disable_unref(r->end);
+        ha_guest_deinit(&r->guest);
+        free(r->target);
+        free(r->error);
+        free(r->logged);
+        free(r->unfit);
+        free(r->sync_error);
+        free(r->firmware_error);
+        strlist_deinit(&r->firmware);
+        (void) sd_event_source_disable_unref(r->firmware_timer);
+        free(r);
+}
+
+bool resident_is_domain(const Resident *r)
+{
+        return r->guest.runner == &ha_domain_runner;
+}
+
+bool resident_has_namesake(const Resident *r)
+{
+        return r->identity == HA_IDENTITY_NAMESAKE;
+}
+
+static bool is_libvirt_silent(const Resident *r)
+{
+        return resident_is_domain(r) && r->core->ha_agent->libvirt.code == -ETIMEDOUT;
+}
+
+static bool differs(FsSeen now, const FsSeen *before)
+{
+        return now.inode != 0 && memcmp(&now, before, sizeof(now)) != 0;
+}
+
+static bool has_changed(const Resident *r)
+{
+        return differs(ha_domain_look(r->core, r->guest.name), &r->synced);
+}
+
+/* As after libvirtd was down when the guest was given to this node. */
+static bool lacks_definition(const Resident *r)
+{
+        return !r->is_defined && r->pid == 0 && r->record.state == HA_STATE_STOPPED &&
+               now_usec() > r->sync_usec + DEFINE_AGAIN_USEC;
+}
+
+bool resident_needs_sync(const Resident *r)
+{
+        if (resident_has_namesake(r) || is_libvirt_silent(r))
+                return false;
+        if (!resident_is_domain(r))
+                return r->is_owner && r->is_managed && r->has_new_config;
+        return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
+               r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
+               (has_changed(r) || lacks_definition(r) ||
+                (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
+               migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
+}
+
+bool resident_is_unpublished(const Resident *r)
+{
+        return resident_is_domain(r) && r->is_owner && r->is_managed && r->pid > 0 && !r->is_migrating &&
+               differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled);
+}
+
+/* --- its UEFI variables and TPM state */
+
+static uint64_t look_at_firmware(const Resident *r)
+{
+        uint64_t sum = r->firmware.n; /* so that missing files differ from unknown ones */
+
+        for (size_t i = 0; i < r->firmware.n; i++) {
+                FsSeen seen;
+
+                sum += fs_look(r->firmware.items[i], &seen) < 0 ? 0 : seen.inode + seen.mtime_ns;
+        }
+        return sum;
+}
+
+/* While it migrates, the record may pass to the target at any time. */
+static bool may_save_firmware(const Resident *r)
+{
+        return resident_is_domain(r) && r->is_owner && r->is_managed && r->record.state != HA_STATE_MIGRATE &&
+               r->record.state != HA_STATE_FENCE;
+}
+
+bool resident_has_new_firmware(const Resident *r)
+{
+        return may_save_firmware(r) && (r->is_firmware_due || look_at_firmware(r) != r->firmware_seen) &&
+               now_usec() >= r->firmware_retry_usec;
+}
+
+static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *resident)
+{
+        Resident *r = resident;
+
+        (void) timer, (void) usec;
+        if (!r->is_busy && resident_has_new_firmware(r))
+                duty_want(r->core, &ha_agent_duty, 0);
+        if (r->is_owner && (r->firmware.n > 0 || r->is_firmware_due))
+                timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
+        return 0;
+}
+
+/* A failure is logged, and is no reason to keep the guest down on this node. */
+static int save_firmware(Job *j, Resident *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
+        const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+        const uint64_t seen = look_at_firmware(r);
+        StrList old = r->firmware;
+        int n;
+
+        if (!may_save_firmware(r))
+                return 0;
+        n = uuid.text[0] ? job_definition_publish_firmware(j, r->guest.id, uuid.text, &paths, err) : 0;
+        if (n < 0 && n != -EAGAIN && !r->is_firmware_due)
+                log_warning("%s: can't copy its UEFI variables and TPM state to the cluster: %s", r->guest.id,
+                            err->text);
+        if (n != -EAGAIN)
+                (void) str_set(&r->firmware_error, n < 0 ? err->text : NULL);
+        r->is_firmware_due = n < 0;
+        r->firmware_retry_usec = now_usec() + FIRMWARE_POLL_USEC / 2;
+        r->firmware_seen = seen;
+        r->firmware = paths;
+        paths = old;
+        timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
+        return n;
+}
+
+/* --- its process */
+
+static int on_end(sd_event_source *source, int fd, uint32_t events, void *userdata)
+{
+        Resident *r = userdata;
+
+        (void) fd, (void) events;
+        r->is_stale = true;
+        duty_want(r->core, &ha_agent_duty, 0);
+        return sd_event_source_set_enabled(source, SD_EVENT_OFF);
+}
+
+bool resident_is_alive(const Resident *r)
+{
+        return r->end && poll(&(struct pollfd) { sd_event_source_get_io_fd(r->end), POLLIN }, 1, 0) == 0;
+}
+
+void resident_kill(const Resident *r)
+{
+        if (r->end)
+                (void) syscall(SYS_pidfd_send_signal, sd_event_source_get_io_fd(r->end), SIGKILL, NULL, 0);
+}
+
+static int track(Resident *r, pid_t pid, struct storaged_error *err)
+{
+        AUTO(closep) int fd = pid > 0 ? (int) syscall(SYS_pidfd_open, pid, 0) : -EBADF;
+        int n = fd >= 0 || pid <= 0 || errno == ESRCH ? 0 : -errno;
+
+        r->end = sd_event_source_disable_unref(r->end);
+        r->pid = 0;
+        r->reach = HA_REACH_OK;
+        r->has_lost_storage = false;
+        if (fd >= 0)
+                n = sd_event_add_io(r->core->event, &r->end, fd, EPOLLIN, on_end, r);
+        if (n < 0)
+                return error_set(err, n, "can't watch process %d of %s: %s", pid, r->guest.id, strerror(-n));
+        if (fd < 0)
+                return 0;
+        (void) sd_event_source_set_io_fd_own(r->end, true);
+        (void) TAKE_FD(fd);
+        r->pid = pid;
+        r->n_unfit_starts = 0;
+        /* A guest that an earlier storaged has reported as running has not just started. */
+        r->started_usec = !r->is_known && r->outcome == HA_OUTCOME_RUNNING ? 0 : now_usec();
+        return 0;
+}
+
+/* A start that has passed the gate since the search began must stay known to the guard. */
+static int tell_guard(Job *j, const Resident *r, const HaSighting *seen, struct storaged_error *err)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+        const char *cgroup = seen->cgroup[0] ? seen->cgroup : NULL;
+        const GuardGuest *known = NULL;
+        int n = r->is_managed ? guard_state_read(r->core->paths.root, &guard, err) : 0;
+
+        if (n < 0 || !r->is_managed)
+                return n;
+        VEC_EACH (g, &guard.guests)
+                if (str_eq(g->id, r->guest.id))
+                        known = g;
+        if (r->pid == 0)
+                return known && !r->is_starting && !r->is_admitted && r->n_at_gate == 0
+                               ? job_guard_forget(j, r->guest.id, err)
+                               : 0;
+        if (known && !known->is_starting && (cgroup ? str_eq(known->cgroup, cgroup) : known->pid == r->pid))
+                return 0;
+        return job_guard_name(j, r->guest.id, cgroup ? 0 : r->pid, cgroup, err);
+}
+
+/* It may reach the disk through a link or a pool. Only libvirt can tell, which the gate can't ask from its hook. */
+static bool writes_to_guest(Job *j, const Resident *r)
+{
+        AUTO(strlist_deinit) StrList shared = STRLIST_INIT, written = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order asks again */
+
+        if (job_ha_list_shared_volumes(j, r->guest.id, &shared, &ignored) < 0 ||
+            r->guest.runner->list_volumes(j, &r->guest, &written, NULL, &ignored) < 0)
+                return false;
+        for (size_t i = 0; i < written.n; i++)
+                if (strlist_has(&shared, written.items[i]))
+                        return true;
+        return false;
+}
+
+/* A guest that is known must be found even while the cluster directory is down, so that it can be stopped. */
+static int identify(Job *j, Resident *r, struct storaged_error *err)
+{
+        const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n = job_ha_identify(j, r->guest.id, r->guest.name, r->is_owner ? &r->record : NULL, &why);
+
+        if (n < 0)
+                return str_eq(uuid.text, r->uuid.text) ? 0 : error_set(err, n, "%s", why.text);
+        if (n == HA_IDENTITY_NAMESAKE && writes_to_guest(j, r))
+                n = HA_IDENTITY_COPY;
+        r->uuid = uuid;
+        r->identity = (enum ha_identity) n;
+        if (resident_has_namesake(r))
+                definition_forget(r->core, r->guest.id);
+        return 0;
+}
+
+/* A guarded guest can't be starting unless the gate has named it to the guard. */
+static bool may_be_starting(const Resident *r)
+{
+        AUTO(guard_state_deinit) GuardState guard = { 0 };
+
+        if (!r->record.is_guarded || guard_state_read(r->core->paths.root, &guard, NULL) < 0)
+                return true;
+        VEC_EACH (g, &guard.guests)
+                if (str_eq(g->id, r->guest.id) && g->is_starting)
+                        return true;
+        return r->n_at_gate > 0;
+}
+
+/* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
+static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
+{
+        int n = job_resident_follow_rename(j, r, err);
+
+        if (n < 0)
+                return n;
+        is_thorough &= !is_libvirt_silent(r) || may_be_starting(r);
+        n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
+        if (n >= 0 && resident_is_domain(r))
+                n = identify(j, r, err);
+        if (n >= 0 && resident_has_namesake(r)) {
+                *seen = (HaSighting) { 0 };
+                r->is_starting = r->is_defined = false;
+                return track(r, 0, err) ?: tell_guard(j, r, seen, err);
+        }
+        if (n >= 0 && (!resident_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
+                n = track(r, seen->pid, err);
+        if (n < 0)
+                return n;
+        r->guest.memory = seen->memory;
+        r->is_starting = r->pid == 0 && (seen->is_starting || seen->pid > 0);
+        if (resident_is_domain(r))
+                r->is_defined = ha_domain_look(r->core, r->guest.name).inode != 0;
+        return is_thorough || r->pid > 0 ? tell_guard(j, r, seen, err) : 0;
+}
+
+static int refresh(Job *j, Resident *r, struct storaged_error *err)
+{
+        return find(j, r, true, &(HaSighting) { 0 }, err);
+}
+
+static int wait_for_end(Job *j, const Resident *r, uint64_t deadline, struct storaged_error *err)
+{
+        int n = 0;
+
+        while (n >= 0 && resident_is_alive(r) && now_usec() < deadline)
+                n = job_sleep(j, POLL_USEC, err);
+        return n;
+}
+
+/* --- steps */
+
+static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_error *why)
+{
+        r->answered = r->record.order;
+        r->outcome = outcome;
+        r->ran_usec = 0;
+        if (outcome == HA_OUTCOME_RUNNING && r->step == HA_STEP_REPORT && r->record.failed_moves > 0)
+                return 0; /* the status still needs the reason of that failure */
+        free(r->error);
+        r->error = why ? strdup(why->text) : NULL;
+        if (why)
+                log_warning("%s: %s", r->guest.id, why->text);
+        return 0;
+}
+
+static int synchronize(Job *j, Resident *r, struct storaged_error *err)
+{
+        FsSeen before = ha_domain_look(r->core, r->guest.name), live = ha_domain_look_live(r->core, r->guest.name);
+        int n = job_resident_follow_rename(j, r, err);
+
+        if (n < 0)
+                return n;
+        if (resident_has_namesake(r))
+                return error_set(err, -EEXIST,
+                                 "node '%s' has another domain named '%s': rename it with virsh domrename",
+                                 r->core->node, r->guest.name);
+        if (is_libvirt_silent(r))
+                return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
+        /* libvirt refuses the cluster's definition while another UUID has its name. */
+        if (r->identity == HA_IDENTITY_COPY && r->record.is_guarded && r->pid == 0) {
+                n = r->guest.runner->undefine(j, &r->guest, err);
+                if (n < 0)
+                        return n;
+                r->identity = HA_IDENTITY_UNKNOWN;
+        }
+        n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
+        r->sync_usec = now_usec();
+        if (n < 0)
+                return n;
+        free(TAKE(r->sync_error));
+        r->synced = before;
+        r->profiled = live;
+        r->has_new_config = false;
+        r->lacks_history = resident_is_domain(r) && job_domain_lacks_history(j, r->guest.name, r->uuid.text);
+        n = save_firmware(j, r, err);
+        return r->record.is_guarded || n == -EFBIG || n == -ENOSPC ? job_check_stop(j, err) : n;
+}
+
+static int clean_up(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        /* The next owner asks for what is still held here. */
+        if (r->pid == 0 && !r->is_starting && r->guest.runner->clean_up &&
+            r->guest.runner->clean_up(j, &r->guest, &why) < 0)
+                log_warning("%s: %s", r->guest.id, why.text);
+        return job_check_stop(j, err);
+}
+
+/* A guest that can't run here leaves all the same. */
+static int check_history(const Resident *r, struct storaged_error *err)
+{
+        if (r->lacks_history && (r->record.is_commanded || r->record.is_evacuating) && r->reach == HA_REACH_OK)
+                return error_set(err, -EFBIG,
+                                 "it would lose its snapshots and checkpoints, for which the cluster directory has no "
+                                 "room: delete some");
+        return 0;
+}
+
+/* The next node must get the last state of the guest, which may have changed while it shut down. */
+static int hand_over(Job *j, Resident *r, struct storaged_error *err)
+{
+        if (!resident_is_domain(r))
+                return 0;
+        if (domain_has_managed_save(r->core, r->guest.name))
+                return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+        return (r->step == HA_STEP_STOP && has_changed(r) ? synchronize(j, r, err) : 0) ?: save_firmware(j, r, err) ?: check_history(r, err);
+}
+
+static int answer_stopped(Job *j, Resident *r)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (r->record.state == HA_STATE_RELOCATE && hand_over(j, r, &why) < 0)
+                return answer(r, HA_OUTCOME_FAILED, &why);
+        return answer(r, HA_OUTCOME_STOPPED, NULL);
+}
+
+static int report(Job *j, Resident *r, struct storaged_error *err)
+{
+        bool is_moving = r->record.state == HA_STATE_MIGRATE || r->record.state == HA_STATE_RELOCATE;
+        bool is_optional = r->record.is_guarded;
+        int n = 0;
+
+        /* Once the cluster has the definition, a libvirtd that is down must not keep the guest here. */
+        if (!is_moving || resident_needs_sync(r))
+                n = synchronize(j, r, err);
+        if (n < 0 && (!is_optional || n == -ECANCELED))
+                return n;
+        n = find(j, r, false, &(HaSighting) { 0 }, err);
+        if (n < 0)
+                return n;
+        if (r->pid == 0 || (r->record.state == HA_STATE_STOPPED && manual_start_is_pending(r)))
+                return answer_stopped(j, r);
+        if (r->record.state == HA_STATE_REQUEST_STOP) /* it was started meanwhile, so stop() has to answer */
+                return 0;
+        return answer(r, HA_OUTCOME_RUNNING, NULL);
+}
+
+/* The leases alone would miss it: one follows a pivot even if the definition can't. */
+static int check_recovery(Job *j, Resident *r, const StrList *volumes, struct storaged_error *err)
+{
+        enum ha_disks_place place = HA_DISKS_ELSEWHERE;
+        int n = 0;
+
+        if (r->record.lost_s == 0)
+                n = job_ha_disks_check_not_moving(j, volumes, err);
+        if (n >= 0 && r->record.lost_s == 0 && r->guest.runner->check_recovery)
+                n = job_ha_disks_locate(j, volumes, &place, err);
+        if (n >= 0 && r->guest.runner->check_recovery)
+                n = r->guest.runner->check_recovery(j, &r->guest, &r->record, place >= HA_DISKS_ORPHANED, err);
+        r->is_held_back = n == -ENOTUNIQ;
+        r->checked_lost_s = n < 0 ? 0 : r->record.lost_s;
+        return n;
+}
+
+static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
+        const HaRunner *runner = r->guest.runner;
+
+        r->refusal = 0;
+        if (now_usec() < r->restore_usec) {
+                (void) error_set(why, -EBUSY,
+                                 "its memory was saved to a file: run virsh restore, or virsh start to boot it");
+                return HA_OUTCOME_BLOCKED;
+        }
+        if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
+                return domain_may_start_later(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
+        if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
+            job_ha_disks_check_unlocked(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
+                return HA_OUTCOME_BLOCKED;
+        /* It starts without these, but needs them to merge an overlay. */
+        if (job_ha_disks_take(j, &kept, &active, why) < 0)
+                job_log(j, "warning: %s", why->text);
+        r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
+        if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
+                return domain_may_start_later(r->refusal) || r->refusal == -EBUSY || r->refusal == -ENOTUNIQ ||
+                                       why->code == -ENOLCK
+                               ? HA_OUTCOME_BLOCKED
+                               : HA_OUTCOME_FAILED;
+        (void) error_set(why, -ESRCH, "it has ended right after its start");
+        return HA_OUTCOME_FAILED; /* unless it has a process */
+}
+
+/* A disk that is locked or busy holds up every node alike, and so does an image that may be newer. */
+static bool has_waited_too_long(Resident *r, const struct storaged_error *why)
+{
+        const bool is_general = why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY ||
+                                r->refusal == -EBUSY || r->refusal == -ENOTUNIQ;
+
+        r->blocked_usec = is_general ? 0 : r->blocked_usec ?: now_usec();
+        return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
+}
+
+static int start(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        enum ha_outcome failure = try_start(j, r, &why);
+        int n;
+
+        r->is_stale = r->is_admitted = false; /* the gate has asked for the search that follows */
+        n = job_check_stop(j, err) ?: refresh(j, r, err) ?: clean_up(j, r, err);
+        if (n < 0 || r->is_starting)
+                return n;
+        if (r->pid > 0)
+                return answer(r, HA_OUTCOME_RUNNING, NULL);
+        if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
+                job_ha_fitness_check(j, r);
+        /* It is not the guest's fault if storaged has refused it, or libvirt a definition that another node accepts. */
+        if (failure == HA_OUTCOME_FAILED ? !r->is_defined || r->refusal < 0 : has_waited_too_long(r, &why))
+                ha_fitness_note_failure(r, why.text);
+        job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
+                why.text);
+        return answer(r, failure, &why);
+}
+
+/* libvirt takes many seconds to end a process that is stopped, so the signal comes first. */
+static int kill_copy(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        resident_kill(r);
+        if (r->guest.runner->kill(j, &r->guest, &why) < 0)
+                job_log(j, "warning: %s", why.text);
+        return wait_for_end(j, r, now_usec() + KILL_WAIT_USEC, err);
+}
+
+/* A stop may take an hour. Meanwhile a command may give it another timeout, or take the guest out of HA. */
+static bool is_stop_wanted(Job *j, const Resident *r, unsigned *timeout_s)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE;
+
+        if (job_ha_store_load_one(j, r->guest.id, &s, &i, &(struct storaged_error) STORAGED_ERROR_INIT) < 0)
+                return true;
+        if (i != HA_NONE && s.records[i].stop_timeout_s >= 0)
+                *timeout_s = (unsigned) s.records[i].stop_timeout_s;
+        return r->core->ha_agent->is_stopping || (i != HA_NONE && !s.records[i].is_released);
+}
+
+/* 1: it runs on, because the stop is no longer wanted, or is for a move and the guest could not be asked. */
+static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_error *err)
+{
+        const uint64_t begun_usec = now_usec();
+        bool was_asked = false;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n = 0;
+
+        while (n >= 0 && resident_is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
+                const uint64_t next_usec = MIN(begun_usec + timeout_s * USEC_PER_SEC, now_usec() + ASK_AGAIN_USEC);
+
+                if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0)
+                        job_log(j, "warning: %s", why.text);
+                else
+                        was_asked = true;
+                n = wait_for_end(j, r, next_usec, err);
+                if (n >= 0 && resident_is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
+                        return 1;
+                if (n >= 0 && resident_needs_sync(r))
+                        (void) synchronize(j, r, &why); /* the next turn tries again */
+        }
+        if (n >= 0 && resident_is_alive(r) && !was_asked && timeout_s > 0 && r->record.state == HA_STATE_RELOCATE &&
+            !r->core->ha_agent->is_stopping)
+                return answer(r, HA_OUTCOME_FAILED, &why) ?: 1;
+        if (n >= 0 && resident_is_alive(r)) {
+                job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
+                n = kill_copy(j, r, err);
+        }
+        return n < 0 ? n : refresh(j, r, err) ?: clean_up(j, r, err);
+}
+
+static unsigned choose_stop_timeout(Job *j, const Resident *r)
+{
+        unsigned own_s;
+
+        if (r->record.stop_timeout_s >= 0)
+                return (unsigned) r->record.stop_timeout_s;
+        own_s = r->guest.runner->get_stop_timeout(j, &r->guest, r->core->ha_agent->is_stopping) ?: STOP_TIMEOUT_S;
+        return MIN(own_s, HA_STOP_TIMEOUT_MAX_S);
+}
+
+static int stop(Job *j, Resident *r, struct storaged_error *err)
+{
+        unsigned timeout_s = choose_stop_timeout(j, r);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int n;
+
+        /* The manager then asks for a report, and learns that the guest runs again. */
+        if (job_manual_start_is_newer_than_stop(j, r))
+                return answer(r, HA_OUTCOME_STOPPED, NULL);
+        if (r->reach != HA_REACH_OK) /* it could not shut down */
+                timeout_s = 0;
+        else if (r->record.state == HA_STATE_RELOCATE &&
+                 ((has_changed(r) && synchronize(j, r, &why) < 0) || check_history(r, &why) < 0))
+                return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
+        r->manual_start = MANUAL_START_NONE;
+        n = end_copy(j, r, timeout_s, err);
+        if (r->core->ha_agent->is_stopping && r->is_owner)
+                (void) hand_over(j, r, &why);
+        /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
+        if (n != 0 || r->is_starting || r->core->ha_agent->is_stopping)
+                return MIN(n, 0);
+        if (r->pid == 0)
+                return answer_stopped(j, r);
+        if (job_manual_start_is_newer_than_stop(j, r))
+                return answer(r, HA_OUTCOME_STOPPED, NULL);
+        (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->pid);
+        return answer(r, HA_OUTCOME_FAILED, &why);
+}
+
+/* Until the manager knows the new owner, it would not recover the guest from there. */
+static void on_taken(void *resident)
+{
+        Resident *r = resident;
+
+        r->moved_usec = r->moved_usec ?: now_usec();
+        (void) answer(r, HA_OUTCOME_MOVED, NULL);
+        duty_want(r->core, &ha_agent_duty, 0);
+}
+
+static int send_guest(Job *j, Resident *r, enum migration_outcome *ret, struct storaged_error *err)
+{
+        const MigrationRequest request = { .guest = r->guest.name,
+                                           .target = r->target,
+                                           .is_online = true,
+                                           .restores_snapshots = !r->lacks_history,
+                                           .on_taken = on_taken,
+                                           .userdata = r };
+        int n = job_migrate_guest(j, &request, ret, err);
+
+        job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
+        return n;
+}
+
+static int migrate(Job *j, Resident *r, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        enum migration_outcome outcome = MIGRATION_STAYED;
+        int n = 0, result = synchronize(j, r, &why);
+
+        if (result >= 0)
+                result = send_guest(j, r, &outcome, &why);
+        while (n >= 0 && resident_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
+                n = job_sleep(j, POLL_USEC, err);
+        if (n >= 0)
+                n = refresh(j, r, err);
+        if (n < 0 || outcome == MIGRATION_MOVED)
+                return n < 0 ? n : answer(r, HA_OUTCOME_MOVED, result < 0 ? &why : NULL);
+        job_log(j, "the migration has failed: %s", why.text);
+        if (outcome == MIGRATION_UNSETTLED && r->pid == 0)
+                return 0; /* the target may still resume it; the agent reports when its patience has ended */
+        return answer(r, r->pid > 0 ? HA_OUTCOME_FAILED : HA_OUTCOME_STOPPED, &why);
+}
+
+static int discard(Job *j, Resident *r, struct storaged_error *err)
+{
+        return job_migration_abandon(j, r->guest.name, err) ?: refresh(j, r, err);
+}
+
+static int evict(Job *j, Resident *r, struct storaged_error *err)
+{
+        int n = resident_is_domain(r) ? find(j, r, false, &(HaSighting) { 0 }, err) : 0;
+
+        if (n < 0 || resident_has_namesake(r))
+                return n;
+        if (resident_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && (r->pid > 0 || r->is_defined))
+                return error_set(err, -ENODATA,
+                                 "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
+                                 "remove or rename that",
+                                 r->guest.name);
+        n = r->pid > 0 ? kill_copy(j, r, err) : 0;
+        log_info("%s belongs to another node: removing it here", r->guest.id);
+        if (n >= 0 && resident_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
+                n = job_migration_abandon(j, r->guest.name, err);
+        if (n >= 0 && r->guest.runner->undefine)
+                n = r->guest.runner->undefine(j, &r->guest, err);
+        if (n >= 0)
+                n = refresh(j, r, err) ?: clean_up(j, r, err);
+        if (n >= 0 && (r->pid > 0 || (resident_is_domain(r) && r->is_defined)))
+                return error_set(err, -EBUSY, "it belongs to another node, but can't be removed here");
+        return n;
+}
+
+/* --- looking */
+
+static int request_stopped(Job *j, const char *id, struct storaged_error *err)
+{
+        static const struct storaged_pair pair = { "state", "stopped" };
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int i = HA_NONE, n = job_ha_store_load_one(j, id, &s, &i, err);
+
+        if (n < 0 || i == HA_NONE || s.policy.resources[i].section->request != HA_REQUEST_STARTED)
+                return n;
+        return job_ha_configure(j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, err);
+}
+
+static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
+{
+        bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
+        int n = clean_up(j, r, err);
+
+        if (n < 0 || r->core->ha_agent->is_stopping)
+                return n;
+        if (seen->is_destroyed && ((is_current && r->record.state == HA_STATE_STARTED) || manual_start_is_wanted(r))) {
+                log_info("%s was ended with virsh destroy: requesting the state stopped", r->guest.id);
+                n = request_stopped(j, r->guest.id, err);
+        }
+        if (n < 0)
+                return n;
+        if (seen->is_saved) { /* that is no failure */
+                r->restore_usec = now_usec() + RESTORE_USEC;
+                started_usec = 0;
+        }
+        r->outcome = r->record.state == HA_STATE_STARTED ? HA_OUTCOME_ENDED : HA_OUTCOME_STOPPED;
+        r->ran_usec = started_usec > 0 ? now_usec() - started_usec : (uint64_t) INT32_MAX * USEC_PER_SEC;
+        return 0;
+}
+
+static int check_leases(Job *j, Resident *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        enum ha_disks_place place = HA_DISKS_FREE;
+        int n = 0;
+
+        if (!r->record.is_guarded && r->pid == 0 && (r->is_defined || !resident_is_domain(r)))
+                n = r->guest.runner->list_volumes(j, &r->guest, &volumes, NULL, err)
+                            ?: job_ha_disks_locate(j, &volumes, &place, err);
+        r->is_held_here = place == HA_DISKS_HERE;
+        r->is_held_elsewhere = place == HA_DISKS_ELSEWHERE;
+        return n;
+}
+
+/* A failure must not hold up the orders for the guest. */
+static void catch_up(Job *j, Resident *r)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (synchronize(j, r, &why) >= 0 || why.code == -ECANCELED)
+                return;
+        if (!str_eq(r->sync_error, why.text))
+                log_warning("%s: %s", r->guest.id, why.text);
+        (void) str_set(&r->sync_error, why.text);
+        r->sync_retry_usec = now_usec() + RETRY_USEC;
+}
+
+/* The guest has a process, although it was reported as stopped. */
+static void take_unknown_start(Resident *r)
+{
+        if (!r->is_known && r->record.is_guarded && resident_is_domain(r))
+                r->manual_start = MANUAL_START_ADMITTED; /* an earlier storaged has admitted it, or this one early */
+        else if (r->record.state == HA_STATE_STOPPED)
+                r->answered = 0; /* its start had passed the gate before it became a resource */
+}
+
+static int look(Job *j, Resident *r, struct storaged_error *err)
+{
+        bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
+        uint64_t started_usec = r->started_usec;
+        HaSighting seen = { 0 };
+        int n;
+
+        r->is_stale = r->is_admitted = false;
+        n = find(j, r, is_thorough, &seen, err);
+        if (n >= 0 && r->pid == 0 && !r->is_starting && (r->outcome == HA_OUTCOME_RUNNING || manual_start_is_wanted(r)))
+                n = take_end(j, r, &seen, started_usec, err);
+        if (n >= 0 && r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && !manual_start_is_pending(r))
+                take_unknown_start(r);
+        if (n >= 0)
+                n = check_leases(j, r, err);
+        if (n < 0) {
+                r->is_stale = true;
+                return n;
+        }
+        r->is_known = true;
+        if (resident_has_new_firmware(r))
+                (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
+        if (resident_needs_sync(r))
+                catch_up(j, r);
+        n = job_check_stop(j, err);
+        return n < 0 ? n : job_manual_start_follow(j, r, err);
+}
+
+/* --- the job */
+
+static const struct {
+        const char *name;
+        int (*run)(Job *j, Resident *r, struct storaged_error *err);
+        bool has_task;
+} steps[] = {
+        [HA_STEP_WAIT] = { "halook", look },
+        [HA_STEP_REPORT] = { "hareport", report },
+        [HA_STEP_START] = { "hastart", start, true },
+        [HA_STEP_STOP] = { "hastop", stop, true },
+        [HA_STEP_MIGRATE] = { "hamigrate", migrate, true },
+        [HA_STEP_DISCARD] = { "hadiscard", discard },
+        [HA_STEP_EVICT] = { "haevict", evict },
+};
+
+/* It always fails, so that it ends the other part. -EISCONN: it has succeeded. */
+static int run_step(Job *j, void *resident, struct storaged_error *err)
+{
+        Resident *r = resident;
+
+        return steps[r->step].run(j, r, err) ?: error_set(err, -EISCONN, "%s", "");
+}
+
+/* A guest that has ended must not wait until a call to libvirtd times out. The next job does without it. */
+static int watch_libvirt(Job *j, void *resident, struct storaged_error *err)
+{
+        Resident *r = resident;
+        int n = 0;
+
+        while (n >= 0 && (resident_is_alive(r) || !is_libvirt_silent(r))) {
+                n = job_sleep(j, WATCH_USEC, err);
+                if (n >= 0 && !resident_is_alive(r))
+                        ha_fitness_doubt(r);
+        }
+        return n < 0 ? n : error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
+}
+
+static int run_watched(Job *j, Resident *r, struct storaged_error *err)
+{
+        int n = job_both(j, run_step, watch_libvirt, r, err);
+
+        return n == -EISCONN ? 0 : n;
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Resident *r = data;
+        const bool only_looks = r->step == HA_STEP_WAIT || r->step == HA_STEP_REPORT;
+        const bool is_watched = only_looks && r->pid > 0 && resident_is_domain(r) && !is_libvirt_silent(r);
+        int n = is_watched ? run_watched(j, r, err) : steps[r->step].run(j, r, err);
+
+        (void) ret;
+        if (n >= 0 && steps[r->step].has_task && r->answered == r->record.order && r->error)
+                return error_set(err, -ECHILD, "%s", r->error); /* only for the task's log */
+        return n;
+}
+
+static void on_done(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Resident *r = userdata;
+        bool has_failed = err && err->code != -ECHILD;
+
+        (void) reply;
+        r->is_busy = false;
+        r->is_stale |= has_failed;
+        if (has_failed && err->code == -ETIMEDOUT && !is_libvirt_silent(r))
+                ha_fitness_doubt(r);
+        r->retry_usec = has_failed ? now_usec() + RETRY_USEC : r->is_starting ? now_usec() + 2 * POLL_USEC : 0;
+        if (has_failed && err->code != -ECANCELED && !str_eq(r->logged, err->text))
+                log_warning("%s: %s", r->guest.id, err->text);
+        if (r->step != HA_STEP_WAIT || has_failed)
+                (void) str_set(&r->logged, has_failed ? err->text : NULL);
+        duty_want(r->core, &ha_agent_duty, 0);
+}
+
+void resident_begin(Resident *r, enum ha_step step)
+{
+        r->is_busy = true;
+        r->step = step;
+        r->begun_usec = now_usec();
+        job_begin(r->core,
+                  &(JobSpec) { steps[step].name, r->guest.id, .has_task = steps[step].has_task, .is_sync = true,
+                               .run = run, .data = r },
+                  on_done, r);
+}

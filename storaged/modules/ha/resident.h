@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The agent's state: what this node has of each resource, and the one job that works on it. */
+#include "base/strmap.h"
+#include "modules/ha-state/identity.h"
+#include "modules/ha-state/rules/agent.h"
+#include "modules/ha/runner.h"
+
+/* How far HA has followed a start that it has not ordered; see manual-start.c. */
+enum manual_start {
+        MANUAL_START_NONE,
+        MANUAL_START_ADMITTED, /* it has passed the gate */
+        MANUAL_START_PAUSED,   /* the guest has a process, but has not run yet */
+        MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
+};
+
+typedef struct Resident {
+        Core *core;
+        LIST_ENTRY(Resident) entry;
+        StrMapEntry by_id;
+
+        /* From the store. They stay as they are while it is busy. */
+        HaGuest guest;
+        HaRecord record;
+        char *target; /* the name of record.target */
+        bool is_owner, is_managed, is_removed;
+        bool is_wanted;      /* its section asks that it runs */
+        bool has_new_config; /* so its profile is outdated */
+
+        /* What was found. */
+        pid_t pid;
+        sd_event_source *end; /* of that process; it owns the pidfd */
+        uint64_t started_usec;
+        bool is_known;      /* it was looked for */
+        bool is_stale;      /* it has to be looked for again */
+        unsigned n_at_gate; /* requests that are at the gate now */
+        bool is_admitted;   /* it has passed the gate since */
+        enum manual_start manual_start;
+        bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
+        HaUuid uuid;               /* of the domain with its name */
+        enum ha_identity identity; /* a namesake counts as neither defined nor running */
+        uint64_t sync_usec;        /* when a synchronization last ended */
+        uint64_t sync_retry_usec;  /* when one that has failed is repeated */
+        char *sync_error;          /* why it has */
+        bool lacks_history;        /* the cluster's copy, which has no room for its snapshots and checkpoints */
+        FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
+
+        StrList firmware;             /* the files with its UEFI variables and TPM state */
+        uint64_t firmware_seen;       /* their state, when they were last copied */
+        uint64_t firmware_retry_usec; /* no copy begins before this */
+        bool is_firmware_due;         /* the last one has failed */
+        char *firmware_error;         /* why, unless the guest was just writing */
+        sd_event_source *firmware_timer;
+
+        enum ha_reach reach;
+        bool has_lost_storage; /* since its disks were last read */
+
+        char *unfit;               /* why it would not start here; or NULL */
+        uint64_t unfit_until_usec; /* a start has shown that, whatever a check says */
+        unsigned n_unfit_starts;   /* since it last ran here; each doubles that pause */
+        uint64_t fit_due_usec;     /* when that is checked again */
+
+        /* The answer to the last order. */
+        uint64_t answered, ran_usec;
+        enum ha_outcome outcome;
+        char *error;
+
+        bool is_busy;
+        enum ha_step step;       /* of its job; HA_STEP_WAIT: it only looks */
+        uint64_t begun_usec;     /* likewise */
+        int refusal;             /* with which storaged itself has refused the start under way; or 0 */
+        uint64_t blocked_usec;   /* since when its starts have had to wait for something that another node may have */
+        uint64_t restore_usec;   /* after `virsh save`, it is not booted before this */
+        uint64_t checked_lost_s; /* the loss after which its disks were found to be the newest */
+        bool is_held_back;       /* its last start has found an image that may be newer */
+        uint64_t retry_usec;     /* its job has failed, and no other begins before this */
+        uint64_t orphan_usec;    /* since when an unfinished migration has had no process here */
+        uint64_t moved_usec;     /* when a migration took it away, until libvirt here has removed it */
+        char *logged;            /* the last warning */
+} Resident;
+
+typedef struct HaAgent {
+        LIST_HEAD(, Resident) residents;
+        StrMap by_id;
+        char boot_id[40];
+        bool has_answers; /* those of an earlier storaged were read */
+        bool has_joined, has_reported;
+        bool is_stopping; /* the node shuts down, and stops its guests */
+        bool has_left;    /* it has done so, and joins no more */
+        bool is_rebooting;
+        bool has_other_guests;
+        json_object *readings;          /* the last answer of helpers/guest/reach.h */
+        struct storaged_error libvirt;  /* with a code: why no domain would start here */
+        struct storaged_error watchdog; /* with a code: why it can't leave the standby */
+        uint64_t standby_usec;          /* when to check again whether it may enter it */
+        bool is_on_standby;
+        unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
+        uint64_t ask_storages_usec; /* when to ask again which of them can fence */
+        sd_event_source *definitions, *statuses, *guard;
+        uint64_t memory, measured_usec;
+        uint64_t node_seen, spot_check_usec; /* of fitness.c */
+} HaAgent;
+
+/* Creates it if need be; NULL: out of memory. */
+HaAgent *ha_agent_get(Core *c);
+/* Borrowed, or NULL. */
+Resident *resident_find(const Core *c, const char *id);
+/* The resource vm:100 with the domain web gives its guest two ids. Returns the other one: borrowed, or NULL. */
+const char *resident_find_other_id(const Core *c, const char *guest);
+Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource);
+void resident_free(HaAgent *a, Resident *r);
+/* Begins the job that looks at it, or takes a step. The agent's duty runs when that has ended. */
+void resident_begin(Resident *r, enum ha_step step);
+/* Unlike `pid`, this does not wait for its job to notice an end. */
+bool resident_is_alive(const Resident *r);
+/* Sends SIGKILL to its process, if it has one. */
+void resident_kill(const Resident *r);
+bool resident_is_domain(const Resident *r);
+bool resident_has_namesake(const Resident *r);
+/* Whether its definition has changed here, and the cluster's copy has to follow. */
+bool resident_needs_sync(const Resident *r);
+/* Whether it runs here, and may have changed its disks since the last copy. */
+bool resident_is_unpublished(const Resident *r);
+bool resident_has_new_firmware(const Resident *r);
+
+/* --- manual-start.c: a domain that somebody else than HA starts here, by `virsh start`, a revert or a backup */
+
+/* The gate has admitted a start that is not the agent's own. */
+void manual_start_note(Resident *r);
+/* Whether a guest that was started paused has been resumed since, so that the agent has to look at it again. */
+bool manual_start_was_resumed(const Resident *r);
+/* Whether the guest has a process that HA has not taken over yet. It is then still reported as stopped. */
+bool manual_start_is_pending(const Resident *r);
+/* Whether HA has followed such a start and keeps the guest here, even if the manager has not taken note of it yet. */
+bool manual_start_is_wanted(const Resident *r);
+/* After each look at the guest: requests the state `started` once it runs. */
+int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err);
+/* Whether the order to stop the guest was meant for its previous process. */
+bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r);
+
+/* --- rename.c */
+
+/* The name that `virsh domrename` has given to its domain, unless HA has followed; or NULL. The caller frees it. */
+char *resident_find_new_name(const Resident *r);
+/* Gives the resource and the cluster's definition that name. */
+int job_resident_follow_rename(Job *j, Resident *r, struct storaged_error *err);

@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* libvirt's domains. Its files tell whether one is defined or runs, so a libvirtd that is down or hangs means nothing.
+ */
+#include "modules/ha/runner.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/nodes/releases.h"
+#include "core/storage/storage.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/newest.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/volumes.h"
+#include "modules/ha-state/identity.h"
+#include "modules/ha-state/store.h"
+#include "wire/json-rows.h"
+#include "wire/protocol/guard-protocol.h"
+
+#define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
+#define LIBVIRT_GUESTS_S 300         /* its default */
+#define SETTINGS_SIZE_MAX 65536
+
+FsSeen ha_domain_look(const Core *c, const char *name)
+{
+        return domain_look_all(c, name);
+}
+
+FsSeen ha_domain_look_live(const Core *c, const char *name)
+{
+        return domain_look(c, "run", name);
+}
+
+static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
+
+        if (r < 0 || ret->pid > 0 || !is_thorough)
+                return r;
+        /* This waits for the hook, which may be starting the guest or releasing its disks. */
+        r = job_domain_get(j, g->name, &d, err);
+        if (r < 0 && r != -ESRCH && r != -ECONNREFUSED && r != -ENOPKG)
+                return r;
+        r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
+        ret->is_starting = d.is_active && ret->pid == 0;
+        ret->is_destroyed = !d.is_active && d.end == DOMAIN_END_DESTROYED;
+        ret->is_saved = !d.is_active && d.end == DOMAIN_END_SAVED && !domain_has_managed_save(job_get_core(j), g->name);
+        return r;
+}
+
+static int check(Job *j, const HaGuest *g, const Portable *p, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (portable_check(p, &why) < 0 || job_domain_try_firmware(j, p->domain.xml, &why) < 0)
+                return error_set(err, -EINVAL, "%s can't fail over: %s", g->id, why.text);
+        return 0;
+}
+
+static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err)
+{
+        AUTO(portable_deinit) Portable p = { 0 };
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (inventory_has_file(c, "/etc/libvirt/qemu.conf") && !domain_has_hook(c))
+                return error_set(err, -EINVAL,
+                                 "node '%s' would start %s unasked: install storaged's hook as "
+                                 "/etc/libvirt/hooks/qemu.d/storaged",
+                                 c->node, g->id);
+        if (ha_domain_look(c, g->name).inode == 0 && ha_domain_look_live(c, g->name).inode == 0)
+                return 0;
+        r = job_portable_read(j, g->name, &p, err);
+        if (r == -ESRCH)
+                return 0;
+        if (r >= 0)
+                r = check(j, g, &p, err);
+        if (r >= 0 && !is_dry_run && p.domain.has_autostart)
+                r = job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+        return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
+}
+
+/* It asks for no real domain, which a hook may have locked. One answer serves a series of checks. */
+static int ping(Job *j, struct storaged_error *err)
+{
+        static uint64_t answered_usec;
+        AUTO_JSON *args = json_object_new_object();
+        int r = now_usec() < answered_usec + USEC_PER_SEC
+                        ? 0
+                        : job_libvirt_within(j, PING_USEC, "domain-get", args, NULL, err);
+
+        if (r == -ESRCH)
+                answered_usec = now_usec();
+        return r == -ESRCH ? 0 : r;
+}
+
+static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        json_object *inactive = json_ensure(args, "inactive", json_object_new_array);
+        AUTO(freep) char *xml = NULL;
+        int r = ping(j, err);
+
+        (void) name;
+        if (r < 0)
+                return r;
+        if (job_ha_definition_read(j, id, &xml, err) < 0)
+                return -ENODATA;
+        if (!xml) /* its adoption waits for as long as libvirtd counts as silent */
+                return 0;
+        r = json_add_string(args, "xml", xml);
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                /* The manager knows of these. */
+                if (s->is_shared && storage_config_get(s, "path") && storage_get_status(c, s)->state != STORAGE_ACTIVE)
+                        r = json_push_unique(inactive, storage_config_get(s, "path"));
+        }
+        r = r < 0 ? error_oom(err) : job_domain_call(j, "fit", NULL, args, NULL, err);
+        /* A file on a dead mount concerns only this guest. */
+        if (r == -ETIMEDOUT && ping(j, &ignored) != -ETIMEDOUT)
+                return -EIO;
+        return r;
+}
+
+static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        AUTO(portable_deinit) Portable p = { 0 };
+        int r = job_portable_read(j, g->name, &p, err) ?: job_guest_volumes(j, &p.guest, &volumes, err);
+
+        VEC_EACH (v, &volumes) {
+                StrList *list = v->lease == NEED_LEASE_TAKE ? ret : v->lease == NEED_LEASE_KEEP ? ret_kept : NULL;
+
+                if (r >= 0 && list && strlist_adds(list, v->volid) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+/* `virsh migrate` leaves a guest transient. The cluster's copy may be outdated, since HA was not watching. */
+static int make_persistent(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+
+        if (ha_domain_look(job_get_core(j), g->name).inode != 0)
+                return 0;
+        return job_domain_read(j, g->name, &d, err) ?: job_domain_define(j, d.xml, err);
+}
+
+static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
+{
+        int r = is_guarded ? 0 : make_persistent(j, g, err) ?: job_domain_inherit(j, g->name, err);
+
+        if (r >= 0)
+                r = job_definition_sync(j, g->id, g->name, !is_guarded, err);
+        /* It may have been added by an edit of resources.cfg, or have been ignored meanwhile. */
+        return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+}
+
+/* The guard of a node that is too old replaces no note, so the note might be from an earlier run of the guest. */
+static bool has_guards_note(const Core *c, const char *uuid)
+{
+        AUTO(freep) char *mark = NULL;
+
+        return releases_are_announced(c) &&
+               str_printf(&mark, GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid) >= 0 &&
+               inventory_has_file(c, mark);
+}
+
+/* Its last node may have failed to publish a snapshot or a pivot, for example because storaged was down there. */
+static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
+                          struct storaged_error *err)
+{
+        AUTO(portable_deinit) Portable p = { 0 };
+        AUTO_JSON *args = json_object_new_object();
+        json_object *tops = json_ensure(args, "tops", json_object_new_object);
+        AUTO(ha_profile_deinit) HaProfile profile = { 0 };
+        KnownLayers known = { .scratch = &profile.last.scratch,
+                              .mirrors = &profile.last.mirrors,
+                              .published_s = record->published_s,
+                              .lost_s = record->lost_s,
+                              .override = "set its state to disabled, and then to started" };
+        int r = job_ha_profile_read(j, g->id, &profile, err);
+
+        /* libvirt notes a pivot in the definition. */
+        if (str_eq(profile.last.node, job_get_core(j)->node) || (record->lost_s == 0 && !profile.last.has_ended_unseen))
+                strlist_deinit(&profile.last.mirrors);
+        if (r < 0 || (!was_elsewhere && profile.last.mirrors.n == 0))
+                return r;
+        if (profile.last.has_ended_unseen)
+                known.override = "remove it from HA, and add it again";
+        r = job_definition_get_time(j, g->id, &profile, &known.time_s, err) ?: job_portable_read(j, g->name, &p, err);
+        known.has_guards_note = r >= 0 && has_guards_note(job_get_core(j), p.domain.uuid);
+        known.was_taking_snapshot = profile.last.is_taking_snapshot;
+        known.are_bases_idle =
+                profile.last.confirmed_s > 0 && (!profile.last.has_block_job || profile.last.has_idle_bases);
+        if (r >= 0)
+                r = tops ? job_newest_find(j, &p.guest, &known, tops, err) : error_oom(err);
+        if (r < 0 || json_object_object_length(tops) == 0)
+                return r;
+        json_object_object_foreach (tops, slot, path)
+                log_warning("%s: disk %s continues on the newer overlay %s", g->id, slot, json_object_get_string(path));
+        return job_domain_call(j, "domain-set-overlays", g->name, args, NULL, err)
+                       ?: error_set(err, -EAGAIN, "its definition now names the overlays that it was running on");
+}
+
+static int start(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        return job_domain_do(j, g->name, DOMAIN_START, err);
+}
+
+/* When the node shuts down, it gets what libvirt-guests would give it. */
+static unsigned get_stop_timeout(Job *j, const HaGuest *g, bool is_shutdown)
+{
+        AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
+        AUTO(freep) char *path = NULL, *text = NULL;
+        unsigned seconds = is_shutdown ? LIBVIRT_GUESTS_S : 0;
+
+        (void) g;
+        if (str_printf(&path, "%s/etc/default/libvirt-guests", job_get_core(j)->paths.root) < 0 ||
+            fs_read_file(path, SETTINGS_SIZE_MAX, &text, NULL) < 0 || strlist_split(&lines, text, "\n") < 0)
+                return seconds;
+        VEC_EACH (line, &lines) {
+                const char *word = *line + strspn(*line, " \t");
+                const char *value = str_skip(str_skip(word, "export ") ?: word, "SHUTDOWN_TIMEOUT=");
+
+                if (value)
+                        seconds = (unsigned) strtoul(value + strspn(value, "\"'"), NULL, 10) ?: HA_STOP_TIMEOUT_MAX_S;
+        }
+        return seconds;
+}
+
+static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err)
+{
+        (void) timeout_s;
+        return job_domain_do(j, g->name, DOMAIN_SHUTDOWN, err);
+}
+
+static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        return job_domain_do(j, g->name, DOMAIN_KILL, err);
+}
+
+static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
+{
+        int r = job_definition_check_takeover(j, g->id, g->name, err);
+
+        if (r >= 0)
+                r = job_definition_set_aside(j, g->id, g->name, err);
+        if (r >= 0)
+                r = job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
+        if (r >= 0)
+                definition_forget(job_get_core(j), g->id);
+        return r;
+}
+
+const HaRunner ha_domain_runner = {
+        .find = find,
+        .adopt = adopt,
+        .check_fit = check_fit,
+        .list_volumes = list_volumes,
+        .sync = sync_definition,
+        .check_recovery = check_recovery,
+        .start = start,
+        .get_stop_timeout = get_stop_timeout,
+        .shut_down = shut_down,
+        .kill = destroy,
+        .undefine = undefine,
+};

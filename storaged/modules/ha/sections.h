@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Resources, groups and rules as Proxmox VE's API shows them. */
+#include "modules/ha-state/store.h"
+
+typedef struct HaSectionFilter {
+        const char *id, *type, *resource; /* NULL: any */
+} HaSectionFilter;
+
+/* Appends an array, or with an id that one object. -ENOENT: there is no such id. */
+int ha_sections_write(const HaStore *s, enum ha_file file, const HaSectionFilter *filter, StrBuf *b,
+                      struct storaged_error *err);

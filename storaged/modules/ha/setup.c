@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/ha/setup.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/nodes/everywhere.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/releases.h"
+#include "core/storage/definition.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/guest/ha-volumes.h"
+#include "modules/proxmox/host.h"
+
+static bool exists(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 &&
+               faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+/* Running, or to be started at the next boot. */
+static bool has_pacemaker(const Core *c)
+{
+        return exists(c, "/run/systemd/units/invocation:pacemaker.service") ||
+               exists(c, "/etc/systemd/system/multi-user.target.wants/pacemaker.service");
+}
+
+int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO_JSON *o = json_object_new_object();
+        int r = job_roster_load(j, &roster, err);
+
+        if (r < 0)
+                return r;
+        if (json_add_bool01(o, "pve", pve_is_host(c)) < 0 || json_add_bool01(o, "pacemaker", has_pacemaker(c)) < 0 ||
+            json_add_bool01(o, "watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))) < 0 ||
+            json_add_bool01(o, "watchdog", roster.options.watchdog[0] == '/' && exists(c, roster.options.watchdog)) < 0)
+                return error_oom(err);
+        *ret = TAKE(o);
+        return 0;
+}
+
+static HaSetupNode read_answer(const HaView *v, int node, const Answers *answers)
+{
+        HaSetupNode n = { v->store.policy.nodes[node],
+                          v->store.nodes[node].state == HA_NODE_NEW ? HA_SETUP_SILENT : HA_SETUP_KNOWN };
+
+        for (const NodeAnswer *a = answers->items; a && a < answers->items + answers->n; a++) {
+                if (!str_eq(a->node, n.name))
+                        continue;
+                if (a->data)
+                        return (HaSetupNode) { n.name,
+                                               HA_SETUP_KNOWN,
+                                               json_get_int(a->data, "pve", 0),
+                                               json_get_int(a->data, "pacemaker", 0),
+                                               !json_get_int(a->data, "watchdog", 0),
+                                               json_get_int(a->data, "watchdog-busy", 0) };
+        }
+        return n;
+}
+
+/* Only a node that has just answered is asked, so that a silent one costs no second timeout. */
+static bool is_too_old(Job *j, const char *node, const Answers *answers)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (release_is_announced(job_get_core(j), node))
+                return false;
+        VEC_EACH (a, answers)
+                if (str_eq(a->node, node) && !a->is_local && a->err.code != -ETIMEDOUT && a->err.code != -EHOSTDOWN)
+                        return job_release_check(j, node, &ignored) == -EOPNOTSUPP;
+        return false;
+}
+
+int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        HaSetupNode nodes[HA_NODES_MAX];
+        HaSetup setup = { nodes, (size_t) v->store.policy.n_nodes };
+        int r = job_roster_load_as(j, true, &roster, err); /* also before the first resource */
+
+        if (r < 0)
+                return r;
+        (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/ha/setup" }, &answers, err);
+        *err = (struct storaged_error) STORAGED_ERROR_INIT; /* each answer has its own error */
+        r = job_check_stop(j, err);
+        if (r < 0)
+                return r;
+        for (int i = 0; i < v->store.policy.n_nodes; i++) {
+                nodes[i] = read_answer(v, i, &answers);
+                if (is_too_old(j, nodes[i].name, &answers))
+                        nodes[i].answer = HA_SETUP_OLD;
+        }
+        setup.is_fencing_automatic = roster.options.is_automatic;
+        setup.fencing_error = roster.options.error;
+        setup.is_cluster = membership_is_cluster(c->members);
+        setup.split_option = membership_get_split_option(c->members);
+        return ha_hazards_find(&setup, ret) < 0 ? error_oom(err) : 0;
+}
+
+/* HA reboots a fenced node. One that was fenced while HA was not in charge may have returned, and run guests. */
+static int check_returned_nodes(const Core *c, const HaView *v, const char *what, struct storaged_error *err)
+{
+        if (ha_is_used(c) && v->store.mode == HA_ARMED)
+                return 0;
+        for (int i = 0; i < v->store.policy.n_nodes; i++) {
+                const char *node = v->store.policy.nodes[i];
+
+                if (fenced_has(v->roster.fenced, node) && roster_is_online(c, node) &&
+                    v->store.nodes[i].state != HA_NODE_DOWN)
+                        return error_set(
+                                err, -EBUSY,
+                                "can't %s: node '%s' is still fenced, so HA would reboot it: run `pvesm unfence %s`",
+                                what, node, node);
+        }
+        return 0;
+}
+
+int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err)
+{
+        AUTO(ha_view_deinit) HaView v = { 0 };
+        AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
+        int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
+
+        if (r < 0)
+                return r;
+        if (hazards.n == 0)
+                return check_returned_nodes(job_get_core(j), &v, what, err);
+        return error_set(err, -EBUSY, "can't %s: %s; %s", what, hazards.items[0].text, hazards.items[0].action);
+}
+
+static bool is_withdrawn(const StorageConfig *now, const StorageConfig *next)
+{
+        return !next || (next->is_disabled && !now->is_disabled) || (now->is_shared && !next->is_shared) ||
+               (now->contents & ~next->contents & STORAGED_CONTENT_IMAGES);
+}
+
+int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        const Core *c = job_get_core(j);
+        const StorageConfig *now = config_find(c->config, d->id), *next = d->storage;
+        bool is_lost = now && is_withdrawn(now, next);
+        int r;
+
+        if (!now || d->is_forced || !membership_is_cluster(c->members) || !(is_lost || pairs_get(d->given, "nodes")))
+                return 0;
+        r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = d->id }, &v, err);
+        VEC_EACH (ha, &v.ha_volumes)
+                if (is_lost || (*ha->owner && next->nodes.n > 0 && !strlist_has(&next->nodes, ha->owner)))
+                        return error_set(err, -EBUSY,
+                                         "HA resource %s would lose its volume '%s': move the %s first, or run "
+                                         "`ha-manager set %s --state ignored`%s",
+                                         ha->resource, ha->volid, is_lost ? "volume" : "guest", ha->resource,
+                                         next ? ". --force skips this check" : "");
+        return r;
+}
+
+int job_ha_check_fencing_mode(Job *j, const char *mode, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore s = { 0 };
+        int r = str_eq(mode, "manual") && ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &s, err) : 0;
+
+        if (r < 0 || s.policy.n_resources == 0 || s.mode != HA_ARMED)
+                return r;
+        return error_set(err, -EBUSY,
+                         "HA would still fence and reset nodes: run `ha-manager crm-command disarm-ha freeze` first");
+}
+
+int ha_check_host(const Core *c, struct storaged_error *err)
+{
+        if (pve_is_host(c))
+                return error_set(err, -EOPNOTSUPP, "this node runs Proxmox VE: use its own ha-manager");
+        return 0;
+}

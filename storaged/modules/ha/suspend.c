@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * QEMU's clock runs on while its process is frozen, so the guest's watchdog would fire at the thaw. A pause stops that
+ * clock. No proof depends on this. The guard's state remembers the pause, for as long as the process lives.
+ */
+#include "modules/ha/suspend.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/job/each.h"
+#include "core/nodes/guard-client.h"
+#include "modules/guest/control.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/ha-state/rules/guard.h"
+#include "modules/ha/resident.h"
+
+#define LEAD_S 3u /* before the freeze */
+#define AT_ONCE 16
+
+typedef struct Round {
+        GuardState guard;
+        bool is_unfinished;
+} Round;
+
+static void round_deinit(Round *round)
+{
+        guard_state_deinit(&round->guard);
+}
+
+static int tell_guard(Job *j, void *guest, struct storaged_error *err)
+{
+        return job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_NAME, .guest = *(GuardGuest *) guest }, -EBADF, NULL,
+                              err);
+}
+
+static int suspend(Job *j, GuardGuest *g, const char *name, struct storaged_error *err)
+{
+        Guest guest = { .id = g->id, .owner = GUEST_LIBVIRT };
+        AUTO(guest_control_deinit) GuestControl control = { &guest, PAUSE_FREEZE };
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_read(j, name, &d, err);
+
+        if (r < 0 || !d.xml || !strstr(d.xml, "<watchdog "))
+                return r;
+        guest.uuid = g->suspended = TAKE(d.uuid);
+        return job_guest_pause(j, &control, tell_guard, g, err);
+}
+
+static int suspend_one(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        GuardGuest *g = &((Round *) data)->guard.guests.items[i];
+        const Resident *r = resident_find(job_get_core(j), g->id);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *name = NULL;
+
+        if (!r || !resident_is_domain(r) || r->is_migrating || g->is_starting || g->suspended)
+                return 0;
+        if (str_set(&name, r->guest.name) < 0)
+                return error_oom(err);
+        if (suspend(j, g, name, &why) < 0)
+                log_warning("%s: %s", g->id, why.text);
+        return 0;
+}
+
+static int resume_one(Job *j, size_t i, void *data, struct storaged_error *err)
+{
+        Round *round = data;
+        GuardGuest *g = &round->guard.guests.items[i];
+        AUTO(freep) char *uuid = TAKE(g->suspended);
+        const Guest guest = { .id = g->id, .uuid = uuid, .owner = GUEST_LIBVIRT };
+        AUTO(guest_control_deinit) GuestControl control = { &guest, PAUSE_FREEZE };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (!uuid)
+                return 0;
+        /* The freeze may have interrupted the first pause, which must not take effect after the resume. */
+        r = job_guard_admit(j, NULL, NULL, now_usec(), &why) ?: job_guest_pause(j, &control, NULL, NULL, &why) ?: job_guest_resume(j, &control, &why);
+        if (r >= 0 || r == -EALREADY)
+                r = tell_guard(j, g, &why);
+        round->is_unfinished |= r < 0;
+        return job_check_stop(j, err);
+}
+
+static uint64_t get_due(const Core *c, const GuardState *guard)
+{
+        AUTO(freep) char *path = NULL, *bytes = NULL;
+        uint64_t pulse_usec = 0;
+        size_t len = 0;
+
+        if (str_printf(&path, "%s" GUARD_PULSE, c->paths.root) >= 0 && fs_read_file(path, 64, &bytes, &len) >= 0 &&
+            len == sizeof(pulse_usec))
+                memcpy(&pulse_usec, bytes, len);
+        return pulse_usec + guard->timeout_s * USEC_PER_SEC - (HA_PAUSE_LEAD_S + LEAD_S) * USEC_PER_SEC;
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(round_deinit) Round round = { 0 };
+        const GuardState *guard = &round.guard;
+        Core *c = job_get_core(j);
+        int r = guard_state_read(c->paths.root, &round.guard, err);
+
+        (void) data;
+        if (r < 0 || guard->is_paused)
+                return r;
+        if (membership_is_majority(c->members))
+                return job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err)
+                               ?: round.is_unfinished ? DUTY_E_AGAIN
+                                                      : 0;
+        /* The guard of an earlier release has no majority, and would not remember the pause. */
+        if (guard->timeout_s == 0 || guard->majority == 0)
+                return 0;
+        return now_usec() < get_due(c, guard) ? DUTY_E_AGAIN
+                                              : job_each(j, guard->guests.n, AT_ONCE, suspend_one, &round, err);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (c->ha_agent)
+                duty_want(c, &ha_suspend_duty, 0);
+}
+
+const Duty ha_suspend_duty = {
+        .name = "ha",
+        .id = "suspend",
+        .wake_on = DUTY_ON_MEMBERS,
+        .on_event = on_event,
+        .run = run,
+        .retry_first_usec = USEC_PER_SEC / 2,
+        .retry_max_usec = USEC_PER_SEC / 2,
+};

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Alarms, the targets that they are sent to, and the settings of monitoring. Each request is a job. */
+#include "access/access.h"
+#include "api/request.h"
+#include "modules/health/monitor/monitor.h"
+#include "modules/health/monitor/notify-file.h"
+#include "wire/json.h"
+
+static int reply_with(json_object *data, json_object **ret, struct storaged_error *err)
+{
+        *ret = data;
+        return data ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+static bool may_see(const Request *r, json_object *alarm)
+{
+        const char *code = json_get_string(alarm, "code");
+
+        return (!str_skip(code, "storage-") && !str_eq(code, "health-check")) ||
+               access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", json_get_string(alarm, "object"));
+}
+
+static int list_alarms(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        json_object *rows;
+
+        job_alarms_read(j);
+        rows = alarms_to_json(r->core->monitor);
+        for (size_t i = rows ? json_object_array_length(rows) : 0; i-- > 0;)
+                if (!may_see(r, json_object_array_get_idx(rows, i)))
+                        (void) json_object_array_del_idx(rows, i, 1);
+        return reply_with(rows, ret, err);
+}
+
+static int acknowledge(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+
+        (void) ret;
+        return job_alarms_acknowledge(j, request_get(r, "alarm"), r->user, err);
+}
+
+static int check_now(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data, (void) ret, (void) err;
+        rounds_begin(job_get_core(j)->monitor);
+        return 0;
+}
+
+static json_object *settings_to_json(const Monitor *m)
+{
+        const NotifyConfig *c = &m->config;
+        AUTO(freep) char *networks = strlist_join(&c->metrics_from, ",");
+        AUTO_JSON *o = json_object_new_object();
+
+        if (json_add_bool01(o, "active", rounds_are_wanted(m)) < 0 || json_add_bool01(o, "always", c->is_always) < 0 ||
+            json_add_uint(o, "interval", c->interval_s) < 0 || json_add_uint(o, "delay", c->delay_s) < 0 ||
+            json_add_uint(o, "repeat", c->repeat_s) < 0 || json_add_uint(o, "full", c->full_percent) < 0 ||
+            json_add_text(o, "metrics-from", networks) < 0)
+                return NULL;
+        return TAKE(o);
+}
+
+static int get_settings(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        int n = job_notify_file_read(j, err);
+
+        (void) data;
+        return n < 0 ? n : reply_with(settings_to_json(job_get_core(j)->monitor), ret, err);
+}
+
+static int list_targets(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const NotifyConfig *c = &job_get_core(j)->monitor->config;
+        AUTO_JSON *rows = json_object_new_array();
+        int n = job_notify_file_read(j, err);
+
+        (void) data;
+        for (size_t i = 0; n >= 0 && i < json_object_array_length(c->targets); i++)
+                if (json_push(rows, notify_target_to_json(json_object_array_get_idx(c->targets, i))) < 0)
+                        n = error_set(err, -ENOMEM, "out of memory");
+        return n < 0 ? n : reply_with(TAKE(rows), ret, err);
+}
+
+static int test_target(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const char *name = request_get(data, "name");
+        int n = job_notify_file_read(j, err);
+        json_object *target = notify_config_find(&job_get_core(j)->monitor->config, name);
+
+        (void) ret;
+        if (n >= 0 && !target)
+                n = error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", name);
+        return n < 0 ? n : job_deliver_test(j, target, err);
+}
+
+static int collect_pairs(const Request *r, json_object *pairs, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList deleted = STRLIST_INIT;
+        int n = pairs ? 0 : -ENOMEM;
+
+        for (size_t i = 0; i < r->params.n && n >= 0; i++) {
+                const Param *p = &r->params.items[i];
+
+                if (str_eq(p->name, "delete"))
+                        n = strlist_split(&deleted, p->value, ", ");
+                else if (!str_eq(p->name, "name") && !str_eq(p->name, "type"))
+                        n = json_add_string(pairs, p->name, p->value);
+        }
+        for (size_t i = 0; i < deleted.n && n >= 0; i++) {
+                if (json_get(pairs, deleted.items[i]))
+                        return error_set_param(err, -EINVAL, "delete", "can't both set and delete '%s'",
+                                               deleted.items[i]);
+                n = json_add(pairs, deleted.items[i], NULL);
+        }
+        return n < 0 ? error_set(err, n, "out of memory") : 0;
+}
+
+static int edit_config(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        AUTO_JSON *pairs = json_object_new_object();
+        NotifyEdit edit = { .op = r->route->op,
+                            .name = request_get(r, "name"),
+                            .type = request_get(r, "type"),
+                            .pairs = pairs,
+                            .is_root = str_eq(r->user, "root@pam") };
+        int n = collect_pairs(r, pairs, err);
+
+        (void) ret;
+        return n < 0 ? n : job_notify_file_edit(j, &edit, err);
+}
+
+enum { OP_ALARMS = NOTIFY_SETTINGS + 1, OP_ACKNOWLEDGE, OP_CHECK, OP_SETTINGS, OP_TARGETS, OP_TEST };
+
+static void handle(Request *r)
+{
+        static int (*const jobs[])(Job *j, void *data, json_object **ret, struct storaged_error *err) = {
+                [NOTIFY_ADD] = edit_config,      [NOTIFY_SET] = edit_config,   [NOTIFY_REMOVE] = edit_config,
+                [NOTIFY_SETTINGS] = edit_config, [OP_ALARMS] = list_alarms,    [OP_ACKNOWLEDGE] = acknowledge,
+                [OP_CHECK] = check_now,          [OP_SETTINGS] = get_settings, [OP_TARGETS] = list_targets,
+                [OP_TEST] = test_target,
+        };
+        const JobSpec spec = { .name = r->route->method, .id = r->route->path, .run = jobs[r->route->op], .data = r };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (monitor_check(r->core, &err) < 0)
+                request_fail(r, err.code, &err);
+        else
+                job_begin(r->core, &spec, request_on_reply, r);
+}
+
+static const char *const types[] = { "webhook", "smtp", "script", NULL };
+
+#define P_DELETE { .name = "delete", .flags = PARAM_LIST, .description = "Properties to reset to their defaults." }
+/* clang-format off */
+#define P_TARGET \
+        { .name = "comment", .description = "Free text." }, \
+        { .name = "disable", .type = PARAM_BOOLEAN, .description = "Send no alarms to this target." }, \
+        { .name = "severity", .description = "Lowest severity to send: warning (default) or error." }, \
+        { .name = "url", .description = "webhook: where to post the message." }, \
+        { .name = "authorization", .description = "webhook: value of the Authorization header. Never shown." }, \
+        { .name = "ca-file", .flags = PARAM_ROOT, .description = "webhook, smtp: file with the only authorities to trust." }, \
+        { .name = "server", .description = "smtp: host name or address." }, \
+        { .name = "port", .type = PARAM_INTEGER, .description = "smtp: default 465, 587 or 25, by mode." }, \
+        { .name = "mode", .description = "smtp: tls (default), starttls or insecure." }, \
+        { .name = "username", .description = "smtp: user to log in as." }, \
+        { .name = "password", .description = "smtp: that user's password. Never shown." }, \
+        { .name = "from-address", .description = "smtp: the sender." }, \
+        { .name = "mailto", .flags = PARAM_LIST, .description = "smtp: the recipients." }, \
+        { .name = "path", .flags = PARAM_ROOT, .description = "script: the program; it runs as root." }
+/* clang-format on */
+
+static const ParamSpec add_params[] = {
+        { .name = "type",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = types,
+          .description = "Type of the target." },
+        { .name = "name", .flags = PARAM_REQUIRED, .max_length = 32, .description = "Name of the target." },
+        P_TARGET,
+        { 0 },
+};
+
+static const ParamSpec set_params[] = { P_TARGET, P_DELETE, { 0 } };
+
+static const ParamSpec settings_params[] = {
+        { .name = "always",
+          .type = PARAM_BOOLEAN,
+          .description = "Monitor even without targets, listeners or scrapes." },
+        { .name = "interval", .type = PARAM_INTEGER, .description = "Seconds between two rounds of checks." },
+        { .name = "delay",
+          .type = PARAM_INTEGER,
+          .description = "Seconds that a problem must last to raise an alarm." },
+        { .name = "repeat", .type = PARAM_INTEGER, .description = "Seconds until an alarm is sent again; 0: never." },
+        { .name = "full", .type = PARAM_INTEGER, .description = "Percentage from which a storage counts as full." },
+        { .name = "metrics-from",
+          .flags = PARAM_LIST,
+          .description = "Addresses and networks that may read /metrics without a token." },
+        P_DELETE,
+        { 0 },
+};
+
+#define AUDIT .permission = PERMIT("/", PRIV_SYS_AUDIT), .handler = handle
+#define MODIFY .permission = PERMIT("/", PRIV_SYS_MODIFY), .handler = handle
+
+const Route alarms_routes[] = {
+        { "GET", "/cluster/alarms", .op = OP_ALARMS, AUDIT,
+          .description = "Open alarms, without those of storages that the caller may not audit." },
+        { "POST", "/cluster/alarms/{alarm}/acknowledge", .op = OP_ACKNOWLEDGE, MODIFY,
+          .description = "Acknowledge an alarm, so that it is not repeated." },
+        { "GET", "/cluster/monitor", .op = OP_SETTINGS, AUDIT, .description = "Settings of monitoring." },
+        { "PUT", "/cluster/monitor", settings_params, .op = NOTIFY_SETTINGS, MODIFY,
+          .description = "Change settings of monitoring." },
+        /* The URL of a webhook often is its secret, so auditors don't see targets. */
+        { "GET", "/cluster/monitor/targets", .op = OP_TARGETS, MODIFY, .description = "Notification targets." },
+        { "POST", "/cluster/monitor/targets", add_params, .op = NOTIFY_ADD, MODIFY,
+          .description = "Add a notification target. Only root@pam may add a script." },
+        { "PUT", "/cluster/monitor/targets/{name}", set_params, .op = NOTIFY_SET, MODIFY,
+          .description = "Change a notification target." },
+        { "DELETE", "/cluster/monitor/targets/{name}", .op = NOTIFY_REMOVE, MODIFY,
+          .description = "Remove a notification target." },
+        { "POST", "/nodes/{node}/monitor/targets/{name}/test", .op = OP_TEST, MODIFY,
+          .description = "Send a test notification from this node, and wait for the result." },
+        { "POST", "/nodes/{node}/monitor/check", .op = OP_CHECK, MODIFY,
+          .description = "Read notifications.cfg again, and begin the next round of checks now." },
+        { 0 },
+};

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The lines of all configuration files that have no effect (base/ignored.h). */
+#include <stdio.h>
+
+#include "base/ignored.h"
+#include "core/config/config.h"
+#include "core/config/foreign.h"
+#include "core/config/options.h"
+#include "core/config/oversize.h"
+#include "core/problem/doctor.h"
+#include "core/volume/managed.h"
+#include "modules/ha-state/store.h"
+#include "modules/health/monitor/notify-file.h"
+#include "wire/json.h"
+
+static void add_file(void *userdata, const char *file, const IgnoredLines *list)
+{
+        bool is_storage_cfg = str_eq(file, "storage.cfg");
+        const char *action = is_storage_cfg ? "pvesm config check lists all problems" : "correct or remove the line";
+        Doctor *d = userdata;
+
+        for (size_t i = 0; i < list->n && i < DOCTOR_ROWS_MAX; i++) {
+                char place[96];
+
+                if (is_storage_cfg)
+                        (void) snprintf(place, sizeof(place), "line %u", list->items[i].line);
+                else
+                        (void) snprintf(place, sizeof(place), "%s:%u", file, list->items[i].line);
+                doctor_row(d, "warning", "CONFIG", place, action, "%s: %s", is_storage_cfg ? file : place,
+                           list->items[i].text);
+        }
+        if (list->n > DOCTOR_ROWS_MAX && !is_storage_cfg)
+                doctor_row(d, "warning", "CONFIG", file, "see storaged's log", "%s has %zu more problems", file,
+                           list->n - DOCTOR_ROWS_MAX);
+}
+
+static void add_oversize(void *doctor, const char *file, const char *message)
+{
+        doctor_row(doctor, "error", "CONFIG", file, NULL, "%s", message);
+}
+
+static int list_managed(Core *c, void *ids, struct storaged_error *err)
+{
+        return managed_list(&c->paths, ids, err);
+}
+
+/* Beside Proxmox VE an unknown key is no mistake. But on a managed storage it is storaged that should act on it. */
+static void check_keys_of_managed(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports a cluster directory that fails */
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+
+        if (!schema_is_beside_pve(d->core->schema) || job_aside(d->job, list_managed, &ids, &ignored) < 0)
+                return;
+        for (size_t i = 0; i < ids.n; i++) {
+                const StorageConfig *s = config_find(d->core->config, ids.items[i]);
+
+                for (size_t k = 0; s && s->type && k < s->n_pairs; k++)
+                        if (s->pairs[k].is_unknown && !type_find_property(s->type, s->pairs[k].key))
+                                doctor_row(d, "warning", "UNKNOWN_PROPERTY", s->id,
+                                           "upgrade storaged, or remove the property",
+                                           "storaged manages this storage, but does not know its property '%s'",
+                                           s->pairs[k].key);
+        }
+}
+
+void check_config(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *options = NULL;
+
+        /* These are read only when they are needed. Another check reports a cluster directory that fails. */
+        if (job_read_options(d->job, &options, &why) >= 0) {
+                AUTO(ha_store_deinit) HaStore ha = { 0 };
+
+                if (d->core->monitor)
+                        (void) job_notify_file_read(d->job, &why);
+                (void) job_ha_store_load(d->job, &ha, &why);
+        }
+        check_keys_of_managed(d);
+        oversize_each(add_oversize, d);
+        ignored_each(add_file, d);
+        if (d->core->is_config_old || d->core->is_config_unknown)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, "see storaged's log", "storage.cfg can't be read");
+        else if (d->core->config->n_warnings == 0)
+                doctor_row(d, "ok", "CONFIG", NULL, NULL, "storage.cfg is valid; storages: %zu",
+                           d->core->config->n_storages);
+}

@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks of this node's guests: do the volumes that they name exist, and does this node hold those that they write? */
+#include "core/problem/doctor.h"
+
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/storage/storage.h"
+#include "core/volume/managed.h"
+#include "core/volume/state.h"
+#include "core/volume/volume.h"
+#include "modules/guest/claim/double-use.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/volumes.h"
+#include "modules/proxmox/manage.h"
+#include "wire/command-name.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+typedef struct Round {
+        Doctor *d;
+        json_object *listed; /* {STORAGE: {VOLID: 1}} */
+        unsigned n_missing, n_unheld, n_doubled;
+} Round;
+
+static json_object *list_storage(Round *round, const char *storage)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        json_object *volids = json_get(round->listed, storage);
+        AUTO_JSON *rows = NULL;
+
+        if (volids)
+                return volids;
+        volids = json_ensure(round->listed, storage, json_object_new_object);
+        (void) job_volume(round->d->job, &(VolumeCall) { .op = VOLUME_LIST, .storage = storage }, &rows, &err);
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                (void) json_add_bool01(volids, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
+        return volids;
+}
+
+/*
+ * -ENOENT: it is missing; 0: it is usable, or its storage can't tell. A list leaves out the content types that are not
+ * enabled, so only the volume itself can prove that it is missing.
+ */
+static int probe(Round *round, const char *volid, char storage[static STORAGE_ID_MAX], struct storaged_error *why)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        VolumeCall call = { .op = VOLUME_STAT, .storage = storage };
+        Core *c = round->d->core;
+        const StorageConfig *s;
+
+        if (volid_split(volid, storage, &call.volname, &err) < 0 || c->is_config_unknown)
+                return 0;
+        if (!config_find(c->config, storage))
+                return -ENOENT;
+        s = core_find_usable(c, storage, &err);
+        if (!s || storage_get_status(c, s)->state != STORAGE_ACTIVE || json_get(list_storage(round, storage), volid))
+                return 0;
+        return job_volume(round->d->job, &call, NULL, why);
+}
+
+static void report_unusable(Round *round, const Guest *g, const Need *n, const char *storage,
+                            const struct storaged_error *why)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        bool stops_guest = need_is_current(n) && job_managed_get(round->d->job, storage, &err) > 0;
+
+        round->n_missing++;
+        doctor_row(round->d, stops_guest ? "error" : "warning", "GUEST_VOLUME_UNUSABLE", g->id,
+                   manage_get_remedy(why->code), "guest %s has '%s' as %s, which storaged can't activate: %.400s",
+                   g->id, n->volid, n->slot, why->text);
+}
+
+static void check_exists(Round *round, const Guest *g, const Need *n)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        int r = n->is_configured && round->n_missing < DOCTOR_ROWS_MAX ? probe(round, n->volid, storage, &why) : 0;
+
+        if (r < 0 && r != -ENOENT && manage_covers(g, n))
+                report_unusable(round, g, n, storage, &why);
+        if (r != -ENOENT)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, need_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,
+                   "restore the volume, or correct the guest's configuration",
+                   "guest %s has '%s' as %s%s%s, but there is no such volume", g->id, n->volid, n->slot,
+                   n->section ? " in section " : "", n->section ?: "");
+}
+
+/* A disk that was named by hand is opened without its storage. */
+static void check_enabled(Round *round, const Guest *g, const Need *n)
+{
+        const Core *c = round->d->core;
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s =
+                volid_split(n->volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
+
+        if (!s || storage_config_is_enabled_on(s, c->node) || !need_is_drive(n) || (n->is_cdrom && g->vmid == 0) ||
+            volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "warning", "GUEST_STORAGE_OFF", g->id,
+                   "change the storage's 'disable' or 'nodes' with `pvesm set`, or correct the guest's configuration",
+                   "guest %s has '%s' as %s, but that storage is not enabled on this node", g->id, n->volid, n->slot);
+}
+
+static void check_writable(Round *round, const Guest *g, const Need *n)
+{
+        const char *name = volid_get_file_name(n->volid);
+
+        if (g->vmid == 0 || g->is_template || g->is_running || g->lock || !need_is_drive(n) || n->is_readonly ||
+            !(str_skip(name, "base-") || str_skip(name, "basevol-")) || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "warning", "GUEST_DISK_TEMPLATE", g->id,
+                   "give the guest a clone of it, or mark the guest as a template",
+                   "guest %s can't start: '%s' (%s) is a template, which can't be written", g->id, n->volid, n->slot);
+}
+
+/* Proxmox VE locks a guest while it renames the layers below it. */
+static void check_snapshot(Round *round, const Guest *g, const Need *n)
+{
+        if (!need_is_drive(n) || n->is_readonly || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "error", "GUEST_DISK_SNAPSHOT", g->id, GUEST_LEAVE_SNAPSHOT,
+                   "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
+}
+
+static void check_machine(Round *round, const Guest *g, const Need *n)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        if (!need_is_drive(n) || !need_rules_out_chains(g, n) || !str_ends_with(n->volid, ".qcow2") ||
+            volid_split(n->volid, storage, &volname, NULL) < 0 ||
+            !storage_has_chains(config_find(round->d->core->config, storage)) || round->n_missing >= DOCTOR_ROWS_MAX)
+                return;
+        round->n_missing++;
+        doctor_row(round->d, "error", "GUEST_MACHINE_OLD", g->id, "raise its machine version, or use a raw volume",
+                   "guest %s can't start: '%s' (%s) needs machine version 10.0 or later", g->id, n->volid, n->slot);
+}
+
+static const char *explain_missing_lease(const Round *round, const Guest *g, const Need *n, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (!volume_can_have_lease(round->d->core, n->volid, NEED_LEASE_TAKE))
+                return "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition";
+        if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
+                return doctor_action(round->d, "run `pvesm manage %s`", storage);
+        if (g->owner != GUEST_LIBVIRT && !membership_is_cluster(round->d->core->members))
+                return doctor_action(round->d, "run `pvesm activate %s` on node %s",
+                                     command_name_argument(n->volid, "VOLUME"), round->d->node);
+        return "storaged takes the lease within a minute, or its log says why it can't";
+}
+
+static void check_held(Round *round, const Guest *g, const Need *n)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(freep) char *storage = strndup(n->volid, strcspn(n->volid, ":"));
+        AUTO(freep) VolumeRecords *v = NULL;
+        const Core *c = round->d->core;
+        const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
+
+        if (!s || !s->is_shared || !(need_is_exclusive(n) || need_get_lease(g, n) == NEED_LEASE_TAKE) ||
+            (need_may_be_overlay(n) && need_get_lease(g, n) != NEED_LEASE_TAKE) || !need_is_in_use(g, n) ||
+            round->n_unheld >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
+            volume_is_held_by(v, c->node) || v->is_shared_disk)
+                return;
+        round->n_unheld++;
+        if (!volume_is_free(v))
+                doctor_row(round->d, "error", "GUEST_WITHOUT_LEASE", g->id,
+                           "make sure that nothing uses the volume on that node, and deactivate it there",
+                           "guest %s runs on '%s' (%s), but node '%s' holds its lease", g->id, n->volid, n->slot,
+                           volume_get_holder(v));
+        else
+                doctor_row(round->d, "warning", "GUEST_WITHOUT_LEASE", g->id,
+                           explain_missing_lease(round, g, n, storage),
+                           "guest %s runs on '%s' (%s) without a lease, so another node could use the volume, too",
+                           g->id, n->volid, n->slot);
+}
+
+/* Only a shared storage has leases for several nodes, and the mark of a shared disk. */
+static void check_second_guest(Round *round, const Inventory *guests, const Guest *g, const Need *n)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const Guest *other = double_use_find_next(guests, g, n);
+        AUTO(freep) VolumeRecords *v = NULL;
+        const char *action;
+
+        if (!other || round->n_doubled >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
+            v->is_local || v->is_shared_disk)
+                return;
+        round->n_doubled++;
+        action = doctor_action(round->d, "detach it from one of them, or run `pvesm shared-volume add %s`",
+                               command_name_argument(n->volid, "VOLUME"));
+        doctor_row(round->d, "warning", "DISK_OF_TWO_GUESTS", n->volid, action,
+                   "guests %s and %s both have '%s', which is not marked as a shared disk", g->id, other->id, n->volid);
+}
+
+void check_guests(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        AUTO_JSON *listed = json_object_new_object();
+        Round round = { d, listed };
+
+        if (job_inventory_here(d->job, &(InventoryQuery) { INVENTORY_VISIBLE, .is_urgent = true }, &v, &err) < 0) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                return;
+        }
+        INVENTORY_EACH (g, &v)
+                GUEST_EACH_NEED (n, g) {
+                        if (!n->volid)
+                                continue;
+                        if (need_is_snapshot_as_drive(n)) {
+                                check_snapshot(&round, g, n);
+                                continue;
+                        }
+                        check_exists(&round, g, n);
+                        check_enabled(&round, g, n);
+                        check_writable(&round, g, n);
+                        check_machine(&round, g, n);
+                        check_held(&round, g, n);
+                        check_second_guest(&round, &v, g, n);
+                }
+        if (v.guests.n > 0 && round.n_missing + round.n_unheld == 0)
+                doctor_row(d, "ok", "GUESTS", NULL, NULL, "no guest lacks a volume or a lease");
+}

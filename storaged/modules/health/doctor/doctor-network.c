@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks of the network between this node and the others. Connections that exist outlive a new firewall until a boot.
+ */
+#include "cluster/knock.h"
+#include "cluster/membership.h"
+#include "core/config/cluster-file.h"
+#include "core/config/config.h"
+#include "core/config/options.h"
+#include "core/job/thread.h"
+#include "core/nodes/links.h"
+#include "core/problem/doctor.h"
+#include "modules/fencing/follow-up.h"
+#include "modules/fencing/roster.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/ha-state/fenceable.h"
+#include "modules/ha-state/store.h"
+#include "modules/members/files.h"
+#include "modules/members/runtime.h"
+#include "modules/proxmox/host.h"
+#include "wire/json.h"
+#include "wire/network.h"
+
+#define DLM_PORT 21064
+#define MIGRATION_PORT 60000 /* the first that storaged-relay tries */
+#define LATENCY_MAX_MS 10
+
+typedef struct Knocks {
+        VEC(Knock) all;
+        StrList nodes; /* one for each */
+} Knocks;
+
+static void knocks_deinit(Knocks *k)
+{
+        VEC_DEINIT(&k->all);
+        strlist_deinit(&k->nodes);
+}
+
+static int knock(void *knocks, atomic_bool *is_ending, struct storaged_error *err)
+{
+        Knocks *k = knocks;
+
+        (void) is_ending, (void) err;
+        knock_all(k->all.items, k->all.n);
+        return 0;
+}
+
+static int add_knock(Knocks *k, const Member *m, const char *ip, unsigned port)
+{
+        Knock one = { .port = port };
+
+        (void) snprintf(one.ip, sizeof(one.ip), "%s", ip);
+        return VEC_PUSH(&k->all, one) < 0 ? -ENOMEM : strlist_adds(&k->nodes, m->name);
+}
+
+static int add_migration_knock(Knocks *k, const Roster *roster, const Member *m, const StrList *networks)
+{
+        AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
+        int r;
+
+        if (networks->n == 0 || networks_have(networks, m->ip))
+                return add_knock(k, m, m->ip, MIGRATION_PORT);
+        r = strlist_split(&addresses, roster_get_text(roster, m->name, "addresses") ?: "", ",");
+        VEC_EACH (ip, &addresses)
+                if (networks_have(networks, *ip))
+                        return add_knock(k, m, *ip, MIGRATION_PORT);
+        return r;
+}
+
+static int check_ports(Doctor *d, const StrList *migration_networks, struct storaged_error *err)
+{
+        const Core *c = d->core;
+        bool has_dlm = member_file_exists(c, "/sys/kernel/dlm");
+        unsigned port = c->links ? links_get_port(c->links) : 0;
+        AUTO(knocks_deinit) Knocks k = { 0 };
+        AUTO(roster_deinit) Roster roster = { 0 };
+        int r = migration_networks->n > 0 ? job_roster_load(d->job, &roster, err) : 0;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        if (r < 0)
+                return r;
+        for (const Member *m = members; m < members + n; m++) {
+                if (!m->is_online || m->is_local)
+                        continue;
+                if ((port > 0 && add_knock(&k, m, m->ip, port) < 0) ||
+                    (has_dlm && add_knock(&k, m, m->ip, DLM_PORT) < 0) ||
+                    (domain_has_hook(c) && add_migration_knock(&k, &roster, m, migration_networks) < 0))
+                        return error_oom(err);
+        }
+        r = k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0;
+        for (size_t i = 0; r >= 0 && i < k.all.n; i++) {
+                const Knock *one = &k.all.items[i];
+                const char *node = k.nodes.items[i];
+
+                if (one->result == KNOCK_UNKNOWN)
+                        doctor_row(d, "info", "CHECK_FAILED", node, NULL, "can't try TCP port %u of node '%s'",
+                                   one->port, node);
+                else if (one->result == KNOCK_BLOCKED && !doctor_has_row(d, "LINK_DOWN", node))
+                        doctor_row(d, "warning", "PORT_BLOCKED", node, "open that port in the firewalls of both nodes",
+                                   "TCP port %u of node '%s' can't be reached; it is needed for %s", one->port, node,
+                                   one->port == DLM_PORT         ? "DLM's locks"
+                                   : one->port == MIGRATION_PORT ? "migrations"
+                                                                 : "storaged");
+        }
+        return r;
+}
+
+/* Other checks report a Corosync that fails. */
+static void check_latency(Doctor *d)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *stats = NULL;
+        const Member *members;
+        size_t n = 0;
+
+        if (job_runtime_read(d->job, "stats", "stats.knet.", &stats, &ignored) < 0)
+                return;
+        members = membership_get_members(d->core->members, &n);
+        for (const Member *m = members; m < members + n; m++)
+                for (unsigned link = 0; link < MEMBER_LINKS_MAX && m->is_online; link++) {
+                        const char *usec = runtime_get(stats, "stats.knet.node%u.link%u.latency_ave", m->id, link);
+                        unsigned long ms = strtoul(usec ?: "0", NULL, 10) / 1000;
+
+                        if (ms >= LATENCY_MAX_MS)
+                                doctor_row(d, "info", "LINK_SLOW", m->name,
+                                           "give Corosync a faster network, or one of its own",
+                                           "a round trip to node '%s' takes %lu ms on cluster link %u", m->name, ms,
+                                           link);
+                }
+}
+
+/* Only numeric addresses are looked at: a name server may hang. */
+static bool is_reached_from(const StorageConfig *s, const char *from)
+{
+        static const char *const keys[] = { "server", "portal", "portals", "monhost" };
+        AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                (void) strlist_split(&hosts, storage_config_get(s, keys[i]) ?: "", " ,;[]");
+        VEC_EACH (host, &hosts) {
+                if (strchr(*host, ':') == strrchr(*host, ':')) /* a port, if any */
+                        *strchrnul(*host, ':') = '\0';
+                if (knock_leaves_from(*host, from))
+                        return true;
+        }
+        return false;
+}
+
+/* NULL if it is missing or invalid. */
+static json_object *read_pve_file(Doctor *d, const char *name)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) char *text = NULL;
+        json_object *o = NULL;
+        size_t len = 0;
+
+        if (pve_is_host(d->core) && job_read_file(d->job, &(ClusterFileType) { name }, &text, &len, &ignored) >= 0)
+                (void) json_parse(text, len, &o);
+        return o;
+}
+
+static bool is_reset_by_split(Doctor *d)
+{
+        AUTO_JSON *agent = NULL;
+        char name[320];
+
+        (void) snprintf(name, sizeof(name), "nodes/%s/lrm_status", d->core->node);
+        agent = read_pve_file(d, name);
+        return str_eq(json_get_string(agent, "state"), "active") || ha_depends_on_reset(d->core);
+}
+
+static void check_only_link(Doctor *d, const Member *self, bool migrates_on_link, bool is_reset)
+{
+        const char *remedy = pve_is_host(d->core) ? "give each node a ring1_addr in /etc/pve/corosync.conf"
+                                                  : "add a second link with pvecm link add";
+        const Config *config = d->core->config;
+
+        if (ha_is_used(d->core) && dlm_wait_is_possible(d->core))
+                doctor_row(d, "warning", "LINK_SHARED", "dlm", remedy,
+                           "DLM depends on Corosync's only link: if its switch reboots, so do the nodes");
+        else if (is_reset)
+                doctor_row(d, ha_is_used(d->core) ? "warning" : "info", "LINK_SHARED", "ha", remedy,
+                           "HA depends on Corosync's only link: if its switch reboots, the watchdog resets this node");
+        else if (!ha_is_used(d->core) && fencing_get_watchdog_fd(d->core) >= 0)
+                doctor_row(d, "info", "LINK_SHARED", "fencing", remedy,
+                           "fencing depends on Corosync's only link: if its switch reboots, the watchdog resets this "
+                           "node");
+        if (migrates_on_link)
+                doctor_row(d, "info", "LINK_SHARED", NULL, remedy, "Corosync's only link also carries migrations");
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (storage_config_is_enabled_on(s, d->core->node) && is_reached_from(s, self->ip))
+                        doctor_row(d, "info", "LINK_SHARED", s->id, remedy,
+                                   "Corosync's only link also carries storage '%s'", s->id);
+        }
+}
+
+void check_network(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList networks = STRLIST_INIT;
+        AUTO_JSON *options = NULL, *status = NULL;
+        const Member *self;
+        const char *named_ip;
+        bool migrates_on_link, is_reset;
+        size_t n = 0;
+
+        (void) membership_get_members(d->core->members, &n);
+        if (n < 2 || !membership_is_quorate(d->core->members))
+                return;
+        if (domain_has_hook(d->core) || pve_is_host(d->core) || !d->skips_shared)
+                (void) job_read_options(d->job, &options, &why);
+        (void) strlist_split(&networks, json_get_string(json_get(options, "migration"), "network") ?: "", " ");
+        is_reset = is_reset_by_split(d);
+        status = read_pve_file(d, ".members");
+        named_ip = json_get_string(json_get(json_get(status, "nodelist"), d->core->node), "ip");
+        self = membership_find(d->core->members, d->core->node);
+        if (!self)
+                return;
+        /* Without a network of their own, ours use the first link. Proxmox VE's use the address of the node's name. */
+        migrates_on_link = networks.n > 0 ? networks_have(&networks, self->ip)
+                                          : domain_has_hook(d->core) || str_eq(named_ip, self->ip);
+        if (!self->other_ips[0][0])
+                check_only_link(d, self, migrates_on_link, is_reset);
+        if (check_ports(d, &networks, &why) < 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+        check_latency(d);
+}

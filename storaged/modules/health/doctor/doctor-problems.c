@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The examination of this node: the list of problems, the doctor's own checks, and the alarms that neither explains. */
+#include "core/problem/doctor.h"
+#include "modules/health/doctor/problem-checks.h"
+#include "modules/health/doctor/problem-views.h"
+#include "modules/health/monitor/monitor.h"
+#include "wire/json-rows.h"
+
+static void add_problem(Doctor *d, const Problem *p)
+{
+        if (json_push(d->rows, problem_to_json(p, d->node)) < 0)
+                (void) error_set(&d->err, -ENOMEM, "doctor: out of memory");
+}
+
+static bool is_doctor_check(const char *name)
+{
+        for (const DoctorCheck *k = doctor_checks; k->name; k++)
+                if (str_eq(k->name, name))
+                        return true;
+        return false;
+}
+
+static bool is_reported_by(json_object *alarm, const char *node)
+{
+        json_object *name;
+
+        for (size_t i = 0; (name = json_get_row(json_get(alarm, "nodes"), i)); i++)
+                if (str_eq(json_object_get_string(name), node))
+                        return true;
+        return false;
+}
+
+/* What this node reports itself was just examined: either another row has it, or the alarm is about to end. */
+static void check_alarms(Doctor *d)
+{
+        static const char *const keys[] = { "since", NULL };
+        AUTO_JSON *alarms = NULL;
+        json_object *alarm, *row;
+
+        job_alarms_read(d->job);
+        alarms = alarms_to_json(d->core->monitor);
+        d->check = "alarms";
+        for (size_t i = 0; (alarm = json_get_row(alarms, i)); i++) {
+                const char *id = json_get_string(alarm, "id"), *code = json_get_string(alarm, "code");
+
+                if (json_find_row(d->rows, "alarm", id))
+                        continue;
+                doctor_row(d, is_reported_by(alarm, d->node) ? "info" : json_get_string(alarm, "severity"),
+                           "ALARM_OPEN", id, "run `pvesm doctor --all`", "%s", json_get_string(alarm, "summary"));
+                row = json_get_row(d->rows, json_count_rows(d->rows) - 1);
+                (void) json_copy_members(row, alarm, keys);
+                if (str_skip(code, "storage-") || str_eq(code, "health-check"))
+                        (void) json_add_string(row, "storage", json_get_string(alarm, "object"));
+        }
+}
+
+void doctor_examine(Doctor *d)
+{
+        AUTO(problems_deinit) Problems list = { d->core, d->job, PROBLEMS_EXAMINED };
+
+        d->report = d->skips_shared ? "own" : "node";
+        job_problems_refresh(d->job, NULL);
+        if (problems_find(&list, problem_checks, &d->err) < 0)
+                return;
+        for (const DoctorCheck *k = doctor_checks; k->name && !d->core->is_stopping; k++) {
+                d->check = k->name;
+                PROBLEMS_EACH (p, &list)
+                        if (str_eq(p->check, k->name))
+                                add_problem(d, p);
+                k->run(d);
+        }
+        d->check = "storage"; /* what is left are the answers of storages and plugins */
+        doctor_take_answers(d);
+        PROBLEMS_EACH (p, &list)
+                if (!is_doctor_check(p->check) && !doctor_has_row(d, p->code, p->object))
+                        add_problem(d, p);
+        if (d->core->monitor && !d->core->is_stopping)
+                check_alarms(d);
+}
+
+void doctor_examine_own(Doctor *d)
+{
+        d->skips_shared = true;
+        doctor_examine(d);
+}
+
+void doctor_drop_repeated_alarms(Doctor *d)
+{
+        for (size_t i = json_count_rows(d->rows); i-- > 0;) {
+                json_object *row = json_get_row(d->rows, i);
+                const char *id = json_get_string(row, "object");
+
+                if (str_eq(json_get_string(row, "code"), "ALARM_OPEN") &&
+                    (json_find_row(d->rows, "alarm", id) || json_find_row(d->rows, "object", id) != row))
+                        (void) json_object_array_del_idx(d->rows, i, 1);
+        }
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * May this node restart storaged and clusterfs now? Only if all others are back from their own restart, and no work is
+ * under way that may need this node.
+ */
+#include "core/problem/doctor.h"
+
+#include "base/fs.h"
+#include "core/volume/ticket.h"
+#include "wire/json.h"
+
+/* Of the doctor's findings. A storage that is down does not count: a restart does not make it worse. */
+static bool is_relevant(json_object *row)
+{
+        static const char *const codes[] = { "SINGLE_NODE",       "QUORATE",
+                                             "NO_QUORUM",         "NODE_OFFLINE",
+                                             "NODE_UNREACHABLE",  "NODE_TOO_OLD",
+                                             "CLUSTER_DIRECTORY", "CLUSTER_DIRECTORY_READ_ONLY",
+                                             "STALE_TICKET" };
+
+        for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+                if (str_eq(json_get_string(row, "code"), codes[i]))
+                        return true;
+        return false;
+}
+
+static void check_nodes(Doctor *d)
+{
+        (void) doctor_examine_nodes(d->job, d, &d->err);
+        for (size_t i = json_object_array_length(d->rows); i > 0; i--)
+                if (!is_relevant(json_object_array_get_idx(d->rows, i - 1)))
+                        (void) json_object_array_del_idx(d->rows, i - 1, 1);
+}
+
+static void report_tasks(Doctor *d, const NodeAnswer *a)
+{
+        if (!json_object_is_type(a->data, json_type_array)) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "can't list its tasks: %s",
+                           a->err.code < 0 ? a->err.text : "invalid answer");
+                return;
+        }
+        if (json_object_array_length(a->data) == 0)
+                doctor_row(d, "ok", "TASKS", NULL, NULL, "no running tasks");
+        for (size_t i = 0; i < json_object_array_length(a->data); i++)
+                doctor_row(d, "warning", "TASK_RUNNING", json_get_string(json_object_array_get_idx(a->data, i), "upid"),
+                           "wait for it, or stop it with pvesm task stop", "a restart may interrupt this task");
+}
+
+static void check_tasks(Doctor *d)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+
+        d->check = "tasks";
+        doctor_ask_nodes(d->job, "/tasks?source=active", &answers);
+        for (size_t i = 0; i < answers.n; i++) {
+                d->node = answers.items[i].node;
+                report_tasks(d, &answers.items[i]);
+        }
+        d->node = d->core->node;
+        if (answers.n == 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, "check that Corosync runs", "no node could be asked");
+}
+
+static int list_tickets(Core *c, void *volumes, struct storaged_error *err)
+{
+        (void) err;
+        return ticket_list(&c->paths, volumes);
+}
+
+static void check_migrations(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int r = job_aside(d->job, list_tickets, &volumes, &err);
+
+        d->check = "migrations";
+        if (r < 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "can't read the migration tickets: %s",
+                           fs_strerror(r));
+        else if (volumes.n == 0)
+                doctor_row(d, "ok", "TICKETS", NULL, NULL, "no migrations under way");
+        for (size_t i = 0; i < volumes.n && i < DOCTOR_ROWS_MAX; i++)
+                doctor_row(d, "warning", "MIGRATION_RUNNING", volumes.items[i], "wait until it is committed or aborted",
+                           "this volume is being handed over to another node");
+}
+
+static void check_upgrade(Doctor *d)
+{
+        check_nodes(d);
+        check_tasks(d);
+        check_migrations(d);
+        check_work_before_upgrade(d);
+}
+
+void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata)
+{
+        doctor_begin(c, check_upgrade, fn, userdata);
+}

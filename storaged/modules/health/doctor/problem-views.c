@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/health/doctor/problem-views.h"
+
+#include "core/config/traits.h"
+#include "core/nodes/gather.h"
+#include "core/nodes/releases.h"
+#include "core/storage/group.h"
+#include "core/storage/status.h"
+#include "core/volume/volume.h"
+#include "modules/health/doctor/problem-checks.h"
+#include "modules/health/monitor/group-problems.h"
+#include "modules/health/monitor/monitor.h"
+#include "modules/health/monitor/problems.h"
+#include "modules/health/monitor/rounds.h"
+#include "wire/json-rows.h"
+#include "wire/message-codes.h"
+
+static void on_status(void *call, const Reply *reply, const struct storaged_error *err)
+{
+        (void) reply;
+        job_call_done(call, NULL, err);
+}
+
+static void refresh_status(Job *j, const char *storage, bool is_patient)
+{
+        const StatusFilter filter = { .storage = storage, .is_patient = is_patient, .as_text = true };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        JobCall *call = job_call_new(j, &err, "asking the storages");
+
+        if (!call)
+                return;
+        status_query(job_get_core(j), &filter, on_status, call);
+        (void) job_call_wait(call, NULL, NULL, NULL, &err);
+}
+
+/* Any LUN may have a copy of a volume group. `storage` NULL: any storage. */
+static bool has_group(const Core *c, const char *storage)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (storage_get_volume_group(c->config->storages[i]) &&
+                    (!storage || str_eq(c->config->storages[i]->id, storage)))
+                        return true;
+        return false;
+}
+
+void job_problems_refresh(Job *j, const char *storage)
+{
+        const Core *c = job_get_core(j);
+
+        if (!c->monitor)
+                return;
+        refresh_status(j, storage, true);
+        if (has_group(c, storage) ||
+            (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor)))
+                job_lun_watch_read(j);
+        if (c->monitor->holders->found.n > 0 || dead_holders_are_unknown(c->monitor))
+                job_dead_holders_read(j);
+        job_open_volumes_read(j, storage);
+}
+
+/* --- of this node, and of all */
+
+static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_SHOWN };
+        int r;
+
+        (void) data;
+        refresh_status(j, NULL, false);
+        r = problems_find(&list, problem_checks, err);
+        if (r < 0)
+                return r;
+        *ret = json_object_new_array();
+        PROBLEMS_EACH (p, &list)
+                if (json_push(*ret, problem_to_json(p, list.core->node)) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+void problems_query(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "list", .id = "problems", .run = list_run }, fn, userdata);
+}
+
+/* The others report a node that is offline or too old. Its last answer no longer counts. */
+static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
+{
+        const Problem silence = { "CHECK_FAILED", .member = m->name, .object = m->name, .check = "node",
+                                  .summary = answer->err.text };
+
+        if ((!m->is_online && !m->is_local) || release_check(c, m->name, NULL) < 0)
+                return 0;
+        for (size_t i = 0; i < json_count_rows(answer->data); i++)
+                if (json_push(rows, json_object_get(json_get_row(answer->data, i))) < 0)
+                        return -ENOMEM;
+        return answer->err.code ? json_push(rows, problem_to_json(&silence, c->node)) : 0;
+}
+
+void problems_query_all(Core *c, reply_fn fn, void *userdata)
+{
+        static const GatherSpec specs[] = { { "/problems", json_type_array, add_node }, { 0 } };
+
+        gather_query(c, specs, fn, userdata);
+}
+
+/* --- of a storage */
+
+static int add_finding(json_object *findings, const Problem *p)
+{
+        json_object *row = json_push_object(findings);
+
+        if (json_add_string(row, "code", p->code) < 0 ||
+            json_add_string(row, "severity", severity_to_string(p->severity)) < 0 ||
+            message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
+                return -ENOMEM;
+        return json_add_bool01(row, "repairable", false);
+}
+
+static bool is_among(json_object *findings, size_t n, const Problem *p)
+{
+        for (size_t i = 0; i < n; i++)
+                if (str_eq(json_get_string(json_get_row(findings, i), "code"), p->code))
+                        return true;
+        return false;
+}
+
+/* The plugin only knows that it gets no answer. */
+static int explain_failure(const Problems *list, struct storaged_error *err)
+{
+        const struct storaged_error plain = *err;
+
+        PROBLEMS_EACH (p, list)
+                if (p->lun && p->severity == SEVERITY_ERROR)
+                        return error_set(err, plain.code, "%s; %s", plain.text, p->summary);
+        return plain.code;
+}
+
+static int health_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const char *storage = data;
+        const VolumeCall call = { .op = VOLUME_HEALTH, .storage = storage };
+        AUTO(problems_deinit) Problems list = { job_get_core(j), .use = PROBLEMS_SHOWN };
+        AUTO_JSON *findings = NULL;
+        const StorageConfig *s;
+        size_t n_own;
+        int r = job_volume(j, &call, &findings, err);
+
+        if (r == -ECANCELED)
+                return r;
+        if (r >= 0)
+                rounds_note_findings(list.core->monitor, storage, findings);
+        job_problems_refresh(j, storage);
+        s = config_find(list.core->config, storage);
+        if (s)
+                problems_of_storage(&list, s);
+        if (r < 0 && (r != -EOPNOTSUPP || !s || !s->type || !s->type->has_plugin))
+                return explain_failure(&list, err);
+        *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        if (!findings)
+                findings = json_object_new_array();
+        n_own = json_count_rows(findings);
+        PROBLEMS_EACH (p, &list)
+                /* Of what is cached, the plugin has just given its own findings again. */
+                if (!(p->is_cached && p->alarm.name) && !is_among(findings, n_own, p) && add_finding(findings, p) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        *ret = TAKE(findings);
+        return 0;
+}
+
+void health_query(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        const JobSpec spec = {
+                .name = "health", .id = storage, .run = health_run, .data = strdup(storage), .free_data = free
+        };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (spec.data) {
+                job_begin(c, &spec, fn, userdata);
+                return;
+        }
+        (void) error_set(&err, -ENOMEM, "out of memory");
+        fn(userdata, NULL, &err);
+}

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The list of unfinished work, and the checks that follow from the table of records: damage, and work that is stuck. */
+#include <time.h>
+
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/job/work.h"
+#include "core/nodes/node-call.h"
+#include "core/problem/doctor.h"
+#include "core/volume/records.h"
+#include "core/volume/ticket.h"
+#include "modules/move/move.h"
+
+#define STUCK_S 600
+
+/* The journal of a move does not name its task. */
+static int load_own(Core *c, WorkList *list, struct storaged_error *err)
+{
+        int r = work_list_load(list, &c->paths, RECORD_ON_NODE, c->node, err);
+
+        for (size_t i = 0; i < list->n; i++)
+                if (str_eq(list->items[i].kind, record_kinds[RECORD_MOVE].work) &&
+                    move_is_running(list->items[i].object))
+                        list->items[i].state = WORK_RUNNING;
+        return r;
+}
+
+static int load_shared(Core *c, void *list, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
+        return work_list_load(list, &c->paths, RECORD_IN_CLUSTER, c->node, err);
+}
+
+static bool is_online(const Core *c, const char *node)
+{
+        const Member *m = node ? membership_find(c->members, node) : NULL;
+
+        return str_eq(node, c->node) || (m && m->is_online);
+}
+
+/* A record still says "running" after its task was killed. A task that has succeeded did so after the record was read.
+ */
+static void check_task(Job *j, Work *w)
+{
+        AUTO(task_status_deinit) TaskStatus status = { 0 };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = -EHOSTDOWN;
+
+        if (w->state != WORK_RUNNING || !w->upid)
+                return;
+        if (is_online(job_get_core(j), w->node))
+                r = job_task_status(j, &(NodeTask) { w->node, w->upid }, &status, &why);
+        if (r < 0 || status.state == TASK_FAILED)
+                w->state = r >= 0 || r == -ENOENT ? WORK_STOPPED : WORK_UNKNOWN;
+}
+
+/* A node that can't be asked gets a row, so that an empty list means that there is no work. */
+static int add_node(WorkList *list, const char *node, const char *reason)
+{
+        return work_list_add(list, &(Work) { "node", (char *) node, (char *) node, .state = WORK_UNKNOWN,
+                                             .error = (char *) reason });
+}
+
+static int list_all(Job *j, WorkList *list, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        const Member *members;
+        size_t n = 0;
+        int r = load_own(job_get_core(j), list, err);
+
+        if (r < 0)
+                return r;
+        doctor_ask_nodes(j, "/work", &answers);
+        for (size_t i = 0; r >= 0 && i < answers.n; i++) {
+                const NodeAnswer *a = &answers.items[i];
+                const char *reason =
+                        a->err.code == -ENOENT ? "its release can't list its own journals: upgrade it" : a->err.text;
+
+                r = a->data ? work_list_parse(list, a->data) : add_node(list, a->node, reason);
+        }
+        members = membership_get_members(job_get_core(j)->members, &n);
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                if (!is_online(job_get_core(j), members[i].name))
+                        r = add_node(list, members[i].name, "it is offline, so its own journals can't be read");
+        r = r < 0 ? error_oom(err) : job_aside(j, load_shared, list, err);
+        for (size_t i = 0; r >= 0 && i < list->n; i++)
+                check_task(j, &list->items[i]);
+        return r < 0 ? r : job_check_stop(j, err);
+}
+
+static int list_run(Job *j, void *is_cluster, json_object **ret, struct storaged_error *err)
+{
+        AUTO(work_list_deinit) WorkList list = { 0 };
+        int r = is_cluster ? list_all(j, &list, err) : load_own(job_get_core(j), &list, err);
+
+        return r < 0 ? r : (*ret = work_list_to_json(&list)) ? 0 : error_oom(err);
+}
+
+void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "list", .id = "work", .run = list_run, .data = is_cluster ? c : NULL }, fn,
+                  userdata);
+}
+
+/* --- the doctor */
+
+static void report(Doctor *d, const char *severity, const char *code, const Work *w, const char *verb)
+{
+        AUTO(strbuf_deinit) StrBuf action = STRBUF_INIT;
+
+        if (w->resume)
+                strbuf_addf(&action, "to continue: %s", w->resume);
+        if (w->undo)
+                strbuf_addf(&action, "%sto undo: %s", w->resume ? "; " : "", w->undo);
+        doctor_row(d, severity, code, w->object,
+                   action.data ?: "storaged tries again by itself; its log says why that fails", "this %s %s%s%s%s%s",
+                   w->kind, verb, w->step ? ", at the step " : "", w->step ?: "", w->error ? ": " : "", w->error ?: "");
+}
+
+static bool is_damaged(enum record_kind kind, const RecordEntry *entry)
+{
+        if (record_is_temporary(entry))
+                return false;
+        return !entry->data || !volume_record_is_valid(kind, entry->data);
+}
+
+/* It looks for damage, so it reads the files themselves. */
+static int find_damage(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_uncached();
+        Doctor *d = data;
+        unsigned n = 0;
+        int r = 0;
+
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++) {
+                AUTO(record_list_deinit) RecordList records = { 0 };
+
+                if (d->skips_shared && record_kinds[kind].place == RECORD_IN_CLUSTER)
+                        continue;
+                /* The last two have codes of their own. */
+                if (!(record_kinds[kind].flags & RECORD_OPAQUE) && kind != RECORD_LUN_REMOVAL &&
+                    !(kind == RECORD_FENCED && doctor_has_row(d, "FENCE_RECORD_DAMAGED", NULL)))
+                        r = record_list(&c->paths, kind, &records, err);
+                for (size_t i = 0; i < records.n && n < DOCTOR_ROWS_MAX; i++) {
+                        const RecordEntry *entry = &records.items[i];
+                        AUTO(strbuf_deinit) StrBuf remedy = STRBUF_INIT;
+
+                        if (!is_damaged(kind, entry))
+                                continue;
+                        n++;
+                        record_expand(&remedy, record_kinds[kind].remedy ?: "remove it", entry->name, entry->path);
+                        doctor_row(d, "error", "RECORD_DAMAGED", entry->path, remedy.data,
+                                   "%s is damaged, or of a newer release", entry->path);
+                }
+        }
+        return r < 0 ? r : (int) n;
+}
+
+/* Each node reports the work that it was doing. */
+void check_records(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(work_list_deinit) WorkList list = { 0 };
+        int n = job_aside(d->job, find_damage, d, &err);
+        int r = n < 0 ? n : load_own(d->core, &list, &err);
+        size_t n_own = list.n; /* pending work in the cluster directory has codes of its own */
+
+        if (r >= 0)
+                r = job_aside(d->job, load_shared, &list, &err);
+        for (size_t i = 0; r >= 0 && i < list.n && n < (int) DOCTOR_ROWS_MAX; i++) {
+                Work *w = &list.items[i];
+
+                if (!str_eq(w->node, d->node))
+                        continue;
+                check_task(d->job, w);
+                if (w->state == WORK_STOPPED ||
+                    (i < n_own && w->state == WORK_PENDING && time(NULL) - w->since > STUCK_S)) {
+                        report(d, "warning", "WORK_STOPPED", w,
+                               w->state == WORK_STOPPED ? "has stopped" : "makes no progress");
+                        n++;
+                }
+        }
+        if (r < 0)
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, "see the log of the cluster file system", "%s",
+                           err.text);
+        else if (n == 0)
+                doctor_row(d, "ok", "RECORDS", NULL, NULL, "no damaged records, and no work that has stopped");
+}
+
+/*
+ * Tasks, migrations and nodes that don't answer have checks of their own. Other work survives a restart, and a renewal
+ * of keys even waits for the upgrade, so it is only mentioned.
+ */
+void check_work_before_upgrade(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(work_list_deinit) WorkList list = { 0 };
+
+        d->check = "work";
+        if (list_all(d->job, &list, &err) < 0)
+                doctor_row(d, "info", "CHECK_FAILED", NULL, NULL, "can't list the unfinished work: %s", err.text);
+        for (size_t i = 0, n = 0; i < list.n && n < DOCTOR_ROWS_MAX; i++) {
+                const Work *w = &list.items[i];
+
+                if (w->state != WORK_RUNNING && !str_eq(w->kind, "node") &&
+                    !str_eq(w->kind, record_kinds[RECORD_TICKET].work)) {
+                        report(d, "info", "WORK_UNFINISHED", w, "is unfinished");
+                        n++;
+                }
+        }
+}

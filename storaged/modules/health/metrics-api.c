@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Figures for charts: the metrics of this node, and the history of a storage. */
+#include "access/access.h"
+#include "api/request.h"
+#include "core/storage/status.h"
+#include "modules/health/monitor/metrics.h"
+#include "modules/health/monitor/monitor.h"
+
+static bool is_listed(const Request *r)
+{
+        return r->is_https && notify_config_allows(&r->core->monitor->config, r->address);
+}
+
+static bool may_see_all(void *userdata, const char *storage)
+{
+        (void) userdata, (void) storage;
+        return true;
+}
+
+static bool may_see(void *userdata, const char *storage)
+{
+        const Request *r = userdata;
+
+        return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", storage);
+}
+
+/* Calls `then` when the figures are fresh. That never waits for a storage that hangs. */
+static void refresh(Request *r, reply_fn then)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (monitor_check(r->core, &err) < 0)
+                request_fail(r, err.code, &err);
+        else
+                status_query(r->core, &(StatusFilter) { .storage = request_get(r, "storage"), .as_text = true }, then,
+                             r);
+}
+
+/* False if the request was refused. The daemon may have begun to stop meanwhile. */
+static bool is_refreshed(Request *r, const struct storaged_error *err)
+{
+        if (!err && r->core->monitor)
+                return true;
+        request_fail(r, -ECANCELED, err);
+        return false;
+}
+
+static void reply_metrics(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        const char *accept = request_header(r, "Accept");
+        MetricsQuery query = { .is_openmetrics = accept && strstr(accept, "application/openmetrics-text"),
+                               .userdata = r };
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+
+        (void) reply;
+        if (!is_refreshed(r, err))
+                return;
+        query.may_see = is_listed(r) ? may_see_all : may_see;
+        rounds_note_scrape(r->core->monitor);
+        if (metrics_format(r->core->monitor, &query, &text) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_reply_raw(r, 200,
+                                  query.is_openmetrics ? "application/openmetrics-text; version=1.0.0; charset=utf-8"
+                                                       : "text/plain; version=0.0.4; charset=utf-8",
+                                  text.data, text.len);
+}
+
+static void get_metrics(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (!is_listed(r) && !r->user)
+                request_fail_status(r, 401, NULL, "No ticket");
+        else if (!is_listed(r) && access_require(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL, &err) < 0)
+                request_fail(r, err.code, &err);
+        else
+                refresh(r, reply_metrics);
+}
+
+static void reply_history(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        const char *storage = request_get(r, "storage");
+        Timeframe t = 0;
+
+        (void) reply;
+        if (!is_refreshed(r, err))
+                return;
+        while (t < N_TIMEFRAMES && !str_eq(timeframe_names[t], request_get(r, "timeframe")))
+                t++;
+        if (t < N_TIMEFRAMES)
+                history_query(r->core->monitor, storage, t, str_eq(request_get(r, "cf"), "MAX"), request_on_reply, r);
+        else
+                history_query_forecast(r->core->monitor, storage, request_on_reply, r);
+}
+
+static void get_history(Request *r)
+{
+        refresh(r, reply_history);
+}
+
+static const char *const functions[] = { "AVERAGE", "MAX", NULL };
+
+static const ParamSpec rrddata_params[] = {
+        { .name = "timeframe",
+          .type = PARAM_ENUM,
+          .flags = PARAM_REQUIRED,
+          .values = timeframe_names,
+          .description = "How far to look back." },
+        { .name = "cf",
+          .type = PARAM_ENUM,
+          .values = functions,
+          .description = "How the samples of one row are combined; default AVERAGE." },
+        { 0 },
+};
+
+const Route metrics_routes[] = {
+        { "GET", "/metrics", .permission = PERMIT_PUBLIC,
+          .description = "Metrics of this node for Prometheus. Needs Sys.Audit on /, or an address in the setting "
+                         "metrics-from.",
+          .handler = get_metrics },
+        { "GET", "/nodes/{node}/storage/{storage}/rrddata", rrddata_params,
+          .permission = PERMIT("/storage/{storage}", PRIV_SEE_STORAGE),
+          .description = "History of the storage's usage and latency.", .handler = get_history },
+        { "GET", "/nodes/{node}/storage/{storage}/forecast",
+          .permission = PERMIT("/storage/{storage}", PRIV_SEE_STORAGE),
+          .description = "Growth of the storage, and when it will be full.", .handler = get_history },
+        { 0 },
+};

@@ -1,0 +1,469 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The cluster's ledger is only locked if a round would change it, and never while a notification is sent. The local one
+ * lives in memory, so that a node with a full disk can still say so.
+ */
+#include "modules/health/monitor/alarms.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "modules/health/monitor/delivery.h"
+#include "modules/health/monitor/events.h"
+#include "modules/health/monitor/history.h"
+#include "modules/health/monitor/ledger.h"
+#include "modules/health/monitor/lun-watch.h"
+#include "modules/health/monitor/problems.h"
+#include "modules/health/monitor/rounds.h"
+#include "modules/health/monitor/state.h"
+#include "wire/json-rows.h"
+#include "wire/json.h"
+#include "wire/message-codes.h"
+
+#define SENDING_USEC (LEDGER_CLAIM_S / 3 * USEC_PER_SEC)
+#define SUMMARY_MAX 600 /* so that the ledger fits into a file of the cluster */
+
+/* Changes a copy of a ledger. May be called twice. */
+typedef int (*ledger_edit_fn)(json_object *ledger, void *data);
+
+int alarms_init(Monitor *m)
+{
+        Alarms *a = m->alarms;
+        json_object *record;
+
+        /* Without it, alarms are raised again. */
+        (void) record_load(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &record, NULL);
+        a->local = ledger_from_record(record);
+        a->shared = json_object_new_object();
+        return a->local && a->shared ? 0 : -ENOMEM;
+}
+
+void alarms_deinit(Alarms *a)
+{
+        json_object_put(TAKE(a->shared));
+        json_object_put(TAKE(a->local));
+        json_object_put(TAKE(a->suspects));
+}
+
+bool alarms_are_open(const Monitor *m)
+{
+        return json_object_object_length(m->alarms->local) > 0 || ledger_names_node(m->alarms->shared, m->core->node);
+}
+
+void alarms_forget_suspects(Monitor *m)
+{
+        json_object_put(TAKE(m->alarms->suspects));
+}
+
+json_object *alarms_to_json(const Monitor *m)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        if (ledger_list(m->alarms->local, rows) < 0 || ledger_list(m->alarms->shared, rows) < 0)
+                return NULL;
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                message_code_annotate(json_get_row(rows, i), "summary");
+        return TAKE(rows);
+}
+
+/* --- the ledgers */
+
+static void log_missing(json_object *these, json_object *from, int level, const char *word)
+{
+        json_object_object_foreach (these, id, alarm) {
+                if (ledger_is_open(these, id) && !ledger_is_open(from, id))
+                        log_full(level, 0, NULL, "alarm %s %s: %s", id, word, json_get_string(alarm, "summary"));
+        }
+}
+
+/* Puts this node's change in force. Takes `new`. */
+static void replace(Monitor *m, json_object **ledger, json_object *old, json_object *new)
+{
+        AUTO_JSON *before = json_object_new_array(), *after = json_object_new_array();
+
+        log_missing(new, old, LOG_WARNING, "raised");
+        log_missing(old, new, LOG_INFO, "ended");
+        if (ledger_list(old, before) < 0 || ledger_list(new, after) < 0 || !json_object_equal(before, after))
+                events_publish(m, EVENT_ALARM, NULL);
+        json_object_put(*ledger);
+        *ledger = new;
+}
+
+/* 1 with *ret if the edit changes something. */
+static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *copy = NULL;
+        int r = json_object_deep_copy(ledger, &copy, NULL) < 0 ? -ENOMEM : edit(copy, data);
+
+        if (r < 0 || !json_text(copy))
+                return error_set(err, r < 0 ? r : -ENOMEM, "out of memory");
+        if (json_object_equal(ledger, copy))
+                return 0;
+        *ret = TAKE(copy);
+        return 1;
+}
+
+typedef struct Saving {
+        OffloadJob work;
+        char *path;
+        json_object *ledger; /* a copy */
+        int error;
+} Saving;
+
+static void saving_run(OffloadJob *work)
+{
+        Saving *s = work->userdata;
+
+        s->error = record_store_file(RECORD_LOCAL_ALARMS, s->path, s->ledger, NULL);
+}
+
+static void saving_done(OffloadJob *work)
+{
+        Saving *s = work->userdata;
+
+        if (s->error < 0)
+                log_warning("can't save the alarms, so a restart sends them again: %s", strerror(-s->error));
+        free(s->path);
+        json_object_put(s->ledger);
+        free(s);
+}
+
+static void save_local(Monitor *m)
+{
+        Saving *s = calloc(1, sizeof(*s));
+        int r;
+
+        if (!s)
+                return;
+        s->work = (OffloadJob) { .run = saving_run, .done = saving_done, .userdata = s };
+        r = json_object_deep_copy(m->alarms->local, &s->ledger, NULL) < 0
+                    ? -ENOMEM
+                    : record_path(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &s->path);
+        if (r >= 0)
+                r = history_submit(m, &s->work);
+        if (r < 0) {
+                s->error = r;
+                saving_done(&s->work);
+        }
+}
+
+static int edit_local(Job *j, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        json_object *new = NULL;
+        int r = try_edit(m->alarms->local, edit, data, &new, err);
+
+        if (r <= 0)
+                return r;
+        replace(m, &m->alarms->local, m->alarms->local, new);
+        save_local(m);
+        return 0;
+}
+
+static int read_shared(Job *j, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        json_object *record = NULL, *ledger;
+        int r = 0;
+
+        if (membership_is_cluster(c->members)) /* a file system that hangs must not delay the stop */
+                r = job_check_stop(j, err) ?: job_record_read(j, RECORD_ALARMS, NULL, &record, err);
+        if (r < 0)
+                return r;
+        ledger = ledger_from_record(record);
+        if (!ledger)
+                return error_set(err, -ENOMEM, "out of memory");
+        json_object_put(c->monitor->alarms->shared);
+        c->monitor->alarms->shared = ledger;
+        return 0;
+}
+
+void job_alarms_read(Job *j)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        (void) read_shared(j, &err);
+        job_get_core(j)->monitor->alarms->read_error = err;
+}
+
+static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        AUTO_JSON *old = NULL, *new = NULL;
+        int r = read_shared(j, err);
+
+        if (r < 0)
+                return r;
+        old = json_object_get(m->alarms->shared);
+        r = try_edit(old, edit, data, &new, err);
+        if (r <= 0)
+                return r;
+        r = job_record_write(j, RECORD_ALARMS, NULL, new, lock, err);
+        if (r >= 0)
+                replace(m, &m->alarms->shared, old, TAKE(new));
+        return r;
+}
+
+static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *preview = NULL;
+        ClusterLock *lock = NULL;
+        int r = try_edit(job_get_core(j)->monitor->alarms->shared, edit, data, &preview, err);
+
+        if (r <= 0)
+                return r;
+        r = job_lock(j, "storaged-alarms", false, LOCK_WAIT_BRIEF_USEC, &lock, err);
+        if (r >= 0)
+                r = edit_locked(j, lock, edit, data, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, struct storaged_error *err)
+{
+        return is_local ? edit_local(j, edit, data, err) : edit_shared(j, edit, data, err);
+}
+
+/* --- from this node's problems to a report for the ledgers; docs/monitoring.md lists the alarms */
+
+typedef struct Findings {
+        Report report;               /* without `found`, which is one of these: */
+        json_object *local, *shared; /* for each ledger */
+        bool is_quorate;
+        int n_left_out;
+        json_object *suspects;
+} Findings;
+
+static int suspect(Findings *f, Problems *list, const Problem *p)
+{
+        const Monitor *m = list->core->monitor;
+        const ProblemAlarm *a = &p->alarm;
+        const char *node = list->core->node;
+        bool is_error = a->is_error || p->severity == SEVERITY_ERROR;
+        AUTO_JSON *o = NULL;
+        char id[ALARM_ID_SIZE];
+        uint64_t now = now_usec(), since;
+        json_object *to;
+
+        problem_format_alarm_id(p, node, id);
+        since = json_get_uint(m->alarms->suspects, id, now);
+        if (json_add_uint(f->suspects, id, since) < 0)
+                return -ENOMEM;
+        if (!a->is_immediate && now - since < m->config.delay_s * USEC_PER_SEC) {
+                problem_undecided(list, id, NULL);
+                return 0;
+        }
+        to = a->is_isolated || !membership_is_cluster(m->core->members) || json_get(m->alarms->local, id) ? f->local
+                                                                                                          : f->shared;
+        if (json_get(to, id) && !is_error)
+                return 0;
+        o = json_object_new_object();
+        if (json_add_string(o, "code", a->name) < 0 ||
+            json_add_string(o, "object", problem_get_alarm_object(p, node)) < 0 ||
+            json_add_string(o, "severity", is_error ? "error" : "warning") < 0 ||
+            json_add_string(o, "summary", problem_text(list, "%.*s", SUMMARY_MAX, a->text ?: p->summary)) < 0 ||
+            json_add_string(o, "owner", a->is_shared ? NULL : node) < 0)
+                return -ENOMEM;
+        return json_add(to, id, TAKE(o));
+}
+
+/* After a restart the forecast has to be read first. */
+static void read_forecasts(Job *j, Monitor *m)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const Config *config = m->core->config;
+        const char *last = NULL;
+        JobCall *call;
+
+        for (size_t i = 0; i < config->n_storages; i++) {
+                if (!storage_is_nearly_full(m->core, config->storages[i]))
+                        continue;
+                if (last)
+                        history_query_forecast(m, last, monitor_ignore_reply, NULL);
+                last = config->storages[i]->id;
+        }
+        call = last ? job_call_new(j, &err, "reading the history") : NULL;
+        if (!call)
+                return;
+        history_query_forecast(m, last, job_call_on_reply, call); /* queries are answered in order */
+        (void) job_call_wait(call, NULL, NULL, NULL, &err);
+}
+
+static void findings_deinit(Findings *f)
+{
+        json_object_put(f->report.unknown);
+        json_object_put(f->report.elsewhere);
+        json_object_put(f->report.members);
+        json_object_put(f->local);
+        json_object_put(f->shared);
+        json_object_put(f->suspects);
+}
+
+static int make_report(Findings *f, Problems *list)
+{
+        const Membership *membership = list->core->members;
+        size_t n;
+        const Member *members = membership_get_members(membership, &n);
+
+        *f = (Findings) { .local = json_object_new_object(),
+                          .shared = json_object_new_object(),
+                          .suspects = json_object_new_object(),
+                          .is_quorate = membership_is_settled(membership) && membership_is_quorate(membership) };
+        f->report = (Report) { .node = list->core->node, .now = time(NULL), .members = json_object_new_object() };
+        for (size_t i = 0; i < n; i++)
+                if (json_add_bool01(f->report.members, members[i].name, members[i].is_online) < 0)
+                        return -ENOMEM;
+        PROBLEMS_EACH (p, list)
+                if (p->alarm.name && suspect(f, list, p) < 0)
+                        return -ENOMEM;
+        f->report.unknown = TAKE(list->unknown);
+        f->report.elsewhere = TAKE(list->elsewhere);
+        return list->has_failed || !f->local || !f->shared ? -ENOMEM : 0;
+}
+
+/* `f` is zeroed. A problem is only found when every round has seen it for the configured delay. */
+static int run_checks(Job *j, Findings *f, struct storaged_error *err)
+{
+        AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_ALARMED };
+        Monitor *m = list.core->monitor;
+        int r;
+
+        job_lun_watch_read(j);
+        read_forecasts(j, m);
+        r = problems_find(&list, m->checks, err);
+        if (r < 0)
+                return r;
+        if (make_report(f, &list) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        alarms_forget_suspects(m);
+        m->alarms->suspects = TAKE(f->suspects);
+        return 0;
+}
+
+/* --- a round */
+
+typedef struct Update {
+        Monitor *monitor;
+        Report report;
+        json_object *outbox;
+        int n_left_out;
+} Update;
+
+static int merge_and_claim(json_object *ledger, void *data)
+{
+        Update *u = data;
+
+        json_object_put(u->outbox);
+        u->outbox = json_object_new_array();
+        u->report.now = time(NULL);
+        u->n_left_out = u->outbox ? ledger_merge(ledger, &u->report) : -ENOMEM;
+        if (u->n_left_out < 0)
+                return u->n_left_out;
+        return u->monitor->is_config_known ? ledger_claim(ledger, &u->report, &u->monitor->config, u->outbox) : 0;
+}
+
+static int settle(json_object *ledger, void *data)
+{
+        const Update *u = data;
+
+        return ledger_settle(ledger, &u->report, u->outbox);
+}
+
+/* What is not sent stays due, and is tried again in the next round. */
+static void send_all(Job *j, json_object *outbox)
+{
+        AUTO(strlist_deinit) StrList failed = STRLIST_INIT;
+        uint64_t end = now_usec() + SENDING_USEC;
+        size_t n = json_object_array_length(outbox);
+        /* From another one each time, so that a message that a target refuses does not block those behind it. */
+        size_t first = (size_t) job_get_core(j)->monitor->delivery->n_failed;
+
+        for (size_t i = 0; i < n && now_usec() < end && !job_get_core(j)->is_stopping; i++) {
+                json_object *item = json_object_array_get_idx(outbox, (first + i) % n),
+                            *target = json_get(item, "target");
+                struct storaged_error err = STORAGED_ERROR_INIT;
+                const char *name = json_get_string(target, "name");
+
+                if (strlist_has(&failed, name))
+                        continue;
+                if (job_deliver(j, target, json_get_string(item, "event"), json_get(item, "alarm"), &err) >= 0) {
+                        (void) json_add_bool01(item, "is_sent", true);
+                        continue;
+                }
+                log_warning("%s", err.text);
+                (void) strlist_adds(&failed, name);
+        }
+}
+
+static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_error *err)
+{
+        Update u = { .monitor = job_get_core(j)->monitor, .report = f->report };
+        int r;
+
+        u.report.found = is_local ? f->local : f->shared;
+        r = edit_ledger(j, is_local, merge_and_claim, &u, err);
+        if (r >= 0 && json_object_array_length(u.outbox) > 0) {
+                u.monitor->alarms->is_sending = true;
+                send_all(j, u.outbox);
+                r = edit_ledger(j, is_local, settle, &u, err);
+                u.monitor->alarms->is_sending = false;
+        }
+        json_object_put(u.outbox);
+        f->n_left_out += u.n_left_out > 0 ? u.n_left_out : 0;
+        return r;
+}
+
+int job_alarms_update(Job *j, struct storaged_error *err)
+{
+        AUTO(findings_deinit) Findings f = { 0 };
+        Core *c = job_get_core(j);
+        Alarms *a = c->monitor->alarms;
+        int r = run_checks(j, &f, err);
+
+        if (r >= 0)
+                r = update_ledger(j, &f, true, err);
+        if (r < 0)
+                return r;
+        a->write_error.code = 0;
+        if (f.is_quorate && membership_is_cluster(c->members) && a->read_error.code == 0)
+                r = update_ledger(j, &f, false, err);
+        if (r < 0 && r != -ECANCELED)
+                log_warning("can't update the alarms: %s", err->text);
+        if (r < 0 && r != -ETIMEDOUT) /* the lock of a dead node expires by itself */
+                a->write_error = *err;
+        if (f.n_left_out > 0 && !a->is_overflowing)
+                log_warning("too many alarms: %d more will be raised when others have ended", f.n_left_out);
+        a->is_overflowing = f.n_left_out > 0;
+        return r;
+}
+
+/* --- acknowledgement */
+
+typedef struct Acknowledgement {
+        const char *id, *user;
+} Acknowledgement;
+
+static int acknowledge(json_object *ledger, void *data)
+{
+        const Acknowledgement *a = data;
+
+        return ledger_acknowledge(ledger, a->id, a->user, time(NULL));
+}
+
+int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        bool is_local = ledger_is_open(m->alarms->local, id);
+        int r = is_local ? 0 : read_shared(j, err);
+
+        if (r >= 0)
+                r = edit_ledger(j, is_local, acknowledge, &(Acknowledgement) { id, user }, err);
+        if (r == -ENOENT)
+                return error_set_param(err, r, "alarm", "there is no open alarm '%s': see pvesm alarm list", id);
+        if (r < 0)
+                return r;
+        log_info("alarm %s acknowledged by %s", id, user);
+        rounds_request(m);
+        return 0;
+}

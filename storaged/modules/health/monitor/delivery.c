@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A script gets the message on its standard input. storaged-notify gets the target there, too, so ps shows no secret.
+ */
+#include "modules/health/monitor/delivery.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/proc.h"
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/config/options.h"
+#include "core/job/thread.h"
+#include "modules/health/monitor/state.h"
+#include "wire/command-name.h"
+#include "wire/json.h"
+
+#define DEADLINE_MS 20000
+
+typedef struct Sending {
+        Delivery *delivery;
+        char *program, *input;
+} Sending;
+
+static Sending *sending_free(Sending *s)
+{
+        if (s) {
+                free(s->program);
+                free(s->input);
+        }
+        free(s);
+        return NULL;
+}
+DEFINE_CLEANUP(Sending *, sending_free)
+
+int delivery_init(Delivery *d, const char *worker_path)
+{
+        const char *slash = strrchr(worker_path, '/');
+
+        d->failures = json_object_new_object();
+        if (!d->failures)
+                return -ENOMEM;
+        return str_printf(&d->helper_path, "%.*sstoraged-notify", slash ? (int) (slash + 1 - worker_path) : 0,
+                          worker_path);
+}
+
+void delivery_deinit(Delivery *d)
+{
+        free(TAKE(d->helper_path));
+        (void) json_object_put(TAKE(d->options));
+        (void) json_object_put(TAKE(d->failures));
+}
+
+static int is_set(void *flag)
+{
+        return *(atomic_bool *) flag;
+}
+
+static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        const Sending *s = data;
+        AUTO(closep)
+        int input = memfd_create("notification", MFD_CLOEXEC), null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        const char *const argv[] = { s->program, NULL };
+        const ProcSpec spec = { .argv = argv,
+                                .stdin_fd = input,
+                                .stdout_fd = null,
+                                .deadline_ms = DEADLINE_MS,
+                                .cancelled = is_set,
+                                .userdata = is_ending };
+        char shown[300];
+        int r;
+
+        if (input < 0 || dprintf(input, "%s\n", s->input) < 0 || lseek(input, 0, SEEK_SET) < 0)
+                return error_set(err, -errno, "can't prepare the message: %m");
+        r = proc_run(&spec, &result, err);
+        if (r < 0 || result.status == 0)
+                return r;
+        if (!result.last_error[0])
+                return error_set(err, -EIO, "%s exited with status %d", s->program, result.status);
+        return error_set(err, -EIO, "%s", str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
+}
+
+/* "text" is the member that chat services show. Only it names guests: the alarm's readers may have no right to them. */
+static json_object *message_new(Job *j, const char *event, json_object *alarm)
+{
+        const Core *c = job_get_core(j);
+        const char *cluster, *severity = json_get_string(alarm, "severity");
+        bool is_call = str_eq(event, "raised") || str_eq(event, "repeated");
+        AUTO(freep) char *text = NULL;
+        AUTO(strbuf_deinit) StrBuf guests = STRBUF_INIT;
+        AUTO_JSON *o = NULL;
+
+        if (is_call && str_eq(json_get_string(alarm, "code"), "node-offline"))
+                c->monitor->tell_guests(j, json_get_string(alarm, "object") ?: "", &guests);
+        cluster = membership_get_name(c->members);
+        if (json_object_deep_copy(alarm, &o, NULL) < 0 ||
+            str_printf(&text, "[%s] %s: %s%s", cluster ? cluster : c->node, is_call ? severity : event,
+                       json_get_string(alarm, "summary"), guests.data ?: "") < 0 ||
+            json_add_string(o, "event", event) < 0 || json_add_string(o, "text", text) < 0 ||
+            json_add_string(o, "cluster", cluster) < 0 || json_add_string(o, "sender", c->node) < 0 ||
+            json_add_int(o, "time", time(NULL)) < 0 ||
+            (schema_is_beside_pve(c->schema) && json_add_string(o, "command", COMMAND_NAME_BESIDE_PVE) < 0))
+                return NULL;
+        return TAKE(o);
+}
+
+static Sending *sending_new(Job *j, json_object *target, const char *event, json_object *alarm)
+{
+        const Core *c = job_get_core(j);
+        AUTO(sending_freep) Sending *s = calloc(1, sizeof(*s));
+        AUTO_JSON *message = message_new(j, event, alarm);
+        const char *script = json_get_string(target, "path"), *text = message ? json_text(message) : NULL;
+        AUTO(strbuf_deinit) StrBuf renamed = STRBUF_INIT;
+
+        if (text && schema_is_beside_pve(c->schema)) {
+                command_name_replace(&renamed, text, strlen(text), false);
+                text = strbuf_error(&renamed) < 0 ? NULL : renamed.data;
+        }
+        if (!s || !text)
+                return NULL;
+        s->delivery = c->monitor->delivery;
+        s->program = strdup(script ? script : s->delivery->helper_path);
+        if (script)
+                s->input = strdup(text);
+        else
+                (void) str_printf(&s->input, "{\"target\":%s,\"message\":%s}", json_text(target), text);
+        return s->program && s->input ? TAKE(s) : NULL;
+}
+
+/* An alarm may say that the cluster directory hangs, so it is sent with the last known proxy then. */
+static int add_proxy(Job *j, Sending *s)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        json_object *options = NULL;
+        AUTO_JSON *input = NULL;
+
+        if (job_read_options(j, &options, &ignored) >= 0) {
+                (void) json_object_put(s->delivery->options);
+                s->delivery->options = options;
+        }
+        if (json_parse(s->input, strlen(s->input), &input) < 0 ||
+            json_add_text(input, "proxy", json_get_string(s->delivery->options, "http_proxy")) < 0)
+                return -ENOMEM;
+        free(TAKE(s->input));
+        return str_printf(&s->input, "%s", json_text(input));
+}
+
+/* Without memory, the failure is only in the log. */
+static void note_result(Delivery *d, const char *name, int result)
+{
+        if (result >= 0)
+                json_object_object_del(d->failures, name);
+        else if (result != -ECANCELED && !json_get(d->failures, name))
+                (void) json_add_int(d->failures, name, time(NULL));
+}
+
+int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
+{
+        AUTO(sending_freep) Sending *s = sending_new(j, target, event, alarm);
+        AUTO(freep) char *name = strdup(json_get_string(target, "name")), *step = NULL;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (!s || !name || str_printf(&step, "notifying '%s'", name) < 0 ||
+            (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_check_stop(j, err);
+        if (r < 0)
+                return r;
+        r = job_thread(j, step, sending_run, s, &why);
+        s->delivery->n_sent += r >= 0;
+        s->delivery->n_failed += r < 0;
+        note_result(s->delivery, name, r);
+        return r < 0 ? error_set(err, r == -ECANCELED ? r : -EIO, "can't notify '%s': %s", name, why.text) : 0;
+}
+
+int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
+{
+        AUTO_JSON *alarm =
+                json_tokener_parse("{\"id\":\"test\",\"code\":\"test\",\"object\":\"test\",\"severity\":\"warning\","
+                                   "\"summary\":\"this is a test notification from storaged\",\"nodes\":[]}");
+
+        if (json_get(target, "error"))
+                return error_set(err, -EINVAL, "notification target '%s' can't be used: %s",
+                                 json_get_string(target, "name"), json_get_string(target, "error"));
+        if (json_add_int(alarm, "since", time(NULL)) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return job_deliver(j, target, "test", alarm, err);
+}
+
+/* The reason may quote the target's address, which takes more privileges to read than the list does. */
+void problems_of_targets(Problems *list)
+{
+        const Monitor *m = list->core->monitor;
+
+        if (!m || !m->is_config_known)
+                return;
+        json_object_object_foreach (m->delivery->failures, name, since) {
+                json_object *target = notify_config_find(&m->config, name);
+                const Problem p = {
+                        "TARGET_FAILED", .object = name, .since = json_object_get_uint64(since),
+                        .remedy = "test the target from that node to see why; a successful test ends this warning"
+                };
+
+                if (!target)
+                        json_object_object_del(m->delivery->failures, name);
+                else if (notify_target_is_usable(target))
+                        problem_add(list, &p, "node '%s' could not notify target '%s'", list->core->node, name);
+        }
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A stopped drain keeps its storage closed. The doctor reports that, too, but only to users with Sys.Audit. */
+#include "base/guard.h"
+#include "core/job/record.h"
+#include "modules/health/monitor/problems.h"
+
+void problems_of_drains(Problems *list)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(record_list_deinit) RecordList drains = { 0 };
+
+        if (list->use != PROBLEMS_SHOWN || guard_get_silence_usec() > 0)
+                return;
+        (void) job_record_list(list->job, RECORD_DRAIN, &drains, &ignored); /* another check reports the directory */
+        VEC_EACH (drain, &drains) {
+                const Problem p = { "WORK_STOPPED", .storage = drain->name,
+                                    .remedy = problem_text(list, "start it again, or run `pvesm undrain %s`",
+                                                           drain->name) };
+
+                if (str_eq(json_get_string(drain->data, "state"), "stopped"))
+                        problem_add(list, &p, "the drain of storage '%s' has stopped", drain->name);
+        }
+}

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A status must not wait, so these checks rest on the last inventory of LUNs and on the nodes' last answers. */
+#include "modules/health/monitor/group-problems.h"
+
+#include <errno.h>
+
+#include "core/config/traits.h"
+#include "core/job/duty.h"
+#include "core/storage/group.h"
+#include "core/storage/sharing.h"
+#include "core/volume/state.h"
+#include "core/volume/unleased.h"
+#include "modules/health/monitor/lun-watch.h"
+#include "modules/health/monitor/state.h"
+#include "modules/health/monitor/storage-watch.h"
+#include "wire/json-rows.h"
+
+#define AGAIN_USEC (10 * USEC_PER_SEC)
+
+/* --- finding the volumes that two nodes have open */
+
+/* A guest that is being migrated has its disks open on two nodes, and a shared disk is meant to be. */
+static int add_open_twice(Job *j, const char *storage, const char *lv, const char *other, json_object *rows)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+        AUTO(freep) char *volid = NULL;
+        struct storaged_volname name;
+        json_object *row;
+
+        if (volname_parse_leased(STORAGED_NAMING_LVM, lv, &name, NULL) < 0)
+                return 0;
+        if (str_printf(&volid, "%s:%s", storage, lv) < 0)
+                return -ENOMEM;
+        if (job_read_records(j, volid, &records, &err) >= 0 &&
+            (records->is_shared_disk || volume_is_migrating(records)))
+                return 0;
+        row = json_push_object(rows);
+        return json_add_string(row, "volume", volid) ?: json_add_string(row, "node", other);
+}
+
+/* The other nodes are asked only if this one has a volume open. Negative: `rows` may be incomplete. */
+static int compare_open(Job *j, const char *storage, const char *vg, const StrList *nodes, json_object *rows)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers here = { 0 }, all = { 0 };
+        int r = job_group_ask_active(j, vg, (const char *const[]) { job_get_core(j)->node, NULL }, &here, &err);
+        bool is_complete = r >= 0 && here.items[0].data;
+        json_object *row;
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(json_get(here.items[0].data, "active"), i)); i++) {
+                const char *lv = json_get_string(row, "lv") ?: "";
+
+                if (json_get_uint(row, "open", 0) == 0)
+                        continue;
+                if (all.n == 0)
+                        r = job_group_ask_active(j, vg, (const char *const *) nodes->items, &all, &err);
+                for (size_t k = 0; r >= 0 && k < all.n; k++) {
+                        is_complete &= all.items[k].data != NULL;
+                        if (!all.items[k].is_local && group_is_open(&all.items[k], lv))
+                                r = add_open_twice(j, storage, lv, all.items[k].node, rows);
+                }
+        }
+        return r < 0 ? r : is_complete ? 0 : -EAGAIN;
+}
+
+static int find_open_twice(Job *j, const char *storage, json_object *rows)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, storage);
+        char vg[128];
+        int r;
+
+        if (!s || !storage_config_is_enabled_on(s, c->node) || !unleased_can_be_active(c, s))
+                return 0;
+        (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
+        r = sharing_list_nodes(c, s, &nodes);
+        return r < 0 || nodes.n < 2 ? r : compare_open(j, storage, vg, &nodes, rows);
+}
+
+static int read_all(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data, (void) err;
+        job_open_volumes_read(j, NULL);
+        return 0;
+}
+
+static const Duty open_volumes_duty = { "read", "open volumes", .run = read_all };
+
+static void read_storage(Job *j, const char *storage)
+{
+        AUTO_JSON *rows = json_object_new_array();
+        int r = rows ? find_open_twice(j, storage, rows) : -ENOMEM;
+        Core *c = job_get_core(j);
+        WatchedStorage *w = c->is_stopping ? NULL : storage_watch_find(c->monitor, storage);
+        bool has_changed;
+
+        if (!w)
+                return;
+        w->are_openers_known = r >= 0;
+        if (r >= 0 || json_count_rows(rows) > 0) {
+                has_changed = json_count_rows(rows) != json_count_rows(w->open_twice);
+                json_object_put(w->open_twice);
+                w->open_twice = TAKE(rows);
+                if (has_changed)
+                        storage_watch_announce(c->monitor, storage);
+        }
+        if (json_count_rows(w->open_twice) > 0)
+                duty_want(c, &open_volumes_duty, AGAIN_USEC);
+}
+
+void job_open_volumes_read(Job *j, const char *storage)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT; /* storage.cfg may change while we wait */
+        const Core *c = job_get_core(j);
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (storage_get_volume_group(s) && (!storage || str_eq(s->id, storage)))
+                        (void) strlist_adds(&ids, s->id); /* else its last result stays */
+        }
+        for (size_t i = 0; i < ids.n && !c->is_stopping; i++)
+                read_storage(j, ids.items[i]);
+}
+
+/* --- the problems */
+
+static Problem make_problem(const StorageConfig *s, const char *code)
+{
+        return (Problem) { code, .storage = s->id,
+                           .alarm = { "health-check", s->id, code, .is_shared = s->is_shared } };
+}
+
+static void leave_undecided(Problems *list, const StorageConfig *s, const char *code)
+{
+        const Problem p = make_problem(s, code);
+        char id[ALARM_ID_SIZE];
+
+        problem_format_alarm_id(&p, list->core->node, id);
+        problem_undecided(list, id, NULL);
+}
+
+static void add_lookalike(Problems *list, const StorageConfig *s, const char *wwid, bool is_copy)
+{
+        Problem p = make_problem(s, is_copy ? "VG_COPY" : "VG_NAMESAKE");
+
+        p.lun = wwid;
+        if (is_copy) {
+                p.remedy = problem_text(
+                        list, "when the copy is no longer needed here, run `pvesm lun remove %s --force`", wwid);
+                problem_add(list, &p,
+                            "LUN %s has a copy of volume group %s, such as a snapshot of the array: storaged does not "
+                            "use it, but LVM's own commands may",
+                            wwid, storage_get_volume_group(s));
+        } else {
+                p.remedy = "if it belongs to a guest, run `pvesm vg guard` on each node";
+                problem_add(list, &p,
+                            "LUN %s has another volume group called %s: storaged does not use it, but LVM's own "
+                            "commands may",
+                            wwid, storage_get_volume_group(s));
+        }
+}
+
+static void check_lookalikes(Problems *list, const StorageConfig *s, const WatchedStorage *w)
+{
+        const Monitor *m = list->core->monitor;
+        json_object *row;
+
+        if (!m->luns->inventory || json_get(m->luns->inventory, "stale") || !lun_watch_is_following(m)) {
+                leave_undecided(list, s, "VG_COPY");
+                leave_undecided(list, s, "VG_NAMESAKE");
+        }
+        for (size_t i = 0; (row = json_get_row(w->lookalikes, i)); i++)
+                add_lookalike(list, s, json_get_string(row, "wwid"), str_eq(json_get_string(row, "kind"), "copy"));
+}
+
+/* Only the doctor names the volumes: other users may not see each of them. */
+static void check_open_twice(Problems *list, const StorageConfig *s, const WatchedStorage *w)
+{
+        Problem p = make_problem(s, "VOLUME_OPEN_TWICE");
+        const char *node = list->core->node;
+        json_object *row;
+
+        if (!w->are_openers_known)
+                leave_undecided(list, s, p.code);
+        if (json_count_rows(w->open_twice) == 0)
+                return;
+        p.severity = SEVERITY_ERROR;
+        if (list->use != PROBLEMS_EXAMINED) {
+                p.remedy = problem_text(list, "`pvesm doctor` on node %s names the volumes", node);
+                p.reason = problem_text(list, "a volume is open on nodes '%s' and '%s'", node,
+                                        json_get_string(json_get_row(w->open_twice, 0), "node"));
+                p.alarm.text = problem_text(list, "storage '%s': %s; %s", s->id, p.reason, p.remedy);
+                problem_add(list, &p, "%s: if both write, they destroy its data", p.reason);
+                return;
+        }
+        for (size_t i = 0; (row = json_get_row(w->open_twice, i)); i++) {
+                p.object = json_get_string(row, "volume");
+                p.remedy = problem_text(list,
+                                        "unless its guest is being migrated, stop one of the two, then check the data; "
+                                        "for a disk that is shared on purpose, run `pvesm shared-volume add %s`",
+                                        p.object);
+                problem_add(list, &p,
+                            "volume '%s' is open on nodes '%s' and '%s': if both write, they destroy its data",
+                            p.object, node, json_get_string(row, "node"));
+        }
+}
+
+void problems_of_group(Problems *list, const StorageConfig *s)
+{
+        const WatchedStorage *w = storage_watch_find(list->core->monitor, s->id);
+
+        if (!w || !storage_get_volume_group(s))
+                return;
+        check_lookalikes(list, s, w);
+        check_open_twice(list, s, w);
+}

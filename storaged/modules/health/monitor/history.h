@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The history of each storage on this node, in <lib>/history/<storage>. */
+#include "base/offload.h"
+#include "modules/health/monitor/storage-watch.h"
+
+typedef struct History {
+        Offload *files;  /* the thread for monitoring's local files */
+        bool is_failing; /* the last write failed, which was logged */
+} History;
+
+/* 0 or -errno. */
+int history_init(Monitor *m);
+/* Writes the samples that are still in memory. */
+void history_deinit(Monitor *m);
+/* Adds a sample to the storage's current minute. */
+void history_record(Monitor *m, WatchedStorage *w, uint64_t total, uint64_t used, uint64_t latency_usec);
+/* Runs work in that thread, in this order. After a failure the work is the caller's; -EAGAIN: too much is waiting. */
+int history_submit(Monitor *m, OffloadJob *work);
+/* Removes the files of storages that are long gone. */
+void history_prune(Monitor *m);
+
+/* The reply of GET …/rrddata. It also updates the storage's forecast. */
+void history_query(Monitor *m, const char *storage, Timeframe timeframe, bool is_max, reply_fn fn, void *userdata);
+/* The same for GET …/forecast. */
+void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *userdata);

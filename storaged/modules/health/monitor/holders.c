@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A status must not wait for the cluster directory, so the leases are read when the members change. An offline node
+ * gets no new ones, so after that a lease is read again only if it may have been taken over.
+ */
+#include "modules/health/monitor/holders.h"
+
+#include "cluster/membership.h"
+#include "cluster/watch.h"
+#include "core/job/duty.h"
+#include "core/job/record.h"
+#include "core/volume/held.h"
+#include "modules/health/monitor/state.h"
+#include "modules/health/monitor/storage-watch.h"
+#include "wire/guest.h"
+#include "wire/volname.h"
+
+#define SETTLE_USEC (200 * USEC_PER_MSEC)
+#define AGAIN_USEC (10 * USEC_PER_SEC)
+
+typedef struct Search {
+        StrList online, members, volumes;
+        DeadHolders result;
+} Search;
+
+static void dead_lease_deinit(DeadLease *l)
+{
+        free(l->volume);
+        free(l->file);
+}
+
+void dead_holders_deinit(DeadHolders *h)
+{
+        VEC_EACH (l, &h->leases)
+                dead_lease_deinit(l);
+        VEC_DEINIT(&h->leases);
+        VEC_DEINIT(&h->found);
+        strlist_deinit(&h->changed);
+}
+
+static void search_deinit(Search *s)
+{
+        strlist_deinit(&s->online);
+        strlist_deinit(&s->members);
+        strlist_deinit(&s->volumes);
+        dead_holders_deinit(&s->result);
+}
+
+static bool is_of(const DeadLease *l, const DeadHolder *h)
+{
+        return str_eq(l->node, h->node) && volid_is_on(l->volume, h->storage);
+}
+
+static int count(DeadHolders *h, const DeadLease *l)
+{
+        DeadHolder new = { .n_volumes = 1, .is_member = l->is_member };
+
+        VEC_EACH (holder, &h->found)
+                if (is_of(l, holder)) {
+                        holder->n_volumes++;
+                        return 0;
+                }
+        (void) snprintf(new.node, sizeof(new.node), "%s", l->node);
+        (void) snprintf(new.storage, sizeof(new.storage), "%.*s", (int) strcspn(l->volume, ":"), l->volume);
+        (void) snprintf(new.volume, sizeof(new.volume), "%s", l->volume);
+        return VEC_PUSH(&h->found, new);
+}
+
+/* The storages of the old result and of the new one have changed. */
+static void recount(Monitor *m)
+{
+        DeadHolders *h = m->holders;
+        AUTO(dead_holders_deinit) DeadHolders old = { .found = h->found };
+
+        memset(&h->found, 0, sizeof(h->found));
+        VEC_EACH (l, &h->leases)
+                (void) count(h, l); /* without memory, it is left out */
+        if (old.found.n == h->found.n &&
+            (old.found.n == 0 || memcmp(old.found.items, h->found.items, old.found.n * sizeof(DeadHolder)) == 0))
+                return;
+        VEC_EACH (holder, &old.found)
+                storage_watch_announce(m, holder->storage);
+        VEC_EACH (holder, &h->found)
+                storage_watch_announce(m, holder->storage);
+}
+
+/* `name`: the file of a lease, or a volume. The end of a very long name of a file is a hash, after a ~. */
+static bool doubt(DeadHolders *h, const char *name)
+{
+        bool has_any = false;
+
+        VEC_EACH (l, &h->leases)
+                if (str_ends_with(name, l->file) || strchr(name, '~') || str_ends_with(l->volume, name))
+                        l->is_doubted = has_any = true;
+        return has_any;
+}
+
+/* --- all leases */
+
+static int add_if_dead(void *search, const char *node, const char *volume)
+{
+        Search *s = search;
+        AUTO(dead_lease_deinit) DeadLease l = { .is_member = strlist_has(&s->members, node) };
+        int r = strlist_has(&s->online, node) ? 0 : held_add_once(&s->volumes, volume);
+
+        if (r <= 0)
+                return r;
+        (void) snprintf(l.node, sizeof(l.node), "%s", node);
+        r = str_set(&l.volume, volume) ?: record_name(volid_get_file_name(volume), &l.file)
+                ?: VEC_PUSH(&s->result.leases, l);
+        if (r >= 0)
+                l = (DeadLease) { 0 };
+        return r;
+}
+
+static int read_all(Job *j, Monitor *m, struct storaged_error *err)
+{
+        AUTO(search_deinit) Search s = { 0 };
+        Core *c = m->core;
+        DeadHolders *h = m->holders, old;
+        unsigned changes = h->changes;
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = strlist_adds(&s.online, c->node);
+
+        for (size_t i = 0; i < n && r >= 0; i++) {
+                r = strlist_adds(&s.members, members[i].name);
+                if (r >= 0 && members[i].is_online)
+                        r = strlist_adds(&s.online, members[i].name);
+        }
+        h->n_scans++;
+        /* A node without quorum is the one that is away. */
+        if (r >= 0 && membership_is_cluster(c->members) && membership_is_quorate(c->members))
+                r = job_each_held_volume(j, add_if_dead, &s, err);
+        if (c->is_stopping)
+                return -ECANCELED;
+        VEC_EACH (name, &h->changed)
+                (void) doubt(&s.result, *name);
+        if (--h->n_scans == 0)
+                strlist_deinit(&h->changed);
+        if (r < 0)
+                return r;
+        old = *h;
+        h->leases = s.result.leases;
+        s.result.leases = old.leases;
+        h->changes_read = changes;
+        recount(m);
+        return 0;
+}
+
+/* --- those that may have been taken over */
+
+/* pmxcfs reports no changes of leases. The first of each holder shows whether it still has any. */
+static void doubt_firsts(DeadHolders *h, const DeadLease *like)
+{
+        VEC_EACH (holder, &h->found)
+                VEC_EACH (l, &h->leases)
+                        if (is_of(l, holder) && (!like || is_of(like, holder))) {
+                                l->is_doubted = true;
+                                break;
+                        }
+}
+
+static void forget(DeadHolders *h, const DeadLease *gone)
+{
+        for (size_t i = 0; i < h->leases.n; i++)
+                if (str_eq(h->leases.items[i].volume, gone->volume)) {
+                        dead_lease_deinit(&h->leases.items[i]);
+                        VEC_REMOVE(&h->leases, i);
+                        return;
+                }
+}
+
+/* The list may be replaced while a lease is read. 1: there may be more to read. */
+static int read_doubted(Job *j, Monitor *m, struct storaged_error *err)
+{
+        AUTO(dead_lease_deinit) DeadLease copy = { 0 };
+        DeadHolders *h = m->holders;
+        int r;
+
+        VEC_EACH (l, &h->leases)
+                if (l->is_doubted && !copy.volume && str_set(&copy.volume, l->volume) >= 0) {
+                        memcpy(copy.node, l->node, sizeof(copy.node));
+                        l->is_doubted = false;
+                }
+        if (!copy.volume)
+                return 0;
+        r = job_held_is_by(j, copy.volume, copy.node, err);
+        if (r < 0 || job_get_core(j)->is_stopping)
+                return r < 0 ? r : -ECANCELED;
+        if (r == 0)
+                forget(h, &copy);
+        if (r == 0 && !watch_is_told(m->core->watch))
+                doubt_firsts(h, &copy);
+        return 1;
+}
+
+static int read_leases(Job *j, void *data, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        Monitor *m = c->monitor;
+        DeadHolders *h = m->holders;
+        int r = h->changes_read != h->changes ? read_all(j, m, err) : 0;
+
+        (void) data;
+        if (r < 0)
+                return r;
+        if (!watch_is_told(c->watch))
+                doubt_firsts(h, NULL);
+        do
+                r = read_doubted(j, m, err);
+        while (r > 0);
+        if (c->is_stopping)
+                return r;
+        h->changes += r < 0;
+        recount(m);
+        return r < 0 ? r : h->found.n > 0 && !watch_is_told(c->watch) ? DUTY_E_AGAIN : 0;
+}
+
+static const Duty holders_duty = {
+        .name = "read",
+        .id = "leases",
+        .run = read_leases,
+        .retry_first_usec = AGAIN_USEC,
+        .retry_max_usec = AGAIN_USEC,
+};
+
+void job_dead_holders_read(Job *j)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+
+        if (read_all(j, c->monitor, &ignored) >= 0 && c->monitor->holders->found.n > 0)
+                duty_want(c, &holders_duty, SETTLE_USEC);
+}
+
+void dead_holders_recheck(Monitor *m, const char *name)
+{
+        DeadHolders *h = m->holders;
+
+        if (h->n_scans > 0 && strlist_adds(&h->changed, name) < 0)
+                dead_holders_request(m);
+        if (doubt(h, name))
+                duty_want(m->core, &holders_duty, SETTLE_USEC);
+}
+
+void dead_holders_request(Monitor *m)
+{
+        m->holders->changes++;
+        if (membership_is_cluster(m->core->members) || m->holders->found.n > 0)
+                duty_want(m->core, &holders_duty, SETTLE_USEC);
+}
+
+bool dead_holders_are_unknown(const Monitor *m)
+{
+        return m->holders->changes_read != m->holders->changes;
+}

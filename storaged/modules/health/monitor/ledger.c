@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * There is no leader: each node merges its own report, and sends what it can claim. Only a node that sees a problem at
+ * this moment raises or repeats it, and only evidence that it is gone ends it.
+ */
+#include "modules/health/monitor/ledger.h"
+
+#include <errno.h>
+
+#include "wire/json.h"
+
+#define ENDED_RETRY_S 86400
+
+static bool has_object(json_object *o, const char *key)
+{
+        return json_object_is_type(json_get(o, key), json_type_object);
+}
+
+static bool is_well_formed(json_object *alarm)
+{
+        return json_get_string(alarm, "code") && json_get_string(alarm, "object") &&
+               json_get_string(alarm, "severity") && json_get_string(alarm, "summary") && has_object(alarm, "nodes") &&
+               has_object(alarm, "sent");
+}
+
+json_object *ledger_from_record(json_object *record)
+{
+        if (!record)
+                return json_object_new_object();
+        json_object_object_foreach (record, id, alarm) {
+                if (!is_well_formed(alarm))
+                        json_object_object_del(record, id);
+        }
+        return record;
+}
+
+static bool is_open(json_object *alarm)
+{
+        return alarm && json_object_object_length(json_get(alarm, "nodes")) > 0;
+}
+
+bool ledger_is_open(json_object *ledger, const char *id)
+{
+        return is_open(json_get(ledger, id));
+}
+
+bool ledger_names_node(json_object *ledger, const char *node)
+{
+        json_object_iter i;
+
+        json_object_object_foreachC (ledger, i) {
+                if (json_get(json_get(i.val, "nodes"), node))
+                        return true;
+        }
+        return false;
+}
+
+/* `keys` ends with NULL. */
+static int copy_members(json_object *to, json_object *from, const char *const *keys)
+{
+        for (; *keys; keys++)
+                if (json_get(from, *keys) && json_add(to, *keys, json_object_get(json_get(from, *keys))) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static json_object *row_new(const char *id, json_object *alarm)
+{
+        static const char *const keys[] = { "code", "object", "severity", "summary", "since", "acknowledged", NULL };
+        AUTO_JSON *row = json_object_new_object();
+        json_object_iter i;
+
+        if (json_add_string(row, "id", id) < 0 || copy_members(row, alarm, keys) < 0 ||
+            json_add_new(row, "nodes", json_object_new_array()) < 0)
+                return NULL;
+        json_object_object_foreachC (json_get(alarm, "nodes"), i) {
+                if (json_push(json_get(row, "nodes"), json_object_new_string(i.key)) < 0)
+                        return NULL;
+        }
+        return TAKE(row);
+}
+
+int ledger_list(json_object *ledger, json_object *rows)
+{
+        json_object_object_foreach (ledger, id, alarm) {
+                if (is_open(alarm) && json_push(rows, row_new(id, alarm)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* Adds `key`: {`what`: `value`, "time": now}. */
+static int add_stamp(json_object *to, const char *key, const char *what, const char *value, int64_t now)
+{
+        AUTO_JSON *stamp = json_object_new_object();
+
+        if (json_add_string(stamp, what, value) < 0 || json_add_int(stamp, "time", now) < 0)
+                return -ENOMEM;
+        return json_add(to, key, TAKE(stamp));
+}
+
+/* In either direction, so that a time from a wrong clock blocks nothing for ever. */
+static uint64_t seconds_from(json_object *o, const char *key, int64_t now)
+{
+        uint64_t then = json_get_uint(o, key, 0);
+
+        return then > (uint64_t) now ? then - (uint64_t) now : (uint64_t) now - then;
+}
+
+int ledger_acknowledge(json_object *ledger, const char *id, const char *user, int64_t now)
+{
+        json_object *alarm = json_get(ledger, id);
+
+        if (!is_open(alarm))
+                return -ENOENT;
+        return json_get(alarm, "acknowledged") ? 0 : add_stamp(alarm, "acknowledged", "user", user, now);
+}
+
+/* --- reports */
+
+static bool set_covers(json_object *set, const char *id, json_object *alarm)
+{
+        const char *code = json_get_string(alarm, "code");
+        char key[512];
+
+        (void) snprintf(key, sizeof(key), "%s:%s", code, json_get_string(alarm, "object"));
+        return json_get(set, id) || json_get(set, code) || json_get(set, key);
+}
+
+/* The report of a node that is offline stands, unless this node can see for itself that the shared object is well. */
+static void withdraw(const char *id, json_object *alarm, const Report *report)
+{
+        bool is_gone = !json_get(report->found, id) && !set_covers(report->unknown, id, alarm),
+             is_disproved = is_gone && !json_get(alarm, "owner") && !set_covers(report->elsewhere, id, alarm);
+        json_object *nodes = json_get(alarm, "nodes");
+
+        json_object_object_foreach (nodes, node, unused) {
+                (void) unused;
+                if (str_eq(node, report->node) ? is_gone
+                                               : !json_get(report->members, node) ||
+                                                         (is_disproved && !json_get_bool(report->members, node, false)))
+                        json_object_object_del(nodes, node);
+        }
+}
+
+/* Nodes describe a shared problem in different words, and must not overwrite each other in every round. */
+static bool is_first_reporter(json_object *alarm, const Report *report)
+{
+        json_object_iter i;
+
+        json_object_object_foreachC (json_get(alarm, "nodes"), i) {
+                if (json_get_bool(report->members, i.key, false))
+                        return str_eq(i.key, report->node);
+        }
+        return true;
+}
+
+/* The alarm is news again, also for whoever has acknowledged it. */
+static void renew(json_object *alarm)
+{
+        json_object_iter i;
+
+        json_object_object_del(alarm, "acknowledged");
+        json_object_object_foreachC (json_get(alarm, "sent"), i) {
+                if (json_get(i.val, "event"))
+                        json_object_object_del(i.val, "event");
+        }
+}
+
+static int confirm(json_object *alarm, json_object *finding, const Report *report)
+{
+        static const char *const keys[] = { "code", "object", "owner", "severity", "summary", NULL };
+        bool is_new = !is_open(alarm), is_error = str_eq(json_get_string(finding, "severity"), "error"),
+             is_news = is_new || (is_error && !json_get_bool(alarm, "was_error", false));
+
+        if (is_news) {
+                renew(alarm);
+                json_object_object_del(alarm, "ended");
+                if (json_add_bool01(alarm, "was_error", is_error) < 0 ||
+                    (is_new && json_add_int(alarm, "since", report->now) < 0))
+                        return -ENOMEM;
+        }
+        if ((is_news || is_first_reporter(alarm, report)) && copy_members(alarm, finding, keys) < 0)
+                return -ENOMEM;
+        return json_add_int(json_get(alarm, "nodes"), report->node, 1);
+}
+
+static int add_alarm(json_object *ledger, const char *id)
+{
+        AUTO_JSON *alarm = json_object_new_object();
+
+        if (json_add_new(alarm, "nodes", json_object_new_object()) < 0 ||
+            json_add_new(alarm, "sent", json_object_new_object()) < 0)
+                return -ENOMEM;
+        return json_add(ledger, id, TAKE(alarm));
+}
+
+/* One kind gets a quarter of the ledger, so that a thousand storages on one full disk hide no other problem. */
+static bool has_room(json_object *ledger, const char *code)
+{
+        json_object_iter i;
+        int n = 0;
+
+        json_object_object_foreachC (ledger, i) {
+                n += str_eq(json_get_string(i.val, "code"), code);
+        }
+        return n < LEDGER_ALARMS_MAX / 4 && json_object_object_length(ledger) < LEDGER_ALARMS_MAX;
+}
+
+int ledger_merge(json_object *ledger, const Report *report)
+{
+        json_object_iter i;
+        int n_left_out = 0;
+
+        json_object_object_foreachC (report->found, i) {
+                bool is_known = json_get(ledger, i.key);
+
+                if (!is_known && !has_room(ledger, json_get_string(i.val, "code")))
+                        n_left_out++;
+                else if ((!is_known && add_alarm(ledger, i.key) < 0) ||
+                         confirm(json_get(ledger, i.key), i.val, report) < 0)
+                        return -ENOMEM;
+        }
+        json_object_object_foreachC (ledger, i) {
+                withdraw(i.key, i.val, report);
+                if (!is_open(i.val) && !json_get(i.val, "ended") && json_add_int(i.val, "ended", report->now) < 0)
+                        return -ENOMEM;
+        }
+        return n_left_out;
+}
+
+/* --- notifications */
+
+/* NULL: the target needs none. */
+static const char *due_event(json_object *alarm, json_object *target, bool is_seen, uint64_t repeat_s, int64_t now)
+{
+        json_object *sent = json_get(json_get(alarm, "sent"), json_get_string(target, "name"));
+        const char *last = json_get_string(sent, "event");
+
+        if (!notify_target_is_usable(target))
+                return NULL;
+        if (!is_open(alarm))
+                return sent && seconds_from(alarm, "ended", now) < ENDED_RETRY_S ? "ended" : NULL;
+        if (json_get(alarm, "acknowledged"))
+                return sent && !str_eq(last, "acknowledged") ? "acknowledged" : NULL;
+        if (!is_seen || (str_eq(json_get_string(target, "severity"), "error") &&
+                         !str_eq(json_get_string(alarm, "severity"), "error")))
+                return NULL;
+        if (!last || str_eq(last, "acknowledged"))
+                return "raised";
+        return repeat_s > 0 && seconds_from(sent, "time", now) >= repeat_s ? "repeated" : NULL;
+}
+
+/* Returns the number of notifications. */
+static int add_due(const char *id, json_object *alarm, const Report *report, const NotifyConfig *config,
+                   json_object *outbox)
+{
+        int n = 0;
+
+        for (size_t i = 0; i < json_object_array_length(config->targets); i++) {
+                json_object *target = json_object_array_get_idx(config->targets, i);
+                const char *event =
+                        due_event(alarm, target, json_get(report->found, id), config->repeat_s, report->now);
+                AUTO_JSON *item = NULL;
+
+                if (!event)
+                        continue;
+                item = json_object_new_object();
+                if (json_add(item, "target", json_object_get(target)) < 0 ||
+                    json_add_string(item, "event", event) < 0 || json_add_new(item, "alarm", row_new(id, alarm)) < 0 ||
+                    json_push(outbox, TAKE(item)) < 0)
+                        return -ENOMEM;
+                n++;
+        }
+        return n;
+}
+
+static bool is_claimed_by(json_object *alarm, const char *node)
+{
+        return str_eq(json_get_string(json_get(alarm, "claim"), "node"), node);
+}
+
+int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *config, json_object *outbox)
+{
+        json_object_object_foreach (ledger, id, alarm) {
+                json_object *claim = json_get(alarm, "claim");
+                int n;
+
+                if (claim && !is_claimed_by(alarm, report->node) &&
+                    seconds_from(claim, "time", report->now) < LEDGER_CLAIM_S)
+                        continue;
+                n = add_due(id, alarm, report, config, outbox);
+                if (n < 0 || (n > 0 && add_stamp(alarm, "claim", "node", report->node, report->now) < 0))
+                        return -ENOMEM;
+                if (n == 0 && !is_open(alarm))
+                        json_object_object_del(ledger, id);
+        }
+        return 0;
+}
+
+int ledger_settle(json_object *ledger, const Report *report, json_object *outbox)
+{
+        for (size_t i = 0; i < json_object_array_length(outbox); i++) {
+                json_object *item = json_object_array_get_idx(outbox, i), *row = json_get(item, "alarm"),
+                            *alarm = json_get(ledger, json_get_string(row, "id")), *sent = json_get(alarm, "sent");
+                const char *target = json_get_string(json_get(item, "target"), "name"),
+                           *event = json_get_string(item, "event");
+                bool is_outdated = !str_eq(json_get_string(row, "severity"), json_get_string(alarm, "severity"));
+
+                if (is_claimed_by(alarm, report->node))
+                        json_object_object_del(alarm, "claim");
+                if (!alarm || !json_get(item, "is_sent"))
+                        continue;
+                if (str_eq(event, "ended"))
+                        json_object_object_del(sent, target);
+                else if (add_stamp(sent, target, "event", is_outdated ? NULL : event, report->now) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}

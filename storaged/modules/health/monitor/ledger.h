@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The record of the alarms: which are open, who sees them, and what each target was told. Pure; fuzzed.
+ *
+ * A ledger is a JSON object that maps ids to alarms:
+ *   code, object, severity, summary, since   as in GET /cluster/alarms
+ *   owner          the node that it concerns; absent if it concerns something that nodes share
+ *   nodes          {node: 1} of those that report it; empty: it has ended, at the time in `ended`
+ *   was_error      it has had that severity
+ *   acknowledged   {user, time}
+ *   sent           {target: {event, time}} of the last notification that arrived
+ *   claim          {node, time} of the node that is sending
+ */
+#include "modules/health/monitor/notify-config.h"
+
+#define LEDGER_ALARMS_MAX 256
+#define LEDGER_CLAIM_S 180 /* then another node takes over from one that died while it was sending */
+
+/* What one node has found in one round. */
+typedef struct Report {
+        const char *node;
+        int64_t now;
+        json_object *found; /* {id: {code, object, severity, summary, owner?}} */
+        /* Sets of ids, "code" and "code:object". What is neither found nor in one of them is known to be well. */
+        json_object *unknown;   /* can't be decided at the moment */
+        json_object *elsewhere; /* does not exist on this node */
+        json_object *members;   /* {node: whether it is online} */
+} Report;
+
+/* Takes the stored object, or NULL if there is none, and leaves out what is damaged. NULL: out of memory. */
+json_object *ledger_from_record(json_object *record);
+/* Whether a node reports that alarm. */
+bool ledger_is_open(json_object *ledger, const char *id);
+/* Whether that node reports an alarm. */
+bool ledger_names_node(json_object *ledger, const char *node);
+/* Appends the open alarms as GET /cluster/alarms shows them. */
+int ledger_list(json_object *ledger, json_object *rows);
+
+/* Raises and ends alarms. Returns how many did not fit, or -ENOMEM. */
+int ledger_merge(json_object *ledger, const Report *report);
+/* -ENOENT: it is not open. */
+int ledger_acknowledge(json_object *ledger, const char *id, const char *user, int64_t now);
+/* Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}, and claims their alarms.
+ */
+int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *config, json_object *outbox);
+/* Records those of `outbox` that have "is_sent", and gives up the claims. */
+int ledger_settle(json_object *ledger, const Report *report, json_object *outbox);

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/health/monitor/monitor.h"
+
+#include "base/clock.h"
+#include "cluster/watch.h"
+#include "core/storage/storage.h"
+#include "modules/ha-state/store.h"
+#include "modules/health/monitor/notify-file.h"
+#include "modules/health/monitor/problems.h"
+
+static const StorageFacts storage_facts = { problems_of_storage, storage_watch_get_luns };
+
+/* One block of memory, which begins with the Monitor. */
+static Monitor *monitor_new(void)
+{
+        struct {
+                Monitor monitor;
+                StorageWatch storages;
+                LunWatch luns;
+                DeadHolders holders;
+                Events events;
+                Relay relay;
+                History history;
+                Rounds rounds;
+                Alarms alarms;
+                Delivery delivery;
+        } *all = calloc(1, sizeof(*all));
+
+        if (!all)
+                return NULL;
+        all->monitor = (Monitor) { .storages = &all->storages,
+                                   .luns = &all->luns,
+                                   .holders = &all->holders,
+                                   .events = &all->events,
+                                   .relay = &all->relay,
+                                   .history = &all->history,
+                                   .rounds = &all->rounds,
+                                   .alarms = &all->alarms,
+                                   .delivery = &all->delivery };
+        return &all->monitor;
+}
+
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests)
+{
+        Monitor *m = monitor_new();
+        int r;
+
+        if (!m)
+                return -ENOMEM;
+        m->core = c;
+        m->start_usec = now_usec();
+        m->checks = checks;
+        m->tell_guests = tell_guests;
+        c->monitor = m;
+        storage_table_set_facts(c->storages, &storage_facts);
+        r = delivery_init(m->delivery, worker_path);
+        if (r >= 0)
+                r = notify_config_parse("", 0, &m->config);
+        if (r >= 0)
+                r = history_init(m);
+        if (r >= 0)
+                r = alarms_init(m);
+        if (r < 0)
+                return r;
+        events_init(m, rounds_request);
+        lun_watch_init(m);
+        storage_watch_sync(m);
+        relay_resume(m);
+        dead_holders_request(m);
+        rounds_request(m);
+        return 0;
+}
+
+void monitor_close(Core *c)
+{
+        Monitor *m = TAKE(c->monitor);
+
+        if (!m)
+                return;
+        delivery_deinit(m->delivery);
+        history_deinit(m);
+        alarms_deinit(m->alarms);
+        relay_deinit(m->relay);
+        events_deinit(m);
+        dead_holders_deinit(m->holders);
+        lun_watch_deinit(m->luns);
+        storage_watch_deinit(m->storages);
+        notify_config_deinit(&m->config);
+        free(m);
+}
+
+int monitor_check(const Core *c, struct storaged_error *err)
+{
+        return c->monitor ? 0 : error_set(err, -EOPNOTSUPP, "monitoring needs a running storaged");
+}
+
+static void on_members(Monitor *m)
+{
+        events_report_members(m);
+        relay_advance(m);
+        dead_holders_request(m);
+        if (rounds_are_wanted(m))
+                rounds_request(m);
+}
+
+static void on_file(Monitor *m, const char *name)
+{
+        if (name && str_skip(name, "priv/storaged/leases/"))
+                dead_holders_recheck(m, name);
+        if (!name && watch_is_told(m->core->watch))
+                dead_holders_request(m);
+        if (!name || str_eq(name, "user.cfg"))
+                events_check_rights(m);
+        /* A failover raises its alarm at once. */
+        if (name && ha_is_used(m->core) &&
+            (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/")))
+                rounds_request(m);
+        /* pmxcfs names no files. A monitored node reads the file in its next round anyway. */
+        if (name ? str_eq(name, NOTIFY_FILE) : !rounds_are_wanted(m))
+                rounds_request(m);
+}
+
+static void on_volume(Monitor *m, const DutyEvent *e)
+{
+        events_report_volume(m, e->storage, e->action, e->volname);
+        storage_watch_touch(m, e->storage);
+        if (e->volname)
+                dead_holders_recheck(m, e->volname);
+        if (str_eq(e->action, "repair"))
+                rounds_request_inspection(m, e->storage);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        Monitor *m = c->monitor;
+
+        if (!m)
+                return;
+        switch (e->trigger) {
+        case DUTY_ON_CONFIG:
+                storage_watch_sync(m);
+                break;
+        case DUTY_ON_MEMBERS:
+                on_members(m);
+                break;
+        case DUTY_ON_FILE:
+                on_file(m, e->path);
+                break;
+        case DUTY_ON_STATUS:
+                storage_watch_take_status(m, e->storage);
+                break;
+        case DUTY_ON_VOLUME:
+                on_volume(m, e);
+                break;
+        case DUTY_ON_LUNS:
+                lun_watch_update(m, e->inventory);
+                break;
+        default:
+                break;
+        }
+}
+
+const Duty monitor_duty = {
+        .wake_on = DUTY_ON_CONFIG | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
+        .files = DUTY_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
+                            "priv/storaged/leases/*"),
+        .on_event = on_event,
+};

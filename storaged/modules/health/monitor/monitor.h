@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Events, history, metrics and alarms: how they start and end, and what wakes them. */
+#include "core/job/duty.h"
+#include "modules/health/monitor/alarms.h"
+#include "modules/health/monitor/delivery.h"
+#include "modules/health/monitor/events.h"
+#include "modules/health/monitor/history.h"
+#include "modules/health/monitor/holders.h"
+#include "modules/health/monitor/lun-watch.h"
+#include "modules/health/monitor/relay.h"
+#include "modules/health/monitor/rounds.h"
+#include "modules/health/monitor/state.h"
+#include "modules/health/monitor/storage-watch.h"
+
+/* Sets Core.monitor. storaged-notify is expected beside the worker. */
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests);
+/* After the jobs and the links to other nodes have ended; before tasks and locks are freed. */
+void monitor_close(Core *c);
+
+/* -EOPNOTSUPP without Core.monitor. */
+int monitor_check(const Core *c, struct storaged_error *err);
+
+/* Passes the daemon's events on to the parts of monitoring. */
+extern const Duty monitor_duty;

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* notifications.cfg in the cluster directory. */
+#include "core/job/job.h"
+#include "modules/health/monitor/notify-edit.h"
+
+/* Not Proxmox VE's file of this name, which one unknown section or property would make unreadable for it. */
+#define NOTIFY_FILE "priv/storaged/notifications.cfg"
+
+/* Puts the file in force as Monitor.config. */
+int job_notify_file_read(Job *j, struct storaged_error *err);
+/* Changes it under its lock, and tells all nodes. */
+int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *err);

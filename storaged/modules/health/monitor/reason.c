@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/health/monitor/reason.h"
+
+#include <errno.h>
+
+#include "wire/json.h"
+
+/* With these, I/O stops or data is damaged. */
+static bool is_error(const char *code)
+{
+        static const char *const codes[] = { "OSD_FULL",   "POOL_FULL",           "PG_AVAILABILITY",
+                                             "PG_DAMAGED", "MDS_ALL_DOWN",        "MDS_DAMAGE",
+                                             "READ_ONLY",  "LUN_WRITE_PROTECTED", "NO_LOCK_SERVICE" };
+
+        for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
+                if (str_eq(code, codes[i]))
+                        return true;
+        return false;
+}
+
+bool reason_locks_guests_out(const char *code)
+{
+        return str_eq(code, "READ_ONLY") || str_eq(code, "QEMU_USER_DENIED") || str_eq(code, "SMB_OPTION_MISSING") ||
+               str_eq(code, "NO_LOCK_SERVICE") || str_eq(code, "GUEST_LOGIN_FAILS");
+}
+
+static const char *find_remedy(const char *code)
+{
+        static const char *const remedies[][2] = {
+                { "LUN_WRITE_PROTECTED", "lift the protection on the array" },
+                { "NO_INODES", "remove small files or enlarge the file system; `df -i` shows its inodes" },
+                { "NO_LOCK_SERVICE", "start lockd and rpc.statd on the server and open their ports, or use NFSv4" },
+                { "POOL_FULL", "raise the pool's quota with `pvesm ceph pool set POOL --quota-bytes N`, or add OSDs" },
+                { "READ_ONLY", "find out why (dmesg, the server's exports) before you make it writable: it may be "
+                               "damaged, or this node fenced" },
+        };
+
+        for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++)
+                if (str_eq(code, remedies[i][0]))
+                        return remedies[i][1];
+        return NULL;
+}
+
+/* 0 if no check begins here. */
+static size_t code_length(const char *text)
+{
+        size_t n = strspn(text, "_ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+
+        return str_skip(text + n, ": ") ? n : 0;
+}
+
+/* The separator before the next check, or the end. A summary may have semicolons, too. */
+static const char *find_end(const char *text)
+{
+        const char *end = strstr(text, "; ");
+
+        while (end && code_length(end + 2) == 0)
+                end = strstr(end + 2, "; ");
+        return end ? end : text + strlen(text);
+}
+
+int reason_add_checks(const char *reason, json_object *findings)
+{
+        int n_errors = 0;
+
+        for (const char *end; *reason; reason = *end ? end + 2 : end) {
+                AUTO(freep) char *code = NULL;
+                AUTO_JSON *check = NULL;
+                size_t len = code_length(reason);
+
+                end = find_end(reason);
+                if (len == 0)
+                        continue;
+                code = strndup(reason, (size_t) (end - reason));
+                if (!code)
+                        return -ENOMEM;
+                code[len] = '\0';
+                check = json_object_new_object();
+                if (json_add_string(check, "code", code) < 0 || json_add_string(check, "summary", code + len + 2) < 0 ||
+                    json_add_string(check, "severity", is_error(code) ? "error" : "warning") < 0 ||
+                    json_add_string(check, "action", find_remedy(code)) < 0 || json_push(findings, TAKE(check)) < 0)
+                        return -ENOMEM;
+                n_errors += is_error(code);
+        }
+        return n_errors;
+}

@@ -1,0 +1,402 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A disk that fills up sends no event, so a monitored node has to look. A round refreshes every status, has the
+ * storages inspected, and evaluates the alarms.
+ *
+ * An inspection asks the expensive questions: a storage's health checks, and the number of its volumes. It asks one
+ * storage at a time, so that a thousand of them need one worker, and is a duty of its own, so that a slow one delays no
+ * alarm about the others. Only active storages are asked; none is activated for this.
+ */
+#include "modules/health/monitor/rounds.h"
+
+#include "base/clock.h"
+#include "base/timer.h"
+#include "core/config/foreign.h"
+#include "core/job/duty.h"
+#include "core/storage/storage.h"
+#include "modules/ha-state/store.h"
+#include "modules/health/monitor/alarms.h"
+#include "modules/health/monitor/events.h"
+#include "modules/health/monitor/group-problems.h"
+#include "modules/health/monitor/notify-file.h"
+#include "modules/health/monitor/reason.h"
+#include "modules/health/monitor/state.h"
+#include "modules/health/monitor/storage-watch.h"
+#include "wire/json-rows.h"
+
+#define PATIENCE_USEC (4 * USEC_PER_SEC) /* longer than the timeout of a status call */
+#define SCRAPED_FOR_USEC (600 * USEC_PER_SEC)
+#define DELAY_USEC (200 * USEC_PER_MSEC)
+#define TIMEOUT_USEC (60 * USEC_PER_SEC) /* as for a user's request: a timeout marks the storage as unresponsive */
+#define INTERVALS_WHEN_HEALTHY 10
+#define CHECKS_MAX 32u
+
+/* Whether somebody has read the metrics lately. */
+static bool is_scraped(const Monitor *m)
+{
+        return now_usec() < m->rounds->scraped_usec;
+}
+
+bool rounds_are_wanted(const Monitor *m)
+{
+        /* On Proxmox VE a round also finds the built-in target, whose package may be installed at any time. */
+        bool has_targets = m->config.n_usable > 0 || schema_is_beside_pve(m->core->schema);
+        bool has_readers = m->events->log || is_scraped(m);
+
+        if (m->core->is_stopping)
+                return false;
+        return m->config.is_always || has_targets || has_readers || alarms_are_open(m) || ha_is_used(m->core);
+}
+
+static const Duty round_duty, inspection_duty;
+
+/* --- waiting for the storages */
+
+static int on_impatient(sd_event_source *source, uint64_t usec, void *userdata)
+{
+        Monitor *m = userdata;
+
+        (void) source, (void) usec;
+        if (m->rounds->call)
+                job_call_done(TAKE(m->rounds->call), NULL, NULL);
+        return 0;
+}
+
+static bool is_asking(const Monitor *m)
+{
+        return m->rounds->n_refreshing > 0 || duty_is_running(m->core, &inspection_duty);
+}
+
+/* A refresh or an inspection has ended. */
+static void note_answer(Core *c)
+{
+        Monitor *m = c->monitor;
+
+        if (m->rounds->call && !is_asking(m))
+                job_call_done(TAKE(m->rounds->call), NULL, NULL);
+}
+
+static enum job_stop stop_waiting(void *data, bool is_end)
+{
+        Monitor *m = data;
+
+        (void) is_end;
+        m->rounds->call = NULL;
+        return JOB_STOP_OVER;
+}
+
+/* A storage that is busy must not delay the alarms of the others, so this gives up after a while. */
+static int wait_for_answers(Job *j, Monitor *m, struct storaged_error *err)
+{
+        AUTO(sd_event_source_disable_unrefp) sd_event_source *timer = NULL;
+
+        if (!is_asking(m))
+                return 0;
+        m->rounds->call = job_call_new(j, err, "asking the storages");
+        if (!m->rounds->call)
+                return err->code;
+        timer_arm(m->core->event, &timer, PATIENCE_USEC, on_impatient, m);
+        return job_call_wait(m->rounds->call, stop_waiting, m, NULL, err);
+}
+
+/* --- an inspection */
+
+static const StorageConfig *find_active(Core *c, const char *id)
+{
+        const StorageConfig *s = config_find(c->config, id);
+
+        return s && storage_get_status(c, s)->state == STORAGE_ACTIVE ? s : NULL;
+}
+
+static void format_checks(WatchedStorage *w, json_object *findings, StrBuf *to)
+{
+        size_t n = json_object_is_type(findings, json_type_array) ? json_object_array_length(findings) : 0;
+
+        w->n_warnings = w->n_errors = 0;
+        jsonw_array_begin(to);
+        for (size_t i = 0; i < n; i++) {
+                json_object *f = json_object_array_get_idx(findings, i);
+                const char *severity = json_get_string(f, "severity"), *code = json_get_string(f, "code"),
+                           *summary = json_get_string(f, "summary");
+                bool is_error = str_eq(severity, "error");
+                char shown[400];
+
+                if (!code || !summary || (!is_error && !str_eq(severity, "warning")))
+                        continue;
+                if ((is_error ? ++w->n_errors : ++w->n_warnings) > CHECKS_MAX)
+                        continue;
+                jsonw_object_begin(to);
+                jsonw_add_string(to, "code", code);
+                jsonw_add_string(to, "severity", severity);
+                jsonw_add_string(to, "summary", str_show(summary, strlen(summary), shown, sizeof(shown)));
+                jsonw_object_end(to);
+        }
+        jsonw_array_end(to);
+}
+
+static bool locks_guests_out(json_object *findings)
+{
+        JSON_EACH (f, findings)
+                if (reason_locks_guests_out(json_get_string(f, "code")))
+                        return true;
+        return false;
+}
+
+static void take_health(Monitor *m, WatchedStorage *w, json_object *findings)
+{
+        AUTO(strbuf_deinit) StrBuf checks = STRBUF_INIT, b = STRBUF_INIT;
+
+        format_checks(w, findings, &checks);
+        if (checks.error == 0 && !str_eq(w->health ? w->health : "[]", checks.data)) {
+                jsonw_object_begin(&b);
+                jsonw_add_string(&b, "storage", w->id);
+                jsonw_key(&b, "checks");
+                jsonw_raw(&b, checks.data, checks.len);
+                jsonw_object_end(&b);
+                events_publish(m, EVENT_HEALTH, &b);
+        }
+        free(w->health);
+        w->health = strbuf_take(&checks);
+        w->locks_guests_out = locks_guests_out(findings);
+        if (b.len > 0)
+                storage_watch_announce(m, w->id);
+}
+
+static int add_own_checks(Job *j, const StorageConfig *s, json_object *findings)
+{
+        const StorageCall call = { .op = "health", .fd = -1, .timeout_usec = TIMEOUT_USEC };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *own = NULL;
+        int r = type_has_op(s->type, SCHEMA_OP_HEALTH) ? job_storage(j, s, &call, &own, &err) : 0;
+
+        for (size_t i = 0; r >= 0 && json_object_is_type(own, json_type_array) && i < json_object_array_length(own);
+             i++)
+                r = json_push(findings, json_object_get(json_object_array_get_idx(own, i)));
+        return r;
+}
+
+/* False if the storage's data should be left alone: while Ceph reports an error, reading it may hang. */
+static bool inspect_health(Job *j, Monitor *m, const char *id)
+{
+        const StorageConfig *s = find_active(m->core, id);
+        AUTO_JSON *findings = json_object_new_array();
+        WatchedStorage *w;
+        int r;
+
+        if (!s || !findings)
+                return false;
+        r = reason_add_checks(storage_get_status(m->core, s)->reason, findings);
+        if (r == 0)
+                r = add_own_checks(j, s, findings);
+        w = storage_watch_find(m, id);
+        if (w && (r >= 0 || json_object_array_length(findings) > 0))
+                take_health(m, w, findings);
+        else if (w)
+                free(TAKE(w->health));
+        return r == 0;
+}
+
+/* The text behind the next occurrence of `key`, or NULL. */
+static const char *find_value(const char *from, const char *end, const char *key)
+{
+        const char *found = memmem(from, (size_t) (end - from), key, strlen(key));
+
+        return found ? found + strlen(key) : NULL;
+}
+
+/*
+ * A tree of ten thousand volumes would double the daemon's memory, so the text of host/worker/rows.c is scanned. A key
+ * can't occur inside a string, where quotes are escaped.
+ */
+static void on_listed(void *call, const char *body, size_t len, const struct storaged_error *err)
+{
+        AUTO_JSON *sums = json_object_new_object();
+        uint64_t n = 0, bytes = 0;
+
+        for (const char *p = body; !err && (p = find_value(p, body + len, "\"volid\":"));)
+                n++;
+        for (const char *p = body; !err && (p = find_value(p, body + len, "\"size\":"));) {
+                uint64_t size = 0;
+
+                for (; p < body + len && *p >= '0' && *p <= '9'; p++)
+                        size = size * 10 + (uint64_t) (*p - '0');
+                bytes += size;
+        }
+        if (json_add_uint(sums, "n", n) < 0 || json_add_uint(sums, "bytes", bytes) < 0)
+                job_call_fail(call, -ENOMEM, "out of memory");
+        else
+                job_call_done(call, sums, err);
+}
+
+static int sum_volumes(Job *j, const StorageConfig *s, json_object **ret)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        StorageCall call = { .op = "list", .args = args, .fd = -1, .timeout_usec = TIMEOUT_USEC, .done = on_listed };
+
+        call.userdata = job_call_new(j, &err, "counting the volumes of '%s'", s->id);
+        if (!call.userdata)
+                return err.code;
+        if (storage_submit(job_get_core(j), s, &call, &err) < 0)
+                job_call_done(call.userdata, NULL, &err);
+        return job_call_wait(call.userdata, NULL, NULL, ret, &err);
+}
+
+static void inspect_volumes(Job *j, Monitor *m, const char *id)
+{
+        const StorageConfig *s = find_active(m->core, id);
+        AUTO_JSON *sums = NULL;
+        bool is_known = s && is_scraped(m) && type_has_op(s->type, SCHEMA_OP_LIST) && sum_volumes(j, s, &sums) >= 0;
+        WatchedStorage *w = storage_watch_find(m, id);
+
+        if (!w)
+                return;
+        w->are_volumes_known = is_known;
+        w->n_volumes = json_get_uint(sums, "n", 0);
+        w->volume_bytes = json_get_uint(sums, "bytes", 0);
+}
+
+/*
+ * The probes of these types, which need no guest's rights, also serve as the timer. An inspection of files reads every
+ * image while starts wait, and on Proxmox VE it can find nothing that locks QEMU out.
+ */
+bool rounds_always_inspect(const Core *c, const StorageConfig *s)
+{
+        return s->type && s->type->is_probed && s->is_shared && (s->contents & STORAGED_CONTENT_IMAGES) &&
+               (s->type->naming == STORAGED_NAMING_RBD ||
+                (s->type->naming == STORAGED_NAMING_FILE && !schema_is_beside_pve(c->schema)));
+}
+
+static bool is_due(const Monitor *m, const WatchedStorage *w)
+{
+        const StorageConfig *s = find_active(m->core, w->id);
+        uint64_t interval = m->config.interval_s * USEC_PER_SEC;
+
+        if (!s)
+                return false;
+        if (!rounds_are_wanted(m))
+                return rounds_always_inspect(m->core, s) &&
+                       (w->asked_usec == 0 ||
+                        now_usec() - w->asked_usec >= (w->locks_guests_out ? 1 : INTERVALS_WHEN_HEALTHY) * interval);
+        /* A check that is raised is repeated in every round, so that its alarm rests on more than one answer. */
+        return w->inspected_usec == 0 || now_usec() - w->inspected_usec >= INTERVALS_WHEN_HEALTHY * interval ||
+               (!str_eq(w->health, "[]") && w->inspected_usec < m->rounds->begun_usec);
+}
+
+static int inspect_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList due = STRLIST_INIT;
+        Monitor *m = job_get_core(j)->monitor;
+        WatchedStorage *w;
+
+        (void) data, (void) err;
+        LIST_FOREACH (w, &m->storages->items, entry)
+                if (is_due(m, w) && strlist_adds(&due, w->id) >= 0)
+                        w->inspected_usec = w->asked_usec = now_usec();
+        for (size_t i = 0; i < due.n && !m->core->is_stopping; i++)
+                if (inspect_health(j, m, due.items[i]))
+                        inspect_volumes(j, m, due.items[i]);
+        if (rounds_are_wanted(m))
+                job_open_volumes_read(j, NULL);
+        return 0;
+}
+
+static const Duty inspection_duty = { "inspect", "storages", .run = inspect_all, .on_done = note_answer };
+
+void rounds_request_inspection(Monitor *m, const char *id)
+{
+        const WatchedStorage *w = storage_watch_find(m, id);
+
+        if (rounds_are_wanted(m) || (w && !m->core->is_stopping && is_due(m, w)))
+                duty_want(m->core, &inspection_duty, DELAY_USEC);
+}
+
+void rounds_note_findings(Monitor *m, const char *id, json_object *findings)
+{
+        WatchedStorage *w = m ? storage_watch_find(m, id) : NULL;
+
+        if (!w || w->locks_guests_out == locks_guests_out(findings))
+                return;
+        w->inspected_usec = w->asked_usec = 0;
+        rounds_request_inspection(m, id);
+}
+
+/* --- a round */
+
+static void on_refreshed(void *userdata)
+{
+        Core *c = userdata;
+
+        if (!c->monitor) /* the storages outlive it */
+                return;
+        c->monitor->rounds->n_refreshing--;
+        note_answer(c);
+}
+
+/* An unresponsive storage is asked by its own timer. */
+static void refresh_storages(Monitor *m)
+{
+        Core *c = m->core;
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                if (storage_get_status(c, c->config->storages[i])->state == STORAGE_UNRESPONSIVE)
+                        continue;
+                m->rounds->n_refreshing++;
+                storage_refresh(c, c->config->storages[i], on_refreshed, c);
+        }
+}
+
+static int round_run(Job *j, void *data, struct storaged_error *err)
+{
+        Monitor *m = job_get_core(j)->monitor;
+        int r;
+
+        (void) data;
+        (void) job_notify_file_read(j, err); /* the last configuration stays in force */
+        job_alarms_read(j);
+        if (!rounds_are_wanted(m)) {
+                alarms_forget_suspects(m);
+                return 0;
+        }
+        m->rounds->begun_usec = now_usec();
+        refresh_storages(m);
+        r = wait_for_answers(j, m, err);
+        if (r < 0)
+                return r;
+        duty_begin(m->core, &inspection_duty);
+        r = wait_for_answers(j, m, err);
+        return r < 0 ? r : job_alarms_update(j, err);
+}
+
+/* On a fixed grid, so that the history misses no minute. */
+static void plan_next_round(Core *c)
+{
+        uint64_t interval = c->monitor->config.interval_s * USEC_PER_SEC;
+
+        if (rounds_are_wanted(c->monitor))
+                duty_want(c, &round_duty, interval - now_usec() % interval);
+}
+
+static const Duty round_duty = { "monitor", .run = round_run, .on_done = plan_next_round };
+
+void rounds_begin(Monitor *m)
+{
+        duty_begin(m->core, &round_duty);
+}
+
+void rounds_request(Monitor *m)
+{
+        duty_want(m->core, &round_duty, 0);
+}
+
+void rounds_note_scrape(Monitor *m)
+{
+        WatchedStorage *w;
+
+        if (!is_scraped(m)) {
+                LIST_FOREACH (w, &m->storages->items, entry)
+                        w->inspected_usec = 0;
+                rounds_request(m);
+        }
+        m->rounds->scraped_usec = now_usec() + SCRAPED_FOR_USEC;
+}

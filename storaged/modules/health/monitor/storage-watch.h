@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* What monitoring remembers about each storage in storage.cfg. */
+#include "base/strmap.h"
+#include "core/core.h"
+#include "modules/health/monitor/series.h"
+
+typedef struct Monitor Monitor;
+
+typedef struct WatchedStorage {
+        LIST_ENTRY(WatchedStorage) entry;
+        StrMapEntry by_id;
+        uint64_t definition, location, state; /* fingerprints */
+        uint64_t published_used, published_total, published_usec;
+        bool is_touched;         /* a volume has changed, so the status is to be refreshed */
+        json_object *luns;       /* that it is on, as its status shows them; or NULL */
+        json_object *lookalikes; /* [{wwid, kind}]: LUNs with a copy or a namesake of its volume group; or NULL */
+        json_object *open_twice; /* [{volume, node}]: open here and on that node; or NULL */
+        bool are_openers_known;
+
+        SeriesPoint minute; /* samples that are not in the history yet */
+        Forecast forecast;
+
+        uint64_t inspected_usec; /* 0: an inspection is due */
+        char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
+        uint64_t asked_usec;     /* the last inspection, even if volumes have changed since; 0: one is due */
+        bool locks_guests_out;   /* according to one of those checks */
+        unsigned n_warnings, n_errors;
+        bool are_volumes_known;
+        uint64_t n_volumes, volume_bytes;
+        char id[];
+} WatchedStorage;
+
+typedef struct StorageWatch {
+        LIST_HEAD(, WatchedStorage) items;
+        StrMap by_id;
+        sd_event_source *timer;
+} StorageWatch;
+
+/* Forgets all storages. */
+void storage_watch_deinit(StorageWatch *w);
+/* Valid until storage.cfg is read again. NULL if there is none. */
+WatchedStorage *storage_watch_find(const Monitor *m, const char *id);
+/* storage.cfg has changed. */
+void storage_watch_sync(Monitor *m);
+/* The storage's status was refreshed. */
+void storage_watch_take_status(Monitor *m, const char *id);
+/* One of its volumes has changed. */
+void storage_watch_touch(Monitor *m, const char *id);
+/* There is a new inventory of LUNs. */
+void storage_watch_take_luns(Monitor *m);
+/* Borrowed, or NULL. */
+json_object *storage_watch_get_luns(const Core *c, const char *id);
+/* Its problems have changed, though its plugin's status has not. */
+void storage_watch_announce(Monitor *m, const char *id);

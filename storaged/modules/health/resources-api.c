@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What clients of Proxmox VE ask about the cluster before they do anything else. */
+#include <errno.h>
+
+#include "access/access.h"
+#include "api/request.h"
+#include "api/visible.h"
+#include "base/macro.h"
+#include "core/config/guest-files.h"
+#include "core/config/options.h"
+#include "core/nodes/nodes.h"
+#include "core/storage/resources.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/ha/status.h"
+#include "wire/json.h"
+#include "wire/volname.h"
+
+#define VMID_LOWER 100
+#define VMID_UPPER 1000000 /* the default end of the range for new guests; not part of it */
+
+/* Everybody may see a node, but its figures are removed for those who may not audit it. */
+static bool filter_resource(const Request *r, json_object *row)
+{
+        static const char *const figures[] = { "cpu", "maxcpu", "mem", "maxmem", "disk", "maxdisk", "uptime" };
+
+        if (json_get(row, "storage"))
+                return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", json_get_string(row, "storage"));
+        if (!access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", json_get_string(row, "node")))
+                for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++)
+                        json_object_object_del(row, figures[i]);
+        return true;
+}
+
+/* New reference; NULL: out of memory. */
+static json_object *filter_rows(const Request *r, json_object *rows, bool (*filter)(const Request *r, json_object *row))
+{
+        AUTO_JSON *visible = json_object_new_array();
+
+        for (size_t i = 0; i < json_object_array_length(rows); i++) {
+                json_object *row = json_object_array_get_idx(rows, i);
+
+                if (filter(r, row) && json_push(visible, json_object_get(row)) < 0)
+                        return NULL;
+        }
+        return TAKE(visible);
+}
+
+static int add_pools(const Request *r, json_object *rows)
+{
+        const UserConfig *users = access_get_users(r->core);
+
+        for (size_t i = 0; users && i < users->pools.n; i++) {
+                const Record *pool = users->pools.items[i];
+                AUTO_JSON *row = json_object_new_object();
+                AUTO(freep) char *id = NULL;
+
+                if (!access_may(r->core, r->user, PRIV_POOL_AUDIT, "/pool", pool->id))
+                        continue;
+                if (str_printf(&id, "/pool/%s", pool->id) < 0 || json_add_string(row, "id", id) < 0 ||
+                    json_add_string(row, "type", "pool") < 0 || json_add_string(row, "pool", pool->id) < 0 ||
+                    json_push(rows, TAKE(row)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static void on_resources(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+        const char *type = request_get(r, "type");
+        AUTO_JSON *rows = err ? NULL : filter_rows(r, reply->data, filter_resource);
+
+        if (!rows || ((!type || str_eq(type, "pool")) && add_pools(r, rows) < 0))
+                request_fail(r, -ENOMEM, err);
+        else
+                request_reply(r, rows);
+}
+
+static int run_with_ha(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        JobCall *call = job_call_new(j, err, "asking the nodes");
+
+        if (!call)
+                return err->code;
+        resources_query(r->core, request_get(r, "type"), job_call_on_reply, call);
+        return job_call_wait(call, NULL, NULL, ret, err) ?: job_ha_add_node_states(j, *ret, err);
+}
+
+static void list_resources(Request *r)
+{
+        if (ha_is_used(r->core))
+                job_begin(r->core, &(JobSpec) { .name = "resources", .id = "", .run = run_with_ha, .data = r },
+                          on_resources, r);
+        else
+                resources_query(r->core, request_get(r, "type"), on_resources, r);
+}
+
+/* --- tasks */
+
+static bool filter_task(const Request *r, json_object *row)
+{
+        const char *user = json_get_string(row, "user"), *token = json_get_string(row, "tokenid");
+        AUTO(freep) char *owner = NULL;
+
+        return user && str_printf(&owner, "%s%s%s", user, token ? "!" : "", token ? token : "") >= 0 &&
+               access_may_see_task(r->core, r->user, json_get_string(row, "node"), owner);
+}
+
+static int running_then_newest(const void *a, const void *b)
+{
+        json_object *x = *(json_object *const *) a, *y = *(json_object *const *) b;
+        int64_t order = !json_get(y, "endtime") - !json_get(x, "endtime");
+
+        if (order == 0)
+                order = json_get_int(y, "starttime", 0) - json_get_int(x, "starttime", 0);
+        if (order == 0)
+                order = json_get_int(y, "pstart", 0) - json_get_int(x, "pstart", 0);
+        return order < 0 ? -1 : order > 0;
+}
+
+static void on_tasks(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        if (err) {
+                request_fail(userdata, -EIO, err);
+                return;
+        }
+        json_object_array_sort(reply->data, running_then_newest);
+        request_reply_take(userdata, filter_rows(userdata, reply->data, filter_task));
+}
+
+static void list_tasks(Request *r)
+{
+        resources_query_tasks(r->core, on_tasks, r);
+}
+
+/* --- datacenter.cfg */
+
+static int run_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        int n = job_read_options(j, ret, err);
+
+        if (n < 0)
+                return n;
+        json_object_object_foreach (*ret, key, value) {
+                bool has_password = str_eq(key, "http_proxy") && strchr(json_object_get_string(value), '@');
+                bool is_public = str_eq(key, "console") || str_eq(key, "tag-style");
+
+                if (!is_public &&
+                    !access_may(r->core, r->user, has_password ? PRIV_SYS_MODIFY : PRIV_SYS_AUDIT, "/", NULL))
+                        json_object_object_del(*ret, key);
+        }
+        return 0;
+}
+
+static void get_options(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_options, .data = r }, request_on_reply,
+                  r);
+}
+
+/* `delete` is the last row. */
+static const ParamSpec option_params[] = {
+        { .name = "ha",
+          .description = "shutdown_policy= with conditional, freeze, failover or migrate; then overcommit=1 to start "
+                         "guests without enough memory." },
+        { .name = "migration", .description = "secure or insecure, and optionally ,network=CIDR." },
+        { .name = "bwlimit", .description = "Limits in KiB/s, as default=204800,migration=102400." },
+        { "max_workers", PARAM_INTEGER, 0, 1, 1024, .description = "Guests that migrate-all moves at a time." },
+        { .name = "delete", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Options to delete." },
+        { 0 },
+};
+
+static int run_set_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        struct storaged_pair pairs[ELEMENTSOF(option_params)];
+        AUTO(strlist_deinit) StrList unset = STRLIST_INIT;
+        size_t n = 0;
+
+        (void) ret;
+        if (strlist_split(&unset, request_get(r, "delete") ?: "", ",; ") < 0)
+                return error_oom(err);
+        for (const ParamSpec *p = option_params; p[1].name; p++) {
+                const char *value = request_get(r, p->name);
+
+                if (value && strlist_has(&unset, p->name))
+                        return error_set_param(err, -EINVAL, "delete", "'%s' can't be set and deleted at once",
+                                               p->name);
+                if (value || strlist_has(&unset, p->name))
+                        pairs[n++] = (struct storaged_pair) { p->name, value };
+        }
+        for (size_t i = 0; i < unset.n; i++) {
+                const ParamSpec *p = option_params;
+
+                while (p[1].name && !str_eq(p->name, unset.items[i]))
+                        p++;
+                if (!p[1].name)
+                        return error_set_param(err, -EINVAL, "delete",
+                                               "storaged does not set the option '%.64s': edit datacenter.cfg",
+                                               unset.items[i]);
+        }
+        return node_check_quorum(r->core, NULL, err) ?: job_change_options(j, pairs, n, err);
+}
+
+static void set_options(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "options", .id = "", .run = run_set_options, .data = r },
+                  request_on_reply, r);
+}
+
+/* Lists the VMIDs that have a configuration, as the keys of `numbers`. */
+static int list_configured_ids(Core *c, void *numbers, struct storaged_error *err)
+{
+        AUTO(freep) uint32_t *used = NULL;
+        size_t n = 0;
+        int r = guests_all_vmids(&c->paths, &used, &n);
+
+        if (r < 0)
+                return error_set(err, r, "can't read which guests exist: %s", fs_strerror(r));
+        for (size_t i = 0; i < n; i++) {
+                char text[16];
+
+                (void) snprintf(text, sizeof(text), "%u", used[i]);
+                if (json_add_bool01(numbers, text, true) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* Lists the VMIDs in the names of libvirt's guests and of their disks, as the keys of `numbers`. */
+static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = job_add_recorded_domains(j, &guests, err);
+
+        INVENTORY_EACH (g, &guests) {
+                if (json_add_bool01(numbers, g->id, true) < 0)
+                        return error_oom(err);
+                GUEST_EACH_NEED (n, g) {
+                        char storage[STORAGE_ID_MAX], text[16];
+                        uint32_t content, vmid;
+                        const char *volname;
+
+                        if (!n->volid || volid_split(n->volid, storage, &volname, NULL) < 0)
+                                continue;
+                        volume_classify(job_get_core(j), storage, volname, &content, &vmid);
+                        (void) snprintf(text, sizeof(text), "%u", vmid);
+                        if (json_add_bool01(numbers, text, true) < 0)
+                                return error_oom(err);
+                }
+        }
+        return r;
+}
+
+static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const Request *r = data;
+        AUTO_JSON *options = NULL, *used = json_object_new_object();
+        int n = job_read_options(j, &options, err);
+        int64_t lower = json_get_int(json_get(options, "next-id"), "lower", VMID_LOWER);
+        int64_t upper = json_get_int(json_get(options, "next-id"), "upper", VMID_UPPER);
+        int64_t wanted = params_get_int(&r->params, "vmid", 0);
+        int64_t vmid = wanted ? wanted : lower > VMID_LOWER ? lower : VMID_LOWER;
+        char text[24];
+
+        if (n >= 0)
+                n = job_aside(j, list_configured_ids, used, err);
+        if (n >= 0)
+                n = list_libvirt_ids(j, used, err);
+        if (n < 0)
+                return n;
+        while (snprintf(text, sizeof(text), "%lld", (long long) vmid) > 0 && json_get(used, text))
+                vmid++;
+        if (wanted && vmid != wanted)
+                return error_set_param(err, -EEXIST, "vmid", "VM %lld already exists", (long long) wanted);
+        if (!wanted && vmid >= upper)
+                return error_set(err, -EBUSY, "no guest id below %lld is free: change next-id in datacenter.cfg",
+                                 (long long) upper);
+        *ret = json_object_new_string(text); /* go-proxmox fails on a number */
+        return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
+}
+
+static void get_next_id(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { .name = "nextid", .id = "", .run = run_next_id, .data = r }, request_on_reply,
+                  r);
+}
+
+/* --- what storaged does not manage */
+
+static void reply_empty(Request *r)
+{
+        request_reply_take(r, r->route->op == json_type_array ? json_object_new_array() : json_object_new_object());
+}
+
+static const char *const resource_types[] = { "node", "storage", "pool", "vm", "sdn", NULL };
+
+static const ParamSpec resource_params[] = {
+        { .name = "type", .type = PARAM_ENUM, .values = resource_types, .description = "Only resources of this type." },
+        { 0 },
+};
+static const ParamSpec next_id_params[] = {
+        { .name = "vmid", .type = PARAM_VMID, .description = "Only check that this id is free." },
+        { 0 },
+};
+
+#define EMPTY(path, type, what)                                              \
+        { "GET",                                                             \
+          path,                                                              \
+          .flags = ROUTE_ANY_PROPERTY,                                       \
+          .op = type,                                                        \
+          .permission = PERMIT_USER,                                         \
+          .description = "Always empty: storaged does not manage " what ".", \
+          .handler = reply_empty }
+
+const Route resource_routes[] = {
+        { "GET", "/cluster/resources", resource_params, .permission = PERMIT_FILTERED,
+          .description = "Nodes, their storages, and pools.", .handler = list_resources },
+        { "GET", "/cluster/tasks", .permission = PERMIT_FILTERED,
+          .description = "The running tasks of all nodes, then the latest 50 of each.", .handler = list_tasks },
+        { "GET", "/cluster/options", .permission = PERMIT_FILTERED, .description = "The options in datacenter.cfg.",
+          .handler = get_options },
+        { "PUT", "/cluster/options", option_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Sets the options of migration and high availability.", .handler = set_options },
+        { "GET", "/cluster/nextid", next_id_params, .permission = PERMIT_USER,
+          .description = "The lowest id that no guest's configuration has. It is not reserved.",
+          .handler = get_next_id },
+        EMPTY("/cluster/backup-info/not-backed-up", json_type_array, "backup jobs"),
+        EMPTY("/cluster/log", json_type_array, "the cluster log"),
+        EMPTY("/nodes/{node}/qemu", json_type_array, "virtual machines"),
+        EMPTY("/nodes/{node}/lxc", json_type_array, "containers"),
+        EMPTY("/nodes/{node}/network", json_type_array, "networks"),
+        EMPTY("/nodes/{node}/replication", json_type_array, "replication jobs"),
+        EMPTY("/nodes/{node}/subscription", json_type_object, "subscriptions"),
+        { 0 },
+};

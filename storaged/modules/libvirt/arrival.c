@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* One duty for each ticket looks for its guest. The first one to find it starts another duty, which watches it. */
+#include "modules/libvirt/arrival.h"
+
+#include <assert.h>
+#include <errno.h>
+
+#include "base/log.h"
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/job/duty.h"
+#include "core/job/record.h"
+#include "core/nodes/node-call.h"
+#include "core/nodes/nodes.h"
+#include "core/volume/migrate.h"
+#include "core/volume/state.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/control.h"
+#include "modules/guest/incidents.h"
+#include "modules/guest/inventory.h"
+#include "modules/ha-state/survivor.h"
+#include "wire/json-rows.h"
+
+#define SEARCH_PAUSE_USEC USEC_PER_SEC
+#define LOOK_PAUSE_USEC (200 * USEC_PER_MSEC)
+
+typedef struct Arrival {
+        Ticket ticket;
+        Guest guest; /* only its id and UUID; zeroed until it is found */
+        enum volume_place place;
+        ArrivalFacts facts;
+        uint64_t source_since_usec;
+        uint64_t searched_usec;
+        bool is_told; /* the last look has failed, and that is in the log */
+} Arrival;
+
+enum arrival_source arrival_judge_copy(const Guest *copy)
+{
+        if (!copy->is_running)
+                return SOURCE_ENDED;
+        /* Without libvirtd, the source sees the process but not its state. */
+        return !copy->state ? SOURCE_SILENT : str_eq(copy->state, "running") ? SOURCE_RUNNING : SOURCE_PAUSED;
+}
+
+enum arrival_step arrival_next(const ArrivalFacts *f)
+{
+        switch (f->source) {
+        case SOURCE_RUNNING:
+                return ARRIVAL_END;
+        case SOURCE_SILENT:
+                return f->is_running && f->source_usec >= ARRIVAL_SILENCE_USEC ? ARRIVAL_PAUSE : ARRIVAL_WAIT;
+        case SOURCE_ENDED:
+        case SOURCE_DEAD:
+                if (f->is_held)
+                        return ARRIVAL_RESUME;
+                return f->source == SOURCE_ENDED && f->source_usec >= ARRIVAL_COMMIT_USEC ? ARRIVAL_COMMIT
+                                                                                          : ARRIVAL_WAIT;
+        case SOURCE_PAUSED:
+                break;
+        }
+        return ARRIVAL_WAIT;
+}
+
+static void arrival_free(void *data)
+{
+        Arrival *a = data;
+
+        guest_deinit(&a->guest);
+        free(a);
+}
+
+/* Whether both nodes may still write. Records that can't be read don't say otherwise. */
+static bool is_open(Job *j, Arrival *a)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        if (job_read_lease(j, a->ticket.volume, &v, &ignored) < 0)
+                return true;
+        a->place = volume_get_place(v, a->ticket.target);
+        return volume_is_migrating(v) && v->ticket.created == a->ticket.created &&
+               str_eq(v->ticket.target, a->ticket.target) && v->ticket.state != TICKET_COMMITTING;
+}
+
+/* --- watching a guest */
+
+static enum arrival_source ask_source(Job *j, const Arrival *a)
+{
+        const NodeCall call = { .node = a->ticket.source, .method = "GET", .path = { "guests" } };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(guest_deinit) Guest copy = { 0 };
+        AUTO_JSON *guests = NULL;
+
+        if (job_node_call(j, &call, &guests, &why) < 0)
+                return job_check_gone_from(j, call.node, a->ticket.volume, &why) == NODE_E_GONE ? SOURCE_DEAD
+                                                                                                : SOURCE_SILENT;
+        if (guest_from_json(json_find_row(guests, "uuid", a->guest.uuid), &copy) < 0)
+                return SOURCE_SILENT;
+        return arrival_judge_copy(&copy);
+}
+
+static int tell_libvirt(Job *j, const Arrival *a, const char *op, json_object **ret, struct storaged_error *err)
+{
+        assert(a->guest.uuid);
+        return job_agent(j, AGENT_LIBVIRT, op, &a->guest, NULL, ret, err);
+}
+
+static int note_pause(Job *j, void *arrival, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        ((Arrival *) arrival)->facts.is_held = true;
+        return 0;
+}
+
+static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged_error *err)
+{
+        AUTO(guest_control_deinit) GuestControl control = { &a->guest, PAUSE_MIGRATION };
+        const char *id = a->guest.id, *source = a->ticket.source;
+        int r = 0;
+
+        switch (step) {
+        case ARRIVAL_WAIT:
+                break;
+        case ARRIVAL_PAUSE:
+                r = job_guest_pause(j, &control, note_pause, a, err);
+                if (r >= 0)
+                        log_warning("guest %s: paused until node '%s' says whether it has resumed its own copy", id,
+                                    source);
+                break;
+        case ARRIVAL_RESUME:
+                r = job_guest_resume(j, &control, err);
+                a->facts.is_held = r < 0 && r != -EALREADY && r != -ESRCH;
+                if (r >= 0)
+                        log_warning("guest %s: resumed, because it no longer runs on node '%s'", id, source);
+                break;
+        case ARRIVAL_END:
+                r = tell_libvirt(j, a, "destroy", NULL, err);
+                if (r >= 0)
+                        log_error("guest %s: its migration has failed, and it runs on node '%s' again: ended the copy "
+                                  "here",
+                                  id, source);
+                if (a->facts.is_running || a->facts.is_held)
+                        incidents_note_double_run(job_get_core(j), id, source);
+                a->facts.is_held &= r < 0;
+                break;
+        case ARRIVAL_COMMIT:
+                r = job_migrate_volume(
+                        j, &(MigrateCall) { MIGRATE_COMMIT, a->ticket.volume, .target = a->ticket.target }, err);
+                break;
+        }
+        return r;
+}
+
+static int look(Job *j, Arrival *a, struct storaged_error *err)
+{
+        AUTO_JSON *here = NULL;
+        enum arrival_source source;
+        int r = tell_libvirt(j, a, "state", &here, err);
+
+        if (r < 0 || !json_get_bool(here, "arrived", false)) {
+                a->source_since_usec = 0;
+                return r == -ESRCH ? 0 : r;
+        }
+        source = ask_source(j, a);
+        if (source != a->facts.source || a->source_since_usec == 0)
+                a->source_since_usec = now_usec();
+        a->facts.source = source;
+        a->facts.source_usec = now_usec() - a->source_since_usec;
+        a->facts.is_running = str_eq(json_get_string(here, "status"), "running");
+        /* The answer may be late: the guest may have migrated back meanwhile. */
+        return is_open(j, a) ? take_step(j, a, arrival_next(&a->facts), err) : 0;
+}
+
+static void log_result(Arrival *a, int r, const struct storaged_error *why)
+{
+        if (r < 0 && r != -ECANCELED && !a->is_told)
+                log_warning("volume '%s': can't watch its migration: %s", a->ticket.volume, why->text);
+        a->is_told = r < 0;
+}
+
+/* modules/migration looks after its own guests. */
+static bool is_ours(const Core *c, const Arrival *a)
+{
+        AUTO(record_list_deinit) RecordList journals = { 0 };
+
+        (void) record_list(&c->paths, RECORD_MIGRATION, &journals, NULL);
+        VEC_EACH (one, &journals)
+                if (str_eq(json_get_string(one->data, "uuid"), a->guest.uuid) &&
+                    !str_eq(json_get_string(one->data, "state"), "taken"))
+                        return true;
+        return false;
+}
+
+static int watch_guest(Job *j, void *data, struct storaged_error *err)
+{
+        Arrival *a = data;
+
+        if (is_open(j, a)) {
+                if (!is_ours(job_get_core(j), a))
+                        log_result(a, look(j, a, err), err);
+                return DUTY_E_AGAIN;
+        }
+        if (a->facts.is_held && (a->place == HELD_HERE || a->place == HELD_ARRIVING) &&
+            take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
+                log_warning("%s", err->text);
+        return 0;
+}
+
+/* For each guest, by its UUID. */
+static const Duty guest_duty = {
+        .name = "watch",
+        .run = watch_guest,
+        .free_data = arrival_free,
+        .retry_first_usec = LOOK_PAUSE_USEC,
+        .retry_max_usec = LOOK_PAUSE_USEC,
+};
+
+/* --- finding it */
+
+static int add_duty(Core *c, const Duty *duty, const Ticket *t, const Guest *g)
+{
+        Arrival *a = calloc(1, sizeof(*a));
+
+        if (!a)
+                return -ENOMEM;
+        a->ticket = *t;
+        a->guest.owner = GUEST_LIBVIRT;
+        if (g && (str_set(&a->guest.id, g->id) < 0 || str_set(&a->guest.uuid, g->uuid) < 0)) {
+                arrival_free(a);
+                return -ENOMEM;
+        }
+        return duty_add(c, duty, g ? g->uuid : t->volume, a);
+}
+
+static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
+{
+        InventoryQuery q = { .depth = INVENTORY_VISIBLE, .part = INVENTORY_BEFORE_LOCK, .volid = a->ticket.volume };
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        Core *c = job_get_core(j);
+        int r = job_inventory_here(j, &q, &guests, err);
+        const Guest *g = inventory_find_user(&guests, a->ticket.volume, NULL);
+
+        a->searched_usec = now_usec();
+        if (r < 0 || !g || g->owner != GUEST_LIBVIRT || !g->uuid)
+                return r;
+        r = str_set(&a->guest.uuid, g->uuid);
+        if (r >= 0 && !duty_has(c, &guest_duty, g->uuid))
+                r = add_duty(c, &guest_duty, &a->ticket, g);
+        return r == -ENOMEM ? error_oom(err) : r;
+}
+
+/* The guest's watch ends with the ticket that started it, so one of its other disks may have to start the next. */
+static int search(Job *j, void *data, struct storaged_error *err)
+{
+        Arrival *a = data;
+
+        if (!is_open(j, a))
+                return 0;
+        if (a->place == HELD_ARRIVING && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
+            !(a->guest.uuid && duty_has(job_get_core(j), &guest_duty, a->guest.uuid)))
+                log_result(a, find_guest(j, a, err), err);
+        return DUTY_E_AGAIN;
+}
+
+/* For each ticket, by its volume. */
+static const Duty ticket_duty = {
+        .name = "watch",
+        .run = search,
+        .free_data = arrival_free,
+        .retry_first_usec = LOOK_PAUSE_USEC,
+        .retry_max_usec = LOOK_PAUSE_USEC,
+};
+
+void arrival_watch(Core *c, const Ticket *t)
+{
+        if (!duty_has(c, &ticket_duty, t->volume) && membership_find(c->members, t->source) &&
+            (inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
+             inventory_has_file(c, "/run/libvirt/virtqemud-sock")))
+                (void) add_duty(c, &ticket_duty, t, NULL); /* the recovery comes again in a second */
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/libvirt/bind-rights.h"
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/cluster-file.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/namesake.h"
+#include "wire/domain-xml.h"
+
+/* Reads only names and UUIDs, so neither libvirtd nor a storage has to answer. */
+static int add_own_domains(Core *c, void *guests, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = domain_list_names(c, "etc", &names, err);
+
+        VEC_EACH (name, &names) {
+                AUTO(freep) char *xml = domain_read_file(c, "etc", *name);
+                AUTO(guest_deinit) Guest g = { .owner = GUEST_LIBVIRT };
+                char uuid[DOMAIN_UUID_SIZE];
+
+                domain_xml_read_uuid(xml, uuid);
+                if (!uuid[0])
+                        continue;
+                if (str_set(&g.name, *name) < 0 || guest_set_id(&g) < 0 || str_set(&g.uuid, uuid) < 0 ||
+                    str_set(&g.node, c->node) < 0 || inventory_add(guests, &g) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+/* *ret borrows from `guests`. */
+static int list_guests(Job *j, Inventory *guests, KnownGuests *ret, struct storaged_error *err)
+{
+        int r = job_aside(j, add_own_domains, guests, err);
+
+        if (r >= 0)
+                r = job_add_members_domains(j, false, guests, err);
+        *ret = (KnownGuests) { guests->guests.items, guests->guests.n, job_get_core(j)->node };
+        return r;
+}
+
+int job_bind_rights(Job *j, UserConfig *u, const char *caller, const char *name, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const char *uuid = NULL;
+        const Guest *g;
+        KnownGuests known;
+        int r = list_guests(j, &guests, &known, err);
+
+        if (r < 0)
+                return r;
+        g = inventory_find_named(&guests, name);
+        if (g && str_eq(g->id, name)) {
+                uuid = g->uuid;
+                r = namesake_check_uuid(&guests, g, name, err);
+        }
+        /* Whoever has administered the former guest of that name must not help themselves to the new one. */
+        if (r >= 0 && bindings_is_taken(u, name, uuid))
+                r = access_require(job_get_core(j), caller, PRIV_PERMISSIONS_MODIFY, "/vms", uuid, err);
+        if (r < 0)
+                return r;
+        return bindings_update(u, &known) < 0 || bindings_assign(u, name, uuid) < 0 ? error_oom(err) : 0;
+}
+
+static int update(Job *j, UserConfig *u, void *data, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        KnownGuests known;
+        int r = list_guests(j, &guests, &known, err); /* again: the lock may have taken long */
+
+        (void) data;
+        if (r < 0)
+                return r;
+        if (bindings_update(u, &known) < 0)
+                return error_oom(err);
+        INVENTORY_EACH (g, &guests) {
+                const Binding *binding = records_find(&u->bindings, g->id);
+
+                if (binding && !binding->uuid[0])
+                        log_warning("several guests are named '%s', so the rights on that name apply to none: use "
+                                    "/vms/%s for the one on node %s",
+                                    g->id, g->uuid, g->node);
+        }
+        return 0;
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        Core *c = job_get_core(j);
+        const UserConfig *u = access_get_users(c);
+        KnownGuests known;
+        int r;
+
+        (void) data;
+        if (!u || !membership_is_quorate(c->members) || (u->bindings.n == 0 && !users_name_guest(u, NULL)))
+                return 0;
+        r = list_guests(j, &guests, &known, err);
+        if (r < 0 || bindings_are_current(access_get_users(c), &known))
+                return r;
+        return job_edit_users(j, update, NULL, err);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (c->is_stopping || !inventory_has_file(c, "/etc/libvirt/qemu"))
+                return;
+        cluster_files_expire(c); /* user.cfg may not have been read again yet */
+        duty_want(c, &bind_rights_duty, 0);
+}
+
+const Duty bind_rights_duty = {
+        .name = "bind",
+        .id = "rights",
+        .wake_on = DUTY_ON_DOMAINS,
+        .files = DUTY_FILES("user.cfg"),
+        .on_event = on_event,
+        .run = run,
+        .is_paced = true,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "can't bind the rights on libvirt's guests to their UUIDs",
+};

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/libvirt/checkpoints.h"
+
+#include "base/log.h"
+#include "base/vec.h"
+#include "modules/guest/domain/domain.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define LOOK_USEC (2 * USEC_PER_SEC)
+
+/* DUTY_E_AGAIN: the guest is paused, or has a backup. After a failure, the next change or start tries again. */
+static int prune(Job *j, const char *name, bool is_quick, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("quick", is_quick ? "1" : NULL), *answer = NULL;
+
+        if (job_domain_call(j, "domain-prune-checkpoints", name, args, &answer, err) < 0)
+                log_warning("guest %s may have checkpoints without dirty bitmaps: %s", name, err->text);
+        else if (json_get_uint(answer, "deleted", 0) > 0)
+                log_warning("guest %s: deleted the checkpoints that had lost their dirty bitmaps; take a full backup",
+                            name);
+        return json_get_bool(answer, "later", false) ? DUTY_E_AGAIN : 0;
+}
+
+static int prune_all(Job *j, void *name, struct storaged_error *err)
+{
+        return prune(j, name, false, err);
+}
+
+static const Duty prune_duty = {
+        .name = "prune-checkpoints",
+        .run = prune_all,
+        .free_data = free,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+};
+
+/* --- a tool's next increment defines the checkpoints again, from its own copy, before it fails */
+
+/* `row` has the times of the guest's folder of checkpoints: as last "seen", and as "pruned". */
+static void look_at(Job *j, const char *name, json_object *row, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        uint64_t mtime = domain_look_history(c, "checkpoint", name).mtime_ns;
+
+        /* One that is still changing has its tool at work. With a backup, the checkpoints have proved sound. */
+        if (mtime != json_get_uint(row, "pruned", 0) && mtime == json_get_uint(row, "seen", 0) &&
+            !duty_has(c, &prune_duty, name)) {
+                (void) prune(j, name, true, err);
+                (void) json_add_uint(row, "pruned", domain_look_history(c, "checkpoint", name).mtime_ns);
+        }
+        (void) json_add_uint(row, "seen", mtime);
+}
+
+static int watch(Job *j, void *rows, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = domain_list_names(job_get_core(j), "run", &names, err);
+
+        VEC_EACH (name, &names)
+                if (domain_look_history(job_get_core(j), "checkpoint", *name).inode != 0)
+                        look_at(j, *name, json_ensure(rows, *name, json_object_new_object), err);
+        return r < 0 || names.n == 0 ? r : DUTY_E_AGAIN;
+}
+
+static void free_rows(void *rows)
+{
+        json_object_put(rows);
+}
+
+static const Duty watch_duty = {
+        .name = "watch",
+        .run = watch,
+        .free_data = free_rows,
+        .retry_first_usec = LOOK_USEC,
+        .retry_max_usec = LOOK_USEC,
+};
+
+static void begin_watch(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (!duty_has(c, &watch_duty, "checkpoints"))
+                (void) duty_add(c, &watch_duty, "checkpoints", json_object_new_object());
+}
+
+const Duty checkpoints_duty = {
+        .name = "watch", .id = "checkpoints", .wake_on = DUTY_ON_START, .on_event = begin_watch
+};
+
+void checkpoints_prune_soon(Core *c, const char *name)
+{
+        char *copy = domain_look_history(c, "checkpoint", name).inode != 0 ? strdup(name) : NULL;
+
+        if (copy)
+                (void) duty_add(c, &prune_duty, name, copy);
+        begin_watch(c, NULL);
+}

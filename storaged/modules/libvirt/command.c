@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/libvirt/command.h"
+
+#include "base/macro.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/inventory.h"
+#include "modules/ha-state/store.h"
+#include "modules/libvirt/export.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define SHUTDOWN_S 180
+
+static int shut_down(Job *j, const Guest *g, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { .is_active = true };
+        int r = job_domain_do(j, g->name, DOMAIN_SHUTDOWN, err);
+
+        for (unsigned s = 0; r >= 0 && d.is_active; s++)
+                r = s < SHUTDOWN_S
+                            ? job_sleep(j, USEC_PER_SEC, err) ?: job_domain_get(j, g->name, &d, err)
+                            : error_set(err, -ETIMEDOUT,
+                                        "guest %s has not shut down: look at its console, or use `pvesm guest stop`",
+                                        g->id);
+        return r == -ESRCH ? 0 : r;
+}
+
+/* HA would undo the command. */
+static int check_not_managed(Job *j, const Guest *g, const char *state, struct storaged_error *err)
+{
+        AUTO(ha_store_deinit) HaStore store = { 0 };
+        int resource = HA_NONE,
+            r = ha_is_used(job_get_core(j)) ? job_ha_store_load_one(j, g->name, &store, &resource, err) : 0;
+
+        if (r < 0 || resource == HA_NONE || !ha_store_is_managed(&store, resource))
+                return r;
+        return error_set(err, -EBUSY, "guest %s is under HA: run `ha-manager set %s --state %s`", g->id,
+                         store.policy.resources[resource].section->id, state);
+}
+
+static int run(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        const enum guest_command command = (enum guest_command) json_get_uint(args, "command", 0);
+        const char *name = json_get_string(args, "guest");
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = name ? job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .name = name }, &guests, err)
+                     : error_oom(err);
+        const Guest *g = r < 0 ? NULL : inventory_find_named(&guests, name);
+
+        (void) ret;
+        if (!g)
+                return r
+                               ?: error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                                            job_get_core(j)->node, name);
+        if (g->owner != GUEST_LIBVIRT)
+                return error_set(err, -EOPNOTSUPP,
+                                 "guest %s does not belong to libvirt: use the tools of its own manager", g->id);
+        if (command == GUEST_EXPORT)
+                return job_guest_export(j, g, json_get_string(args, "directory"), err);
+        r = check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err);
+        if (r >= 0 && command == GUEST_START && g->is_running && g->state && !str_eq(g->state, "running"))
+                return error_set(err, -EBUSY, "guest %s is already started, but paused: see `virsh domstate --reason`",
+                                 g->id);
+        if (command == GUEST_SHUTDOWN)
+                return r ?: shut_down(j, g, err);
+        return r ?: job_domain_do(j, g->name, command == GUEST_START ? DOMAIN_START : DOMAIN_KILL, err);
+}
+
+void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,
+                         const char *user, reply_fn fn, void *userdata)
+{
+        static const char *const names[] = { "qmstart", "qmshutdown", "qmstop", "qmexport" };
+        json_object *args =
+                json_with(TEXTS("guest", guest, "directory", directory), "command", json_object_new_uint64(command));
+
+        job_begin(c,
+                  &(JobSpec) { .name = names[command],
+                               .id = guest,
+                               .has_task = true,
+                               .user = user,
+                               .run = run,
+                               .data = args,
+                               .free_data = json_release },
+                  fn, userdata);
+}

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * qemu-img pulls the disks over NBD, so a target that hangs never holds up the guest. QEMU keeps what the guest
+ * overwrites meanwhile in scratch files. A full scratch would pause the guest, so we end the backup before that, which
+ * also makes qemu-img fail.
+ */
+#include "modules/libvirt/export.h"
+
+#include "base/fault.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "modules/guest/agent.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define CHECK_USEC (50 * USEC_PER_MSEC)
+#define QUIET_USEC (10 * USEC_PER_SEC)
+#define COPY_TIMEOUT_S (7 * 24 * 3600)
+
+typedef struct Export {
+        const Guest *guest;
+        const char *directory;
+        json_object *files, *backup;  /* the answers to "prepare" and "begin" */
+        bool is_over;                 /* the copying */
+        bool is_ended;                /* the backup, or the duty has it */
+        struct storaged_error reason; /* for giving up; qemu-img may be the first to fail of it */
+} Export;
+
+static void export_deinit(Export *x)
+{
+        json_object_put(x->files);
+        json_object_put(x->backup);
+}
+
+static int ask(Job *j, const Export *x, const char *op, json_object **ret, struct storaged_error *err)
+{
+        return job_guest_agent(j, x->guest, NULL, op, TEXTS("directory", x->directory), ret, err);
+}
+
+static int end_backup(Job *j, const char *uuid, bool may_be_frozen, struct storaged_error *err)
+{
+        const Guest g = { .id = (char *) uuid, .uuid = (char *) uuid, .owner = GUEST_LIBVIRT };
+        int r = job_guest_agent(j, &g, NULL, "export-end", TEXTS("thaw", may_be_frozen ? "1" : NULL), NULL, err);
+
+        return r < 0 && r != -ESRCH ? r : job_record_remove(j, RECORD_EXPORT, uuid, NULL, err);
+}
+
+static int copy_disk(Job *j, const Export *x, const char *disk, struct storaged_error *err)
+{
+        AUTO_JSON *source = TEXTS("driver", "raw", "file.driver", "nbd", "file.export", disk, "file.server.type",
+                                  "unix", "file.server.path", json_get_string(x->backup, "socket"));
+        AUTO(freep) char *from = NULL, *to = NULL;
+
+        if (!source || str_printf(&from, "json:%s", json_text(source)) < 0 ||
+            str_printf(&to, "%s/%s-%s.qcow2.partial", x->directory, disk, json_get_string(x->files, "stamp")) < 0)
+                return error_oom(err);
+        job_log(j, "copying %s", disk);
+        return job_run(j, (const char *[]) { "qemu-img", "convert", "-t", "writeback", "-O", "qcow2", from, to, NULL },
+                       COPY_TIMEOUT_S, NULL, err);
+}
+
+static int copy_disks(Job *j, void *export, struct storaged_error *err)
+{
+        Export *x = export;
+        int r = 0;
+
+        JSON_EACH (disk, json_get(x->files, "disks"))
+                r = r ?: job_check_stop(j, err) ?: copy_disk(j, x, json_object_get_string(disk), err);
+        x->is_over = true;
+        return r;
+}
+
+static int end_or_defer(Job *j, void *export, struct storaged_error *err)
+{
+        Export *x = export;
+
+        job_undo(j);
+        if (end_backup(j, x->guest->uuid, !x->backup, err) < 0)
+                (void) duty_add(job_get_core(j), &export_duty, x->guest->uuid, strdup(x->guest->uuid));
+        x->is_ended = true;
+        return 0;
+}
+
+/*
+ * QEMU ends a backup only after the requests in flight, and one that zeroes or discards can save gigabytes. QEMU only
+ * appends to a scratch file, so that still succeeds while we keep emptying it.
+ */
+static int drop_scratch(Job *j, void *export, struct storaged_error *err)
+{
+        const Export *x = export;
+        uint64_t grown_usec = now_usec();
+
+        job_undo(j);
+        while (!x->is_ended || now_usec() < grown_usec + QUIET_USEC) {
+                AUTO_JSON *files = NULL;
+
+                if (job_guest_agent(j, x->guest, NULL, "export-scratch", TEXTS("drop", "1"), &files, err) < 0 ||
+                    !json_get(files, "exists") || job_sleep(j, CHECK_USEC, err) < 0)
+                        break;
+                if (json_get(files, "grown"))
+                        grown_usec = now_usec();
+        }
+        return 0;
+}
+
+static int watch_scratch(Job *j, void *export, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        Export *x = export;
+        int r = 0;
+
+        while (r >= 0 && x->backup && !x->is_over)
+                r = ask(j, x, "export-scratch", NULL, err) ?: job_sleep(j, CHECK_USEC, err);
+        if (r < 0 && r != -ECANCELED) {
+                job_log(j, "giving up: %s", err->text);
+                x->reason = *err;
+        }
+        job_undo(j);
+        /* By now the copy is complete, or our error discards it. */
+        (void) job_both(j, drop_scratch, end_or_defer, x, &ignored);
+        return r;
+}
+
+static int back_up(Job *j, Export *x, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        int r = job_record_write_text(j, RECORD_EXPORT, x->guest->uuid, "", NULL, err)
+                        ?: job_guest_agent(j, x->guest, NULL, "export-begin", json_object_get(x->files), &x->backup,
+                                           err);
+
+        if (r < 0) {
+                (void) watch_scratch(j, x, &ignored);
+                return r;
+        }
+        (void) fault_point("export.guest.begun");
+        if (!json_get(x->backup, "frozen"))
+                job_log(j, "no agent has frozen the guest, so the disks are as after a power cut");
+        r = job_both(j, watch_scratch, copy_disks, x, err);
+        return x->reason.code < 0 ? error_set(err, x->reason.code, "%s", x->reason.text) : r;
+}
+
+static void warn_of_other_drives(Job *j, const Export *x)
+{
+        GUEST_EACH_NEED (n, x->guest) {
+                bool is_exported = false;
+
+                JSON_EACH (disk, json_get(x->files, "disks"))
+                        is_exported |= n->is_attached && str_eq(json_object_get_string(disk), n->slot);
+                if (need_is_drive(n) && !n->is_cdrom && !is_exported)
+                        job_log(j, "warning: %s is not in the export: %s", n->slot, n->volid ?: n->path);
+        }
+}
+
+int job_guest_export(Job *j, const Guest *g, const char *directory, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
+        AUTO(export_deinit) Export x = { g, directory };
+        char lock[64];
+        int r;
+
+        if (!g->is_running)
+                return error_set(err, -EINVAL, "guest %s is not running: start it, also with `virsh start --paused`",
+                                 g->id);
+        if (str_eq(g->pinned, GUEST_IN_BACKUP) || duty_has(job_get_core(j), &export_duty, g->uuid))
+                return error_set(err, -EBUSY, "guest %s: %s", g->id, GUEST_IN_BACKUP);
+        (void) snprintf(lock, sizeof(lock), "export-%s", g->uuid);
+        r = job_lock(j, lock, true, LOCK_WAIT_BRIEF_USEC, &turn, err) ?: ask(j, &x, "export-prepare", &x.files, err);
+        if (r < 0)
+                return r;
+        warn_of_other_drives(j, &x);
+        if (json_get_string(x.files, "tpm"))
+                job_log(j, "a restore also needs the state of the TPM: copy %s/*.permall to %s", directory,
+                        json_get_string(x.files, "tpm"));
+        r = back_up(j, &x, err) ?: ask(j, &x, "export-commit", NULL, err);
+        job_undo(j);
+        if (r < 0)
+                (void) ask(j, &x, "export-discard", NULL, &ignored);
+        else
+                job_log(j,
+                        "exported guest %s; to restore it: virsh define %s/domain.xml, then `pvesm guest move`, or it "
+                        "runs on the export itself",
+                        g->id, directory);
+        return r;
+}
+
+static int end_left(Job *j, void *uuid, struct storaged_error *err)
+{
+        return uuid ? end_backup(j, uuid, true, err) : 0;
+}
+
+static void on_start(Core *c, const DutyEvent *e)
+{
+        AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
+
+        (void) e;
+        (void) record_list_names(&c->paths, RECORD_EXPORT, &uuids, NULL);
+        VEC_EACH (uuid, &uuids)
+                (void) duty_add(c, &export_duty, *uuid, strdup(*uuid));
+}
+
+const Duty export_duty = {
+        .name = "end-export",
+        .wake_on = DUTY_ON_START,
+        .on_event = on_start,
+        .run = end_left,
+        .free_data = free,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 10 * USEC_PER_SEC,
+        .failure = "can't end the export of guest %s",
+};

@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guests, as far as their disks are concerned. */
+#include "access/access.h"
+#include "api/route.h"
+#include "api/visible.h"
+#include "core/job/record.h"
+#include "modules/guest/domain/stranded.h"
+#include "modules/guest/guest-permission.h"
+#include "modules/guest/guest.h"
+#include "modules/guest/migration.h"
+#include "modules/guest/places.h"
+#include "modules/guest/policy.h"
+#include "modules/guest/resume.h"
+#include "modules/libvirt/command.h"
+#include "modules/libvirt/hook/hook.h"
+#include "modules/libvirt/new-disk.h"
+#include "modules/libvirt/recover.h"
+#include "modules/migration/autostart.h"
+#include "wire/json.h"
+
+static bool shows_volid(const Request *r, json_object *volid)
+{
+        return storage_is_visible(r, json_object_get_string(volid));
+}
+
+static bool shows_need(const Request *r, json_object *need)
+{
+        rows_keep(r, json_get(need, "aliases"), shows_volid);
+        return !json_get(need, "volume") || shows_volid(r, json_get(need, "volume"));
+}
+
+/* VM.Audit shows a guest's configuration, and so the names of its disks, as far as their storages are visible. */
+static bool shows_guest(const Request *r, json_object *guest)
+{
+        rows_keep(r, json_get(guest, "needs"), shows_need);
+        rows_keep(r, json_get(guest, "disks"), shows_need);
+        rows_keep(r, json_get(guest, "volumes"), shows_volid);
+        rows_keep(r, json_get(guest, "open"), shows_volid);
+        return guest_is_visible(r, json_get_string(guest, "id"), guest);
+}
+
+static void on_guests(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        if (err)
+                request_on_reply(request, NULL, err);
+        else
+                request_reply_filtered(request, reply, shows_guest);
+}
+
+static void list_guests(Request *r)
+{
+        InventoryQuery q = { INVENTORY_ALL, params_get_bool(&r->params, "layers", true), request_get(r, "volume") };
+
+        q.name = request_get(r, "name");
+        q.with_others = params_get_bool(&r->params, "others", false) &&
+                        access_may(r->core, r->user, PRIV_SYS_AUDIT, "/nodes", r->core->node);
+        for (size_t i = 0; inventory_depths[i]; i++)
+                if (str_eq(inventory_depths[i], request_get(r, "depth")))
+                        q.depth = i;
+        for (size_t i = 0; inventory_parts[i]; i++)
+                if (str_eq(inventory_parts[i], request_get(r, "part")))
+                        q.part = i;
+        if (q.volid && !storage_is_visible(r, q.volid))
+                request_reply_take(r, json_object_new_array());
+        else
+                guests_list_here(r->core, &q, on_guests, r);
+}
+
+static void locate(Request *r)
+{
+        guest_locate(r->core, request_get(r, "file"), request_on_reply, r);
+}
+
+static void report_event(Request *r)
+{
+        hook_call(r->core, request_get(r, "event"), request_on_reply, r);
+}
+
+static int permit_check(const Request *r, struct storaged_error *err)
+{
+        return guest_permit(r, PRIV_VM_AUDIT, err);
+}
+
+static void check_guest(Request *r, const char *guest)
+{
+        migrate_check(r->core, guest, request_get(r, "target"), request_on_reply, r);
+}
+
+static void check_migration(Request *r)
+{
+        guest_handle_if_permitted(r, PRIV_VM_AUDIT, check_guest);
+}
+
+static void resume(Request *r)
+{
+        resume_guests(r->core, params_get_bool(&r->params, "dry-run", false) ? RESUME_DRY_RUN : RESUME_NOW,
+                      request_on_reply, r);
+}
+
+static int keep_visible_guests(const Request *r, json_object *policy, const char *key)
+{
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT, shown = STRLIST_INIT;
+        AUTO(freep) char *text = NULL;
+        int n = strlist_split(&all, json_get_string(policy, key) ?: "", ",");
+
+        for (size_t i = 0; n >= 0 && i < all.n; i++)
+                if (guest_is_visible(r, all.items[i], NULL))
+                        n = strlist_adds(&shown, all.items[i]);
+        text = n < 0 ? NULL : strlist_join(&shown, ",");
+        return text ? json_add_string(policy, key, text) : -ENOMEM;
+}
+
+/* Whoever may replace the lists must see them whole, or would drop guests unawares. */
+static void on_policy(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = request;
+
+        if (!err && !access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL) &&
+            (keep_visible_guests(r, reply->data, "order") < 0 || keep_visible_guests(r, reply->data, "skip") < 0))
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_on_reply(r, reply, err);
+}
+
+static void update_policy(Request *r)
+{
+        const PolicyChange change = {
+                .order = request_get(r, "order"),
+                .skip = request_get(r, "skip"),
+                .has_auto = request_get(r, "auto"),
+                .is_auto = params_get_bool(&r->params, "auto", true),
+                .has_delay = request_get(r, "delay"),
+                .delay_s = (uint64_t) params_get_int(&r->params, "delay", 0),
+        };
+
+        policy_update(r->core, &change, on_policy, r);
+}
+
+static const ParamSpec list_params[] = {
+        { .name = "volume", .max_length = 1024, .description = "Only the guests that need this volume." },
+        { .name = "name",
+          .max_length = 255,
+          .description = "Wait for libvirtd only if it has a guest with this name, id or UUID." },
+        { .name = "depth",
+          .type = PARAM_ENUM,
+          .values = inventory_depths,
+          .description = "processes: what runs, without asking libvirt; visible: leave out what can't be read; all "
+                         "(default): fail instead." },
+        { .name = "part",
+          .type = PARAM_ENUM,
+          .values = inventory_parts,
+          .description = "libvirt: only what libvirt says, of all its guests; others: all but that; default: all." },
+        { .name = "layers",
+          .type = PARAM_BOOLEAN,
+          .description = "Read the backing files of stopped guests from their images; default: 1." },
+        { .name = "others",
+          .type = PARAM_BOOLEAN,
+          .description = "Also list the other processes, loop devices and mounts that have a volume open." },
+        { 0 },
+};
+
+static const ParamSpec locate_params[] = {
+        { .name = "file",
+          .flags = PARAM_REQUIRED,
+          .max_length = 4096,
+          .description = "A path, or rbd:POOL/IMAGE with QEMU's options." },
+        { 0 },
+};
+
+static int run_disk_xml(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        return job_new_disk_describe(j, request_get(request, "volume"), request_get(request, "target") ?: "vda", ret,
+                                     err);
+}
+
+static void describe_disk(Request *r)
+{
+        job_begin(r->core, &(JobSpec) { "describe", request_get(r, "volume"), .run = run_disk_xml, .data = r },
+                  request_on_reply, r);
+}
+
+static const ParamSpec disk_xml_params[] = {
+        { .name = "volume", .flags = PARAM_REQUIRED, .max_length = 1024, .description = "The volume id." },
+        { .name = "target", .max_length = 8, .description = "The disk's name: vda (default) or sdb, for example." },
+        { 0 },
+};
+
+static void show_saved(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO_JSON *note = NULL;
+        int n = record_load(&r->core->paths, RECORD_SAVED_GUEST, request_get(r, "uuid"), &note, &err);
+
+        if (n < 0)
+                request_fail(r, n, &err);
+        else
+                request_reply(r, note);
+}
+
+static const ParamSpec saved_params[] = {
+        { .name = "uuid", .flags = PARAM_REQUIRED, .max_length = 255, .description = "The UUID of a libvirt guest." },
+        { 0 },
+};
+
+static const ParamSpec hook_params[] = {
+        { .name = "event", .flags = PARAM_REQUIRED, .max_length = 1u << 20, .description = "The event, as JSON." },
+        { 0 },
+};
+
+static const ParamSpec check_params[] = {
+        { .name = "guest", .flags = PARAM_REQUIRED, .max_length = 255, .description = "VMID or name of a guest." },
+        { .name = "target",
+          .type = PARAM_NAME,
+          .flags = PARAM_REQUIRED,
+          .max_length = 63,
+          .description = "Target node." },
+        { 0 },
+};
+
+static const ParamSpec resume_params[] = {
+        { .name = "dry-run", .type = PARAM_BOOLEAN, .description = "Only report which guests would be resumed." },
+        { 0 },
+};
+
+static const ParamSpec policy_params[] = {
+        { .name = "auto",
+          .type = PARAM_BOOLEAN,
+          .description = "Resume guests when their storage is back; default: 1." },
+        { .name = "order",
+          .flags = PARAM_LIST | PARAM_EMPTY,
+          .description = "Guests that are resumed first, in this order." },
+        { .name = "skip", .flags = PARAM_LIST | PARAM_EMPTY, .description = "Guests that are never resumed." },
+        { .name = "delay", .type = PARAM_INTEGER, .min = 0, .max = 600, .description = "Seconds between two guests." },
+        { 0 },
+};
+
+static int permit_power(const Request *r, struct storaged_error *err)
+{
+        return guest_permit(r, PRIV_VM_POWER, err);
+}
+
+static void run_command(Request *r, const char *guest)
+{
+        const char *directory = request_get(r, "directory");
+
+        if (r->route->op == GUEST_STOP || r->route->op == GUEST_SHUTDOWN)
+                autostart_cancel(r->core, guest);
+        if (directory && directory[0] != '/')
+                request_fail_status(r, 400, "directory", "expected an absolute path");
+        else
+                guest_command_begin(r->core, (enum guest_command) r->route->op, guest, directory, r->user,
+                                    request_on_reply, r);
+}
+
+static void handle_command(Request *r)
+{
+        guest_handle_if_permitted(r, PRIV_VM_POWER, run_command);
+}
+
+static void list_stranded(Request *r)
+{
+        stranded_list(r->core, on_guests, r);
+}
+
+static void recover(Request *r)
+{
+        const RecoverOptions options = { .is_forced = params_get_bool(&r->params, "force", false),
+                                         .only_defines = !params_get_bool(&r->params, "start", true) };
+
+        recover_begin(r->core, request_get(r, "guest"), options, r->user, request_on_reply, r);
+}
+
+static const ParamSpec recover_params[] = {
+        { .name = "force",
+          .type = PARAM_BOOLEAN,
+          .description = "State that its node is powered off, and that it has not switched to a copy of a disk." },
+        { .name = "start", .type = PARAM_BOOLEAN, .description = "0: only define it and take its disks; default: 1." },
+        { 0 },
+};
+
+static const ParamSpec export_params[] = {
+        { .name = "directory",
+          .flags = PARAM_REQUIRED,
+          .max_length = 2048,
+          .description = "A new or empty directory on that node." },
+        { 0 },
+};
+
+#define POWER(verb, command, text)                                             \
+        { "POST",                                                              \
+          "/nodes/{node}/qemu/{guest}/status/" verb,                           \
+          .permission = PERMIT_IF(permit_power, "/vms/{guest}: VM.PowerMgmt"), \
+          .description = (text),                                               \
+          .handler = handle_command,                                           \
+          .op = (command) }
+
+const Route guest_routes[] = {
+        POWER("start", GUEST_START, "Starts a libvirt guest."),
+        POWER("shutdown", GUEST_SHUTDOWN, "Asks a libvirt guest to shut down, and waits for that."),
+        POWER("stop", GUEST_STOP, "Switches a libvirt guest off."),
+        { "POST", "/nodes/{node}/qemu/{guest}/export", export_params, .permission = PERMIT_ROOT,
+          .description = "Writes the definition and the disks of a running libvirt guest to a directory.",
+          .handler = handle_command, .op = GUEST_EXPORT },
+        { "POST", "/nodes/{node}/qemu/{guest}/status/recover", recover_params,
+          .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Starts the libvirt guest of an offline node on this one.", .handler = recover },
+        { "GET", "/cluster/guests/stranded", .permission = PERMIT_FILTERED,
+          .description = "The libvirt guests of offline nodes, except those under HA.", .handler = list_stranded },
+        { "GET", "/nodes/{node}/guests", list_params, .permission = PERMIT_FILTERED,
+          .description = "The guests of a node: their owners and states, and what they need from the storages.",
+          .handler = list_guests },
+        { "GET", "/nodes/{node}/guests/locate", locate_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "The volume that a file name of QEMU stands for, or null.", .handler = locate },
+        { "POST", "/nodes/{node}/guests/disk-xml", disk_xml_params, .permission = PERMIT_ROOT,
+          .description = "A volume as a disk in libvirt's XML. For RBD, libvirt also gets the storage's key.",
+          .handler = describe_disk },
+        { "POST", "/nodes/{node}/guests/hook", hook_params, .permission = PERMIT_ROOT,
+          .description = "For libvirt's hook: checks a guest, and takes or releases its leases.",
+          .handler = report_event },
+        { "GET", "/nodes/{node}/guests/saved", saved_params, .permission = PERMIT_ROOT,
+          .description = "For other nodes: this node's note about a guest's saved memory, or null.",
+          .handler = show_saved },
+        { "POST", "/nodes/{node}/guests/resume", resume_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Resumes the guests that an I/O error has paused, if their storages are back.",
+          .handler = resume },
+        { "GET", "/cluster/guests/policy", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "How guests are resumed after an I/O error.", .handler = update_policy },
+        { "PUT", "/cluster/guests/policy", policy_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
+          .description = "Changes how guests are resumed after an I/O error.", .handler = update_policy },
+        { "GET", "/cluster/migrate/check", check_params,
+          .permission = PERMIT_AND("/", PRIV_SYS_AUDIT, permit_check, "VM.Audit on the guest"),
+          .description = "Whether each disk of a guest allows a live migration to a node.",
+          .handler = check_migration },
+        { 0 },
+};

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/libvirt/hook/definition.h"
+
+#include "core/volume/volume.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/places.h"
+#include "modules/guest/volumes.h"
+#include "modules/move/old-file.h"
+#include "wire/image/layer-link.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/json-struct.h"
+#include "wire/traits.h"
+
+static const JsonField fields[] = {
+        JSON_STRING(Definition, xml, "xml"),           JSON_STRING(Definition, unknown_pool, "unknown-pool"),
+        JSON_STRING(Definition, warning, "warning"),   JSON_TREE(Definition, closed, "closed"),
+        JSON_BOOL(Definition, has_links, "has-links"), { 0 },
+};
+
+void definition_deinit(Definition *d)
+{
+        guest_deinit(&d->guest);
+        json_struct_deinit(fields, d);
+}
+
+static int ask(Job *j, enum volume_op op, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { op, storage, .is_patient = op == VOLUME_STAT };
+
+        return volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, ret, err);
+}
+
+static bool is_qcow2_volume(Job *j, const Need *n)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO_JSON *info = NULL;
+
+        return n->volid && str_ends_with(n->volid, ".qcow2") &&
+               volume_info(job_get_core(j), n->volid, &info, &ignored) >= 0;
+}
+
+/* --- layers. libvirt believes <backingStore>, so an outdated one would hide the data of snapshots from the guest. */
+
+/* The next one that the definition lists, or NULL. */
+static const Need *get_layer_below(const Guest *g, const Need *above)
+{
+        for (const Need *n = above + 1; n < g->needs.items + g->needs.n; n++)
+                if (n->role == NEED_BACKING && str_eq(n->slot, above->slot))
+                        return n;
+        return NULL;
+}
+
+static const char *get_file_name(const Need *n)
+{
+        return volid_get_file_name(n->volid ?: n->path ?: "");
+}
+
+/* `chain` has the volume, and then its snapshots. 1 if the definition lists other layers below it, else 0. */
+static int compare_layers(Job *j, const Definition *d, const Need *image, json_object *chain,
+                          struct storaged_error *err)
+{
+        const bool is_closed = json_get(d->closed, image->slot);
+        const Need *below = get_layer_below(&d->guest, image);
+        AUTO_JSON *row = NULL;
+        int r;
+
+        for (size_t i = 1; i < json_count_rows(chain); i++, below = get_layer_below(&d->guest, below)) {
+                AUTO(freep)
+                char *file = volid_of_snapshot(image->volid, json_get_string(json_get_row(chain, i), "name") ?: "");
+
+                if (!file)
+                        return error_oom(err);
+                if (!below || !str_eq(get_file_name(below), volid_get_file_name(file)))
+                        return below || is_closed;
+        }
+        for (const Need *n = below; n; n = get_layer_below(&d->guest, n))
+                if (file_is_snapshot_of(get_file_name(n), get_file_name(image)))
+                        return 1;
+        if (below || !is_closed)
+                return 0;
+        r = ask(j, VOLUME_STAT, image->volid, &row, err);
+        return r < 0 ? r
+                     : strstr(json_get_string(row, "parent") ?: "", "base-") != NULL; /* a clone without its template */
+}
+
+/* 1 or 0. The volume may lie below an overlay. */
+static int has_outdated_layers(Job *j, const Definition *d, const Need *disk, struct storaged_error *err)
+{
+        if (!disk->is_drive || disk->is_cdrom || !disk->has_fixed_chain)
+                return 0;
+        for (const Need *n = disk; n; n = get_layer_below(&d->guest, n)) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const char *name = get_file_name(n);
+                AUTO_JSON *chain = NULL;
+                int r;
+
+                if (!is_qcow2_volume(j, n) || str_skip(name, "snap-") || str_skip(name, "snap_") ||
+                    str_skip(name, "base-") || !(get_layer_below(&d->guest, n) || json_get(d->closed, n->slot)))
+                        continue;
+                r = ask(j, VOLUME_LIST_CHAIN, n->volid, &chain, &why);
+                /* Among files, it may be a chain that storaged did not make, and does not change. */
+                if (r < 0 && r != -EOPNOTSUPP && (hook_error_may_pass(r) || !strchr(n->volid, '/')))
+                        return error_set(err, r, "%s", why.text);
+                r = r < 0 ? 0 : compare_layers(j, d, n, chain, err);
+                if (r != 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* --- reading */
+
+/* `flatten` is borrowed, and may be NULL. */
+static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition *ret, struct storaged_error *err)
+{
+        AUTO(places_deinit) Places places = { .with_watchers = true };
+        AUTO_JSON *args = places_collect(job_get_core(j), NULL, &places) < 0 ? NULL : places_to_args(&places),
+                  *answer = NULL;
+        int r;
+
+        if (json_add_string(args, "guest", e->name) < 0 || json_add_string(args, "xml", e->xml) < 0 ||
+            json_add_bool01(args, "protect", e->operation == HOOK_STARTED) < 0 ||
+            json_add(args, "flatten", json_object_get(flatten)) < 0)
+                return error_oom(err);
+        r = job_agent(j, AGENT_LIBVIRT, "read-event", NULL, args, &answer, err);
+        if (r < 0)
+                return r;
+        definition_deinit(ret);
+        if (guest_from_json(answer, &ret->guest) < 0 || json_struct_read(fields, answer, ret, NULL) < 0)
+                return error_oom(err);
+        return job_guest_drop_watchers(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
+}
+
+static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
+{
+        AUTO_JSON *outdated = json_object_new_object();
+        int r = outdated ? read_xml(j, e, NULL, ret, err) : error_oom(err);
+
+        if (r < 0 || e->operation != HOOK_RESTORE)
+                return r;
+        GUEST_EACH_NEED (disk, &ret->guest) {
+                r = has_outdated_layers(j, ret, disk, err);
+                if (r < 0)
+                        return r;
+                if (r > 0 && json_add_bool01(outdated, disk->slot, true) < 0)
+                        return error_oom(err);
+        }
+        return json_object_object_length(outdated) > 0 ? read_xml(j, e, outdated, ret, err) : 0;
+}
+
+static const Need *find_unresolved(const Guest *g)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->is_unresolved && n->is_drive && need_is_unshared(n))
+                        return n;
+        return NULL;
+}
+
+/* A disk that is not recognized would get no lease. QEMU would have to wait for its storage anyway. */
+int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
+{
+        const uint64_t end_usec = now_usec() + job_get_core(j)->stall_wait_s * USEC_PER_SEC;
+
+        for (;;) {
+                int r = read_once(j, e, ret, err);
+                const Need *late;
+
+                if (r >= 0)
+                        r = job_guest_add_bases(j, &ret->guest, err);
+                late = find_unresolved(&ret->guest);
+                if (!late || (r < 0 && r != -ETIMEDOUT))
+                        return r;
+                if (e->operation > HOOK_PREPARE) /* what is known gets or loses its lease; the rest follows later */
+                        return 0;
+                if (now_usec() > end_usec)
+                        return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
+                                         late->path);
+                r = job_sleep(j, USEC_PER_SEC, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+/* --- checks */
+
+static bool is_qcow2_device(Job *j, const Need *disk)
+{
+        return disk->is_drive && !disk->is_readonly && path_is_device(disk->path ?: "") && is_qcow2_volume(j, disk);
+}
+
+/* A guest must see the image, not the device that holds it, and must be able to wait if that grows too late. */
+static int check_thin_disk(Job *j, const Need *disk, struct storaged_error *err)
+{
+        const bool is_raw = str_eq(disk->format, "raw");
+        AUTO_JSON *row = NULL;
+        int r = (is_raw || disk->never_pauses) && is_qcow2_device(j, disk) ? ask(j, VOLUME_STAT, disk->volid, &row, err)
+                                                                           : 0;
+
+        if (r < 0 || !json_get(row, "space"))
+                return r;
+        if (is_raw)
+                return error_set(err, -EINVAL,
+                                 "thin disk '%s' is defined as type='raw', so the guest would overwrite its qcow2 "
+                                 "header: set type='qcow2'",
+                                 disk->volid);
+        return error_set(err, -EINVAL,
+                         "thin disk '%s' has error_policy='report' or 'ignore', so writes would fail if it grew too "
+                         "late: remove that attribute, or move the disk to a raw volume",
+                         disk->volid);
+}
+
+int job_definition_check(Job *j, const Definition *d, struct storaged_error *err)
+{
+        if (d->has_links)
+                return error_set(
+                        err, -EINVAL,
+                        "a disk is a link in " LAYER_LINKS
+                        "/, which may be a snapshot by now: give it the path from `pvesm path`, and no <backingStore>");
+        if (d->unknown_pool)
+                return error_set(err, -ENOENT, "can't tell where its disks are: libvirt has no definition of pool '%s'",
+                                 d->unknown_pool);
+        GUEST_EACH_NEED (disk, &d->guest) {
+                int r = check_thin_disk(j, disk, err) ?: has_outdated_layers(j, d, disk, err);
+
+                if (r < 0)
+                        return r;
+                if (r > 0)
+                        return error_set(err, -EINVAL,
+                                         "the <backingStore> of disk %s does not match its snapshots or template, so "
+                                         "the guest would read wrong data: remove that element",
+                                         disk->path);
+        }
+        return old_file_check(j, &d->guest, err);
+}
+
+/* For volumes of full size. One whose header is gone has been used as raw, and its guest must still start. */
+int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (disk, &d->guest) {
+                AUTO_JSON *args = NULL, *answer = NULL;
+                int r;
+
+                if (!str_eq(disk->format, "raw") || !is_qcow2_device(j, disk))
+                        continue;
+                args = TEXTS("path", disk->path);
+                r = args ? job_agent(j, AGENT_LIBVIRT, "probe", NULL, args, &answer, err) : error_oom(err);
+                if (r < 0)
+                        return r;
+                if (json_get_bool(answer, "qcow2", false))
+                        return error_set(err, -EINVAL,
+                                         "disk %s is defined as type='raw', so the guest would overwrite its qcow2 "
+                                         "header: set type='qcow2'",
+                                         disk->path);
+        }
+        return 0;
+}

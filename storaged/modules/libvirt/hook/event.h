@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* An event of a libvirt guest, as its hook reports it, and the notes that it leaves on this node. */
+#include "core/job/duty.h"
+#include "modules/guest/domain/outdated.h"
+#include "modules/guest/domain/saved.h"
+
+enum hook_operation {
+        HOOK_MIGRATE, /* on the target, before anything else */
+        HOOK_RESTORE, /* of saved memory; HOOK_PREPARE follows */
+        HOOK_PREPARE,
+        HOOK_STARTED,
+        HOOK_RECONNECT, /* libvirtd was restarted */
+        HOOK_STOPPED,
+        HOOK_RELEASE,
+        HOOK_OPERATION_MAX,
+};
+
+typedef struct HookEvent {
+        enum hook_operation operation;
+        char *name, *uuid, *xml;
+        char *reason;       /* HOOK_RELEASE: "migrated", "saved" and others; "-" from older releases of libvirt */
+        char *job, *phase;  /* HOOK_STOPPED: what libvirt was doing with it */
+        uint64_t time_usec; /* since 1970 */
+        char *boot;         /* with `clock`, it orders the events of a guest */
+        uint64_t clock;
+        bool was_booted; /* HOOK_STARTED: neither restored nor migrated */
+        bool has_managed_save;
+        StrList fingerprint; /* of that */
+        char *stored_disks;  /* HOOK_PREPARE that the hook itself has refused: the disks in the definition's file */
+} HookEvent;
+
+/* The result borrows from the event. */
+static inline StartAttempt hook_event_get_start(const HookEvent *e)
+{
+        return (StartAttempt) { e->name, e->uuid, e->xml ?: "", e->clock };
+}
+
+/* Whether the hook repeats the event after this error. */
+static inline bool hook_error_may_pass(int code)
+{
+        return code == -EAGAIN || code == -EROFS || code == -ENOTCONN || code == -ETIMEDOUT || code == -ETIME ||
+               code == -EHOSTDOWN || code == -ECANCELED;
+}
+
+void hook_event_deinit(HookEvent *e);
+/* Fills a zeroed event. */
+int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *err);
+/* Notes the events that the hook has kept while storaged did not answer, and then this one. Each counts once. */
+int hook_event_note(Core *c, const HookEvent *e, struct storaged_error *err);
+/* Notes the kept events at the start, before anything relies on the notes. */
+extern const Duty hook_events_duty;

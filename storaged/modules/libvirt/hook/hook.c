@@ -1,0 +1,593 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A guest's disks are held by the node that it runs on. Only `prepare` and `restore` can refuse anything; the other
+ * events do what they can for each volume. The tickets of `pvesm guest migrate` are left to modules/migration.
+ */
+#include "modules/libvirt/hook/hook.h"
+
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/nodes/node-call.h"
+#include "core/volume/migrate.h"
+#include "core/volume/state.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/outdated.h"
+#include "modules/guest/domain/unsaved.h"
+#include "modules/guest/follow.h"
+#include "modules/guest/places.h"
+#include "modules/guest/volumes.h"
+#include "modules/ha/agent.h"
+#include "modules/libvirt/checkpoints.h"
+#include "modules/libvirt/hook/definition.h"
+#include "modules/libvirt/hook/memory.h"
+#include "modules/libvirt/hook/rivals.h"
+#include "modules/migration/autostart.h"
+#include "modules/migration/migration.h"
+#include "modules/migration/traces.h"
+#include "wire/command-name.h"
+#include "wire/domain-xml.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+/* After that, the leases may no longer be those that the guest had when it was saved. */
+#define FRESH_USEC (30 * USEC_PER_SEC)
+/* From libvirt's announcement of an incoming guest to its start. A source of 0.3.0 can't confirm that it is migrating.
+ */
+#define ANNOUNCED_USEC (600 * USEC_PER_SEC)
+#define UNCONFIRMED_USEC (30 * USEC_PER_SEC)
+
+typedef struct Hook {
+        Core *core;
+        HookEvent event;
+        Definition definition;
+        GuestVolumes volumes; /* those that begin and end with the guest */
+        Saved saved;
+        Migration migration; /* zeroed unless `pvesm guest migrate` has the guest */
+        json_object *warnings;
+} Hook;
+
+static void hook_free(void *data)
+{
+        Hook *h = data;
+
+        hook_event_deinit(&h->event);
+        definition_deinit(&h->definition);
+        guest_volumes_deinit(&h->volumes);
+        saved_deinit(&h->saved);
+        migration_deinit(&h->migration);
+        json_object_put(h->warnings);
+        free(h);
+}
+
+static int warn(Hook *h, const char *text, struct storaged_error *err)
+{
+        return json_push_unique(h->warnings, text) < 0 ? error_oom(err) : 0;
+}
+
+/* --- one volume. Its records are NULL if the guest only reads it. */
+
+typedef int volume_fn(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err);
+
+static int call_volume(Job *j, enum volume_op op, const GuestVolume *v, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("mode", op == VOLUME_ACTIVATE && v->lease == NEED_LEASE_READ ? "read-only" : NULL);
+        char storage[STORAGE_ID_MAX];
+        VolumeCall what = { op, storage, .args = args };
+        JobCall *call;
+        int r = args ? volid_split(v->volid, storage, &what.volname, err) : error_oom(err);
+
+        if (r < 0)
+                return r;
+        call = job_call_new(j, err, "%s volume '%s'", op == VOLUME_ACTIVATE ? "activating" : "deactivating", v->volid);
+        if (!call)
+                return err->code;
+        claim_call(job_get_core(j), &what, &(ClaimOptions) { 0 }, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+static int activate(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
+{
+        (void) h, (void) records;
+        return call_volume(j, VOLUME_ACTIVATE, v, err);
+}
+
+static int activate_if_free(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                            struct storaged_error *err)
+{
+        return records && volume_is_free(records) ? activate(j, h, v, records, err) : 0;
+}
+
+static int activate_if_held(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                            struct storaged_error *err)
+{
+        return !records || volume_is_held_by(records, h->core->node) ? activate(j, h, v, records, err) : 0;
+}
+
+static const char *get_other_holder(const Hook *h, const VolumeRecords *records)
+{
+        return records && volume_get_place(records, h->core->node) == HELD_ELSEWHERE && !volume_get_target(records)
+                       ? volume_get_holder(records)
+                       : NULL;
+}
+
+static uint64_t get_usec_since_announcement(const Hook *h)
+{
+        return h->event.time_usec - MIN(h->event.time_usec, json_get_uint(h->core->announced, h->event.uuid, 0));
+}
+
+static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                          struct storaged_error *err)
+{
+        NodeCall call = { get_other_holder(h, records),
+                          "POST",
+                          { "migrate" },
+                          .form = { { "uuid", h->event.uuid },
+                                    { "op", "prepare" },
+                                    { "volume", v->volid },
+                                    { "target", h->core->node } } };
+        int r = call.node && membership_is_cluster(h->core->members) ? job_node_call(j, &call, NULL, err) : 0;
+
+        if (r == -EINVAL && get_usec_since_announcement(h) < UNCONFIRMED_USEC) {
+                call.form[0].value = NULL;
+                r = job_node_call(j, &call, NULL, err);
+        }
+        /* One that was prepared by hand is enough. */
+        return r < 0 && volume_is_migrating(records) && str_eq(records->ticket.target, h->core->node) ? 0 : r;
+}
+
+static int decide_ticket(Job *j, const GuestVolume *v, enum migrate_op op, struct storaged_error *err)
+{
+        return job_migrate_volume(j, &(MigrateCall) { .op = op, .volume = v->volid }, err);
+}
+
+/* A guest that only reads the volume, or whose start was refused, leaves another guest's saved memory valid. */
+static bool is_kept_for_another(Job *j, const Hook *h, const GuestVolume *v)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        return job_read_lease(j, v->volid, &records, &ignored) >= 0 && volume_is_held_by(records, h->core->node) &&
+               saved_check_none(h->core, records, true, &ignored) < 0;
+}
+
+static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
+{
+        const char *here = h->core->node, *reason = h->event.reason;
+        enum volume_place place = records ? volume_get_place(records, here) : HELD_NOWHERE;
+        bool has_ticket = records && volume_is_migrating(records);
+        int r;
+
+        if (strlist_has(&h->migration.volumes, v->volid) ||
+            (records && saved_keeps(&h->saved, h->event.has_managed_save, records, here)) ||
+            (!has_ticket && is_kept_for_another(j, h, v)))
+                return 0;
+        /* Older releases of libvirt give no reason. A source whose guest is gone has handed it over. */
+        if (place == HELD_LEAVING || place == HELD_ARRIVING)
+                return decide_ticket(j, v,
+                                     str_eq(reason, "migrated") || (str_eq(reason, "-") && place == HELD_LEAVING)
+                                             ? MIGRATE_COMMIT
+                                             : MIGRATE_ABORT,
+                                     err);
+        /* The guest was refused here, so its ticket would only keep it from migrating to another node. */
+        if (place == HELD_ELSEWHERE && has_ticket)
+                return str_eq(records->ticket.target, here) ? decide_ticket(j, v, MIGRATE_ABORT, err) : 0;
+        r = call_volume(j, VOLUME_DEACTIVATE, v, err);
+        if (r != -EBUSY || !has_ticket)
+                return r;
+        /* The guest has ended before the target came. */
+        return decide_ticket(j, v, MIGRATE_ABORT, err) ?: call_volume(j, VOLUME_DEACTIVATE, v, err);
+}
+
+static int add_lease(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
+{
+        (void) j, (void) v;
+        return records && saved_add_lease(&h->saved, records, h->core->node) < 0 ? error_oom(err) : 0;
+}
+
+/* The holder refuses if a guest uses the volume. */
+static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
+                          struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const NodeCall call = { get_other_holder(h, records),
+                                "POST",
+                                { "storage", storage, "release" },
+                                .form = { { "volume", v->volid } } };
+        const char *volname;
+
+        return call.node ? volid_split(v->volid, storage, &volname, err) ?: job_node_call(j, &call, NULL, err) : 0;
+}
+
+/* --- all of them */
+
+static int with_records(Job *j, Hook *h, volume_fn *fn, const GuestVolume *v, struct storaged_error *err)
+{
+        AUTO(freep) VolumeRecords *records = NULL;
+        int r = v->lease == NEED_LEASE_READ || fn == activate ? 0 : job_read_records(j, v->volid, &records, err);
+
+        return r < 0 ? r : fn(j, h, v, records, err);
+}
+
+static int for_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < h->volumes.n; i++)
+                r = with_records(j, h, fn, &h->volumes.items[i], err);
+        return r;
+}
+
+/* Continues after a failure. It is a warning, unless the hook should try again. */
+static int try_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
+{
+        int r = 0;
+
+        VEC_EACH (v, &h->volumes) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int n = with_records(j, h, fn, v, &why);
+
+                if (n < 0 && hook_error_may_pass(n))
+                        r = error_set(err, n, "%s", why.text);
+                else if (n < 0 && warn(h, why.text, err) < 0)
+                        return -ENOMEM;
+        }
+        return r;
+}
+
+/* --- the events */
+
+/* A full disk must not keep the guest down. */
+static void note_restore(Hook *h, bool is_restored)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (!h->saved.exists || h->saved.is_restored == is_restored)
+                return;
+        h->saved.is_restored = is_restored;
+        (void) saved_store(h->core, h->event.uuid, &h->saved, &ignored);
+}
+
+static int note_leases(Job *j, Hook *h, struct storaged_error *err)
+{
+        int r = try_all(j, h, activate_if_free, err); /* a disk may have been plugged in just now */
+
+        if (r < 0)
+                return r;
+        if (saved_note_save(&h->saved, h->event.name, &h->event.fingerprint, 0) < 0)
+                return error_oom(err);
+        return for_all(j, h, add_lease, err) ?: saved_store(h->core, h->event.uuid, &h->saved, err);
+}
+
+static bool is_fresh(const HookEvent *e)
+{
+        return clock_usec(CLOCK_REALTIME) < e->time_usec + FRESH_USEC;
+}
+
+static int on_stopped(Job *j, Hook *h, struct storaged_error *err)
+{
+        return is_fresh(&h->event) ? note_leases(j, h, err) : 0;
+}
+
+static int on_release(Job *j, Hook *h, struct storaged_error *err)
+{
+        int r = str_eq(h->event.reason, "saved") ? on_stopped(j, h, err) : 0;
+
+        if (r >= 0)
+                r = try_all(j, h, release, err);
+        if (r < 0)
+                return r;
+        if (h->event.has_managed_save || !h->saved.has_run)
+                note_restore(h, false); /* if there was one, it has failed */
+        else if (h->saved.is_restored)
+                return record_remove(&h->core->paths, RECORD_SAVED_GUEST, h->event.uuid, NULL, err);
+        return 0;
+}
+
+/*
+ * libvirt also announces an offline migration, after which nothing starts. A ticket would stay open for any other
+ * guest, so on_prepare() asks for it.
+ */
+static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
+{
+        (void) j;
+        if (h->migration.name)
+                return traces_note_arrival(h->core, &h->migration, err);
+        h->core->announced = h->core->announced ?: json_object_new_object();
+        return json_add_uint(h->core->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0 ? error_oom(err) : 0;
+}
+
+static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
+{
+        return get_usec_since_announcement(h) < ANNOUNCED_USEC ? try_all(j, h, ask_for_ticket, err) : 0;
+}
+
+static int on_restore(Job *j, Hook *h, struct storaged_error *err)
+{
+        int r = job_memory_check(j, &h->event, &h->saved, &h->volumes, err);
+
+        /* From now on the memory counts as saved here, so a restore that fails can be repeated. */
+        if (r == MEMORY_E_ELSEWHERE)
+                r = for_all(j, h, ask_to_release, err) ?: note_leases(j, h, err);
+        if (r >= 0)
+                note_restore(h, true);
+        return r;
+}
+
+/* Autostart waits for quorum, which a guest on local volumes does not need. */
+static bool has_to_queue(const Hook *h)
+{
+        VEC_EACH (v, &h->volumes) {
+                AUTO(freep) char *id = strndup(v->volid, strcspn(v->volid, ":"));
+                const StorageConfig *s = id ? config_find(h->core->config, id) : NULL;
+
+                if (!s || s->is_shared || membership_is_quorate(h->core->members))
+                        return true;
+        }
+        return false;
+}
+
+static bool is_migrating(const Hook *h)
+{
+        return get_usec_since_announcement(h) < ANNOUNCED_USEC ||
+               migration_get_role(h->core, h->event.name) != MIGRATION_NONE;
+}
+
+/* Whether libvirt is starting a defined guest on other images than those in its stored definition. */
+static bool may_be_revert(const Hook *h)
+{
+        AUTO(freep) char *stored = domain_read_file(h->core, "etc", h->event.name);
+
+        return h->event.operation == HOOK_PREPARE && stored && !h->event.has_managed_save &&
+               domain_xml_has_switched(stored, h->event.xml ?: "") != 0;
+}
+
+/* Whether `virsh start` would do what libvirt is trying. A revert, an arrival or a restore from a file is different. */
+static bool is_plain_start(const Hook *h)
+{
+        const HookEvent *e = &h->event;
+        const bool is_restore = e->operation == HOOK_RESTORE || h->saved.is_restored;
+
+        if (e->operation != HOOK_PREPARE && e->operation != HOOK_RESTORE)
+                return false;
+        if (domain_look(h->core, "etc", e->name).inode == 0 || is_migrating(h))
+                return false;
+        return e->has_managed_save || (!is_restore && !may_be_revert(h));
+}
+
+static int check_start(Job *j, Hook *h, struct storaged_error *err)
+{
+        const StartAttempt start = hook_event_get_start(&h->event);
+        const Migration *m = &h->migration;
+        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_rivals_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
+
+        if (r >= 0 && is_plain_start(h))
+                r = job_unsaved_check_start(j, h->event.name, &h->definition.guest, err);
+        if (r >= 0 && !is_migrating(h))
+                r = outdated_check_start(h->core, &start, err);
+        if (r < 0)
+                return r;
+        if (m->name && !traces_show_arrival(h->core, m))
+                return error_set(err, -EBUSY, "it is being migrated from node %s to %s: see `pvesm work list`",
+                                 m->source, m->target);
+        return !m->name && has_to_queue(h) ? autostart_check(h->core, h->event.name, err) : 0;
+}
+
+static bool is_base_device(const GuestVolume *v)
+{
+        return v->is_backing && path_is_device(v->path ?: "");
+}
+
+static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+        int r = call_volume(j, VOLUME_ACTIVATE, v, err);
+
+        /* libvirt leaves such a disk out if it is missing. If it is not, its lease follows. */
+        if (r < 0 && r != -EBUSY && v->is_optional && job_read_lease(j, v->volid, &records, &why) >= 0 &&
+            volume_get_place(records, h->core->node) != HELD_ELSEWHERE)
+                return warn(h, err->text, err);
+        if (r != -EBUSY || !is_base_device(v))
+                return r;
+        why = *err;
+        return error_set(err, r, "%.600s. If it is only the base of clones, run `pvesm shared-volume add %s` there",
+                         why.text, command_name_argument(v->volid, "VOLUME"));
+}
+
+/* A refused start leaves nothing active. */
+static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* libvirt sends `release`, too */
+        size_t n = 0;
+        int r = 0;
+
+        while (n < h->volumes.n && (r = activate_for_start(j, h, &h->volumes.items[n], err)) >= 0)
+                n++;
+        if (r >= 0 || hook_error_may_pass(r))
+                return r;
+        (void) str_set(&h->event.reason, "failed");
+        while (n-- > 0)
+                (void) with_records(j, h, release, &h->volumes.items[n], &ignored);
+        note_restore(h, false);
+        return r;
+}
+
+static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = check_start(j, h, err) ?: ask_for_tickets(j, h, err) ?: activate_or_undo(j, h, err) ?: job_definition_check_headers(j, &h->definition, err);
+
+        if (r >= 0 && job_ceph_login_provide(j, h->event.xml ?: "", &why) < 0)
+                r = warn(h, why.text, err);
+        if (h->core->announced && !hook_error_may_pass(r))
+                json_object_object_del(h->core->announced, h->event.uuid);
+        if (h->migration.name && !hook_error_may_pass(r))
+                traces_forget_arrival(h->core, &h->migration);
+        return r;
+}
+
+/* Only while QEMU runs is it known which client of the storage it is. */
+static int on_running(Job *j, Hook *h, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        /* If that can't be found out, modules/guest/follow.c tries again. */
+        bool may_take = h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &why) > 0;
+
+        VEC_EACH (v, &h->volumes)
+                if (h->event.operation == HOOK_STARTED && v->lease == NEED_LEASE_TAKE &&
+                    saved_note_change(h->core, v->volid, h->event.uuid, &why) < 0 && warn(h, why.text, err) < 0)
+                        return -ENOMEM;
+        if (h->event.operation == HOOK_STARTED)
+                checkpoints_prune_soon(h->core, h->event.name);
+        return try_all(j, h, may_take ? activate : activate_if_held, err);
+}
+
+static int (*const handlers[HOOK_OPERATION_MAX])(Job *j, Hook *h, struct storaged_error *err) = {
+        [HOOK_MIGRATE] = on_migrate, [HOOK_RESTORE] = on_restore,   [HOOK_PREPARE] = on_prepare,
+        [HOOK_STARTED] = on_running, [HOOK_RECONNECT] = on_running, [HOOK_STOPPED] = on_stopped,
+        [HOOK_RELEASE] = on_release,
+};
+
+/* Its device has to be activated on each node. */
+static int add_if_shared_disk(Job *j, Hook *h, const Need *n, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+
+        if (h->event.operation != HOOK_PREPARE || !path_is_device(n->path ?: "") ||
+            job_read_records(j, n->volid, &records, &ignored) < 0 || !records->is_shared_disk)
+                return 0;
+        return VEC_PUSH(&h->volumes, ((GuestVolume) { .lease = NEED_LEASE_TAKE })) < 0 ||
+                               str_set(&h->volumes.items[h->volumes.n - 1].volid, n->volid) < 0
+                       ? error_oom(err)
+                       : 0;
+}
+
+/* A volume that other guests may share counts only if this node has its lease. */
+static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes all = { 0 };
+        Guest *g = &h->definition.guest;
+        int r = job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, g, &all, err);
+
+        GUEST_EACH_NEED (n, g)
+                if (r >= 0 && n->is_drive && n->is_shareable && n->volid && !guest_volumes_find(&all, n->volid))
+                        r = add_if_shared_disk(j, h, n, err);
+        VEC_EACH (v, &all) {
+                GuestVolumeState state = { .is_held = true };
+
+                if (r >= 0 && v->lease == NEED_LEASE_KEEP)
+                        r = job_guest_volume_state(j, v->volid, &state, err);
+                /* A golden image is active without a lease, and its lock would keep other nodes from writing to it. */
+                if (!state.is_held && state.is_contested && h->event.operation == HOOK_RELEASE && is_base_device(v))
+                        v->lease = NEED_LEASE_READ;
+                else if (r < 0 || !state.is_held)
+                        continue;
+                if (VEC_PUSH(&h->volumes, *v) < 0)
+                        return error_oom(err);
+                *v = (GuestVolume) { 0 };
+        }
+        return r;
+}
+
+static int handle(Job *j, Hook *h, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        const HookEvent *e = &h->event;
+        const bool is_running = handlers[e->operation] == on_running;
+        int r = hook_event_note(h->core, e, err);
+
+        if (r < 0 && is_running) /* its leases matter more */
+                r = warn(h, err->text, err);
+        if (r < 0 || (e->operation == HOOK_STOPPED && !str_eq(e->job, "save")))
+                return r;
+        r = job_definition_read(j, e, &h->definition, err) ?: job_lock_leases(j, &h->definition.guest, &lock, err) ?: list_volumes(j, h, err);
+        if (r >= 0 && h->definition.warning)
+                r = warn(h, h->definition.warning, err);
+        if (r >= 0 && !is_running)
+                r = saved_load(h->core, e->uuid, &h->saved, err)
+                            ?: migration_find(h->core, e->name, &h->migration, err);
+        return r < 0 ? r : handlers[e->operation](j, h, err);
+}
+
+/*
+ * Queues a start that has lacked only quorum, and says so in its refusal. HA repeats its own starts. libvirt shows a
+ * start's flags only once QEMU runs, so they can't be kept.
+ */
+static void queue_start(const Hook *h, struct storaged_error *refusal)
+{
+        const struct storaged_error why = *refusal;
+
+        if (membership_is_quorate(h->core->members) || !hook_error_may_pass(why.code) || !is_plain_start(h) ||
+            ha_agent_is_starting(h->core, h->event.name))
+                return;
+        if (autostart_enqueue(h->core, h->event.uuid, NULL) >= 0)
+                (void) error_set(
+                        refusal, why.code,
+                        "%.700s. The start is queued until there is quorum, and the guest will then run even if "
+                        "you asked for a paused start or a snapshot; `pvesm guest stop` cancels it",
+                        why.text);
+}
+
+static void note_refused_start(const Hook *h)
+{
+        AUTO(freep) char *stored = domain_read_file(h->core, "etc", h->event.name);
+        const StartAttempt start = hook_event_get_start(&h->event);
+
+        outdated_note_refusal(h->core, &start, stored);
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = json_object_new_object();
+        Hook *h = data;
+        const bool may_rewrite = h->event.operation == HOOK_MIGRATE || h->event.operation == HOOK_RESTORE;
+        int r = handle(j, h, err);
+
+        if (r < 0) {
+                ha_agent_note_refusal(h->core, h->event.name, r);
+                autostart_note_refusal(h->core, h->event.name, r);
+                queue_start(h, err);
+                if (h->event.operation == HOOK_PREPARE)
+                        note_refused_start(h);
+        } else if (h->event.operation == HOOK_PREPARE) {
+                autostart_cancel(h->core, h->event.uuid);
+        }
+        if (r == -ECANCELED)
+                return error_set(err, -EAGAIN, "storaged is stopping");
+        if (r < 0)
+                return r;
+        if (json_add_string(answer, "xml", may_rewrite ? h->definition.xml : NULL) < 0 ||
+            json_add(answer, "warnings", TAKE(h->warnings)) < 0)
+                return error_oom(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+void hook_call(Core *c, const char *event, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Hook *h = calloc(1, sizeof(*h));
+        AUTO_JSON *o = NULL;
+
+        if (!h || !(h->warnings = json_object_new_array()))
+                (void) error_oom(&err);
+        else if (json_parse(event, strlen(event), &o) < 0 || hook_event_from_json(o, &h->event, NULL) < 0)
+                (void) error_set_param(&err, -EINVAL, "event", "this is no event of libvirt's hook");
+        if (err.code < 0) {
+                if (h)
+                        hook_free(h);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        h->core = c;
+        duty_want(c, &follow_duty, 0); /* libvirt may have started after storaged, so that nothing watches it yet */
+        job_begin(c, &(JobSpec) { "hook", h->event.name, .run = run, .data = h, .free_data = hook_free }, fn, userdata);
+}

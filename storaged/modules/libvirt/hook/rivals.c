@@ -1,0 +1,319 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/libvirt/hook/rivals.h"
+
+#include <sys/stat.h>
+
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "core/nodes/running.h"
+#include "core/volume/held.h"
+#include "core/volume/state.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/superseded.h"
+#include "modules/move/move.h"
+#include "wire/command-name.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+#define EMPTY_OVERLAY_BYTES (256 << 10) /* four clusters: the header, and the tables that each image has */
+
+typedef struct Start {
+        const Guest *guest;
+        bool is_arriving;
+        Inventory defined; /* on the other nodes */
+} Start;
+
+static void start_deinit(Start *s)
+{
+        inventory_deinit(&s->defined);
+}
+
+/* --- after a mistake in storage.cfg, or a change of `nodes` */
+
+typedef struct Stray {
+        StrList storages;
+        StrList volids, nodes; /* of their leases */
+} Stray;
+
+static void stray_deinit(Stray *s)
+{
+        strlist_deinit(&s->storages);
+        strlist_deinit(&s->volids);
+        strlist_deinit(&s->nodes);
+}
+
+static bool is_shared_here(const Core *c, const char *volid)
+{
+        AUTO(freep) char *id = volid ? strndup(volid, strcspn(volid, ":")) : NULL;
+        const StorageConfig *s = id ? config_find(c->config, id) : NULL;
+
+        return s && s->type && s->is_shared && !s->is_disabled && (s->nodes.n == 0 || strlist_has(&s->nodes, c->node));
+}
+
+/* Such a name may well exist on a local disk, too. So its end alone counts only if the storage is unknown. */
+static bool is_loose_file(const Core *c, const char *volid, const char *path)
+{
+        AUTO(freep) char *id = strndup(volid, strcspn(volid, ":")), *location = NULL, *top = NULL;
+        const StorageConfig *s = id ? config_find(c->config, id) : NULL;
+
+        if (!str_ends_with(path, strchr(volid, '/')))
+                return false;
+        return !s || storage_expand(s, storage_get_traits(s)->location, &location) < 0 ||
+               paths_of_storage(&c->paths, location, &top) < 0 || str_skip(path, top);
+}
+
+static bool may_be(const Core *c, const Need *disk, const char *volid)
+{
+        const char *colon = strchr(volid, ':');
+
+        if (volid_is_same(disk->volid, volid))
+                return true;
+        if (volid_is_loose(volid))
+                return is_loose_file(c, volid, disk->path);
+        return !disk->volid && colon && (strstr(disk->path, "/images/") || path_is_device(disk->path)) &&
+               str_ends_with(disk->path, volname_canonical(colon + 1));
+}
+
+static int list_storages(Core *c, void *ids, struct storaged_error *err)
+{
+        (void) err;
+        (void) held_list_storages(&c->paths, ids);
+        return 0;
+}
+
+static int add_lease(void *stray, const char *node, const char *volid)
+{
+        Stray *s = stray;
+
+        return strlist_adds(&s->volids, volid) ?: strlist_adds(&s->nodes, node);
+}
+
+static int read_leases(Core *c, void *stray, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin();
+        Stray *s = stray;
+
+        VEC_EACH (id, &s->storages)
+                (void) held_each_on(&c->paths, *id, false, add_lease, s, err);
+        return 0;
+}
+
+static int check_stray(Job *j, const Need *disk, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        AUTO(stray_deinit) Stray s = { 0 };
+        const Core *c = job_get_core(j);
+
+        if (is_shared_here(c, disk->volid) || !path_is_local(disk->path))
+                return 0;
+        (void) job_aside(j, list_storages, &ids, &ignored);
+        VEC_EACH (id, &ids)
+                if (!is_shared_here(c, *id) && strlist_adds(&s.storages, *id) < 0)
+                        return error_oom(err);
+        if (s.storages.n > 0)
+                (void) job_aside(j, read_leases, &s, &ignored);
+        for (size_t i = 0; i < s.nodes.n; i++)
+                if (!str_eq(s.nodes.items[i], c->node) && !is_shared_here(c, s.volids.items[i]) &&
+                    may_be(c, disk, s.volids.items[i]))
+                        return error_set(
+                                err, -EBUSY,
+                                "disk %s is volume '%s', which is active on node '%s', but storage.cfg does not "
+                                "share its storage with this node: correct that, see `pvesm doctor`",
+                                disk->path, s.volids.items[i], s.nodes.items[i]);
+        return 0;
+}
+
+/* --- by the definitions that other nodes have published */
+
+/* Two files that are the same drive of one guest, in our definition and in that of another node. */
+typedef struct Versions {
+        const char *ours, *theirs;
+        bool is_ours_above;  /* ours is an overlay of theirs */
+        bool is_theirs_last; /* their definition has changed last; a device has no time of its own */
+} Versions;
+
+static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        const Versions *v = data;
+        struct stat ours, theirs;
+
+        (void) is_ending, (void) err;
+        if (stat(v->ours, &ours) < 0 || !S_ISREG(ours.st_mode))
+                return !v->is_ours_above && stat(v->theirs, &theirs) == 0;
+        /* QEMU flushes the base after it has made the overlay. One without data hides nothing. */
+        if (v->is_ours_above && ours.st_size <= EMPTY_OVERLAY_BYTES)
+                return 0;
+        if (stat(v->theirs, &theirs) < 0 || !S_ISREG(theirs.st_mode))
+                return v->is_theirs_last;
+        return theirs.st_mtim.tv_sec > ours.st_mtim.tv_sec ||
+               (theirs.st_mtim.tv_sec == ours.st_mtim.tv_sec && theirs.st_mtim.tv_nsec > ours.st_mtim.tv_nsec);
+}
+
+static bool has_layer(const Guest *g, const Need *layer)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->role == NEED_BACKING && need_is_current(n) && str_eq(n->path, layer->path))
+                        return layer->volid;
+        return false;
+}
+
+/*
+ * An external snapshot, and later its commit or pull, change the definition only on the node where they run. The file
+ * that the guest has left stays, so an older definition still finds it.
+ */
+static int check_outdated(Job *j, const Guest *g, const Need *disk, const Guest *other, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const Need *theirs = guest_find_slot(other, disk);
+        AUTO_JSON *last = NULL;
+        Versions v = { disk->path };
+        int r;
+
+        if (!theirs || !theirs->path || str_eq(theirs->path, disk->path))
+                return 0;
+        v.theirs = theirs->path;
+        v.is_ours_above = has_layer(g, theirs);
+        if (!v.is_ours_above && !has_layer(other, disk) && !file_has_same_stem(theirs->volid, disk->volid))
+                return 0;
+        if (v.is_ours_above && job_record_read(j, RECORD_DOMAIN, g->uuid, &last, &ignored) >= 0)
+                v.is_theirs_last = str_eq(json_get_string(last, "node"), other->node);
+        r = job_thread(j, "comparing two disks", is_theirs_newer, &v, err);
+        return r <= 0 ? r
+                      : error_set(err, -EBUSY,
+                                  "on node '%s' its disk is %s, with newer data than %s: copy the definition from "
+                                  "there. If this one is right, correct or remove the other",
+                                  other->node, v.theirs, v.ours);
+}
+
+static int check_disks(Job *j, const Start *s, struct storaged_error *err)
+{
+        const Guest *g = s->guest;
+        int r = 0;
+
+        GUEST_EACH_NEED (disk, g) {
+                if (r < 0 || !need_is_drive(disk) || !need_is_unshared(disk) || !disk->path)
+                        continue;
+                r = check_stray(j, disk, err);
+                INVENTORY_EACH (other, &s->defined)
+                        if (r >= 0 && !s->is_arriving && str_eq(other->uuid, g->uuid))
+                                r = check_outdated(j, g, disk, other, err);
+        }
+        return r;
+}
+
+/* --- by what runs on other nodes */
+
+/* A process does not show <shareable/>. Its definition does, and so does a lease that storaged has tied to it. */
+static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords *v)
+{
+        if (!volume_is_held_by(v, other->node))
+                return false;
+        INVENTORY_EACH (g, &s->defined) {
+                const Need *n = str_eq(g->uuid, other->uuid) && str_eq(g->node, other->node)
+                                        ? guest_find_need(g, v->volid)
+                                        : NULL;
+
+                if (n)
+                        return !n->is_shareable;
+        }
+        return other->vmid > 0 || !other->uuid || volume_get_activator(v) == other->pid;
+}
+
+static int judge_rival(const Start *s, const Need *ours, const Guest *other, const VolumeRecords *v,
+                       struct storaged_error *err)
+{
+        const Need *theirs = guest_find_need(other, ours->volid);
+        const bool is_same = str_eq(other->uuid, s->guest->uuid);
+
+        if (!theirs || (is_same && s->is_arriving))
+                return 0;
+        /* Clones share a device without a lease, so none stands for their overlays. */
+        if (is_same && theirs->is_attached && ours->role == NEED_BACKING && path_is_device(ours->path ?: ""))
+                return error_set(err, -EBUSY, "it already runs on node '%s'", other->node);
+        if (!theirs->is_written)
+                return 0;
+        if (!ours->is_shareable)
+                return error_set(err, -EBUSY, "guest %s on node '%s' is writing to volume '%s': stop that guest first",
+                                 other->id, other->node, ours->volid);
+        if (claims_alone(s, other, v))
+                return error_set(err, -EBUSY,
+                                 "guest %s on node '%s' is writing to volume '%s', and does not share it. If both "
+                                 "guests coordinate their writes, run `pvesm shared-volume add %s`",
+                                 other->id, other->node, ours->volid, command_name_argument(ours->volid, "VOLUME"));
+        return 0;
+}
+
+/* Such a file gets no lease. The other way round, its activation is refused (modules/guest/in-use-volume.c). */
+static int check_running(Job *j, const Start *s, const Need *ours, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory there = { 0 };
+        AUTO(freep) VolumeRecords *v = NULL;
+
+        if (job_read_records(j, ours->volid, &v, &ignored) < 0 || v->is_shared_disk)
+                return job_check_stop(j, err);
+        if (!ours->is_shareable)
+                (void) job_running_find_nodes(j, ours->volid, &nodes, &ignored);
+        if (volume_get_place(v, job_get_core(j)->node) == HELD_ELSEWHERE &&
+            strlist_adds(&nodes, volume_get_holder(v)) < 0)
+                return error_oom(err);
+        VEC_EACH (node, &nodes)
+                (void) job_inventory(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = ours->volid, .node = *node },
+                                     &there, &ignored);
+        INVENTORY_EACH (other, &there)
+                if (judge_rival(s, ours, other, v, err) < 0)
+                        return -EBUSY;
+        return job_check_stop(j, err);
+}
+
+static bool may_conflict(const Guest *g, const Need *n)
+{
+        if (!n->volid || !need_is_current(n) || str_skip(volid_get_file_name(n->volid), "base-"))
+                return false;
+        if (n->is_drive)
+                return !n->is_readonly && !n->is_cdrom && need_get_lease(g, n) != NEED_LEASE_TAKE;
+        return n->role == NEED_BACKING || n->role == NEED_ARGUMENT;
+}
+
+/* Only then do the definitions of other guests matter. */
+static bool has_shareable(const Guest *g)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->is_shareable)
+                        return true;
+        return false;
+}
+
+int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(start_deinit) Start s = { g, is_arriving };
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        GUEST_EACH_NEED (disk, g)
+                if (need_is_drive(disk) && move_is_switching(disk->path))
+                        return error_set(err, -ESTALE, "disk %s is being replaced by its copy: start the guest again",
+                                         disk->path);
+        for (size_t i = 0; i < n; i++)
+                if (!members[i].is_local && strlist_adds(&nodes, members[i].name) < 0)
+                        return error_oom(err);
+        if (nodes.n == 0 || g->needs.n == 0)
+                return 0;
+        if (!has_shareable(g))
+                (void) job_keep_nodes_that_define(j, g->uuid ?: "", &nodes, &ignored);
+        (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
+        r = job_superseded_check(j, g, err) ?: check_disks(j, &s, err);
+        GUEST_EACH_NEED (ours, g)
+                if (r >= 0 && may_conflict(g, ours))
+                        r = check_running(j, &s, ours, err);
+        return r;
+}

@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* All checks work on the cluster's records, and come before the first change. So a refusal changes nothing. */
+#include "modules/libvirt/recover.h"
+
+#include "base/clock.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/nodes.h"
+#include "core/volume/state.h"
+#include "core/volume/volume.h"
+#include "modules/guest/domain/newest.h"
+#include "modules/guest/domain/portable.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/guest/domain/stranded.h"
+#include "modules/guest/domain/superseded.h"
+#include "modules/guest/namesake.h"
+#include "modules/guest/volumes.h"
+#include "wire/command-name.h"
+#include "wire/domain-xml.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+typedef struct Recovery {
+        char *wanted; /* the name or UUID in the command */
+        RecoverOptions options;
+        Inventory stranded;
+        const Guest *guest;  /* in `stranded`; its node is the offline one */
+        json_object *record; /* the cluster's copy of the guest */
+        Portable portable;   /* the definition in that copy */
+        GuestVolumes volumes;
+        json_object *fenced;  /* core/nodes/fenced.h */
+        FsSeen published;     /* the offline node's record of definitions */
+        bool is_node_off;     /* by the administrator's word */
+        bool is_defined_here; /* many sites define each guest on all nodes */
+} Recovery;
+
+static void recovery_free(void *data)
+{
+        Recovery *rec = data;
+
+        if (!rec)
+                return;
+        free(rec->wanted);
+        inventory_deinit(&rec->stranded);
+        json_object_put(rec->record);
+        portable_deinit(&rec->portable);
+        guest_volumes_deinit(&rec->volumes);
+        json_object_put(rec->fenced);
+        free(rec);
+}
+
+/* --- reading */
+
+static int refuse_unknown(const Recovery *rec, struct storaged_error *err)
+{
+        return error_set(err, -ENOENT, "no offline node has published a guest '%s' that is not under HA", rec->wanted);
+}
+
+static int find_guest(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        int r = membership_check_quorum(job_get_core(j)->members, err);
+
+        if (r >= 0)
+                r = job_stranded_collect(j, &rec->stranded, err);
+        if (r < 0)
+                return r;
+        rec->guest = inventory_find_named(&rec->stranded, rec->wanted);
+        if (!rec->guest || !rec->guest->uuid)
+                return refuse_unknown(rec, err);
+        return namesake_check_uuid(&rec->stranded, rec->guest, rec->wanted, err);
+}
+
+static int load_records(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        Recovery *rec = data;
+        int r = record_load(&c->paths, RECORD_DOMAIN, rec->guest->uuid, &rec->record, err);
+
+        if (r < 0)
+                return r;
+        if (!str_eq(json_get_string(rec->record, "node"), rec->guest->node))
+                return refuse_unknown(rec, err);
+        if (record_path(&c->paths, RECORD_DEFINITIONS, rec->guest->node, &path) >= 0)
+                (void) fs_look(path, &rec->published); /* otherwise each overlay counts as new */
+        return fenced_load(&c->paths, &rec->fenced, err);
+}
+
+static int read_guest(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        int r = job_aside(j, load_records, rec, err);
+
+        if (r >= 0)
+                r = job_portable_parse(j, rec->guest->name, json_get_string(rec->record, "xml"), &rec->portable, err);
+        if (r < 0)
+                return r;
+        rec->portable.carries_firmware = json_get(rec->record, "firmware");
+        return job_guest_volumes(j, &rec->portable.guest, &rec->volumes, err);
+}
+
+/* --- checks */
+
+/* A definition on this node may be replaced only if it is the same guest with the same disks. */
+static int check_name_is_free(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain here = { 0 };
+        int r = job_domain_read(j, rec->guest->name, &here, err);
+
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        if (here.is_active || !str_eq(here.uuid, rec->guest->uuid) ||
+            domain_xml_has_switched(here.xml, rec->portable.domain.xml) != 0)
+                return error_set(err, -EEXIST,
+                                 "this node already has a guest '%s': undefine it, or choose another node",
+                                 rec->guest->name);
+        rec->is_defined_here = true;
+        return 0;
+}
+
+/* Fails unless the volume can be taken. 1 if it also proves that the guest no longer writes on its node, else 0. */
+static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, struct storaged_error *err)
+{
+        const char *here = job_get_core(j)->node, *node = rec->guest->node, *holders[2], *volname;
+        AUTO(freep) VolumeRecords *v = NULL;
+        char storage[STORAGE_ID_MAX];
+        bool is_cut_off;
+        int r = volid_split(volume->volid, storage, &volname, err);
+
+        if (r >= 0)
+                r = job_read_records(j, volume->volid, &v, err);
+        if (r < 0)
+                return r;
+        is_cut_off = rec->is_node_off || fenced_is_proven(rec->fenced, node, storage);
+        if (volume_is_held_by(v, node) && !is_cut_off)
+                return error_set(err, -EBUSY,
+                                 "node %s may still write to '%s': run `pvesm fence %s`, or power it off and run "
+                                 "`pvesm guest recover %s --force`",
+                                 node, volume->volid, node, command_name_argument(rec->wanted, "GUEST"));
+        if (volume->lease != NEED_LEASE_TAKE)
+                return 0;
+        for (size_t i = volume_list_other_holders(v, here, holders); i-- > 0;)
+                if (!str_eq(holders[i], node))
+                        return error_set(err, -EBUSY, "node %s holds volume '%s': recover the guest there", holders[i],
+                                         volume->volid);
+        /* A free volume proves nothing: the guest may have started before its storage had leases. */
+        return is_cut_off || volume_is_held_by(v, here);
+}
+
+static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        const Member *m = membership_find(job_get_core(j)->members, rec->guest->node);
+        bool is_proven;
+
+        rec->is_node_off = rec->options.is_forced || (m && m->is_confirmed_off);
+        is_proven = rec->is_node_off;
+        VEC_EACH (volume, &rec->volumes) {
+                int r = volume->lease == NEED_LEASE_READ ? 0 : check_volume(j, rec, volume, err);
+
+                if (r < 0)
+                        return r;
+                is_proven |= r > 0;
+        }
+        return is_proven ? 0 : node_check_gone(job_get_core(j), rec->guest->node, err);
+}
+
+/* A node publishes its list of disks before the definitions. If they differ, the node has died in between. */
+static int check_records_agree(const Recovery *rec, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (disk, &rec->portable.guest) {
+                const Need *listed = guest_find_slot(rec->guest, disk);
+
+                if (!need_is_drive(disk) || !need_is_unshared(disk) || !disk->path || !listed || !listed->path)
+                        continue;
+                if (!str_eq(disk->path, listed->path) && !(disk->volid && need_has_id(listed, disk->volid)))
+                        return error_set(err, -ENOTUNIQ, "its node has also published %s as disk %s", listed->path,
+                                         disk->slot);
+        }
+        return 0;
+}
+
+/* Fails if the guest may have left the recorded images before its node could publish that. */
+static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
+{
+        const KnownLayers known = { .time_s = rec->published.mtime_ns / 1000 / USEC_PER_SEC,
+                                    .scratch = &STRLIST_INIT,
+                                    .mirrors = &STRLIST_INIT,
+                                    .lost_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC,
+                                    .override = "power its node off and add --force",
+                                    .is_vouched_for = rec->options.is_forced };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf images = STRBUF_INIT;
+        int r = check_records_agree(rec, &why);
+
+        if (r >= 0)
+                r = job_newest_check(j, &rec->portable.guest, &known, &why);
+        if (r >= 0)
+                return 0;
+        GUEST_EACH_NEED (disk, &rec->portable.guest)
+                if (need_is_drive(disk) && need_is_unshared(disk) && disk->path)
+                        strbuf_addf(&images, "%s%s", images.len > 0 ? ", " : "", disk->volid ?: disk->path);
+        return error_set(err, r,
+                         "guest %s was last recorded on %.300s, but %.500s. To edit it, recover it with --start 0",
+                         rec->guest->id, images.data ?: "", why.text);
+}
+
+static int check(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        struct storaged_error unproven = STORAGED_ERROR_INIT;
+        const Member *m;
+        int r = portable_check(&rec->portable, err), proof;
+
+        if (r >= 0)
+                r = check_name_is_free(j, rec, err);
+        if (r < 0)
+                return r;
+        /* The proof must be older than the search. But nobody should add --force before having read its result. */
+        proof = check_volumes(j, rec, &unproven);
+        r = rec->options.only_defines ? 0 : check_images(j, rec, err);
+        if (r < 0)
+                return r;
+        if (proof < 0)
+                return error_set(err, proof, "%s", unproven.text);
+        m = membership_find(job_get_core(j)->members, rec->guest->node);
+        return m && m->is_online ? refuse_unknown(rec, err) : 0; /* it may have returned during the search */
+}
+
+/* --- changes */
+
+static int take_volume(Job *j, const Recovery *rec, const char *volid, struct storaged_error *err)
+{
+        const char *node = rec->guest->node;
+        AUTO_JSON *args = TEXTS("dead_nodes", rec->is_node_off ? node : NULL);
+        AUTO(freep) VolumeRecords *v = NULL;
+        char storage[STORAGE_ID_MAX];
+        VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args };
+        int r = volid_split(volid, storage, &call.volname, err);
+
+        if (r >= 0)
+                r = job_read_records(j, volid, &v, err);
+        if (r < 0 || !volume_is_held_by(v, node))
+                return r;
+        if (json_add_bool01(args, "force", true) < 0 ||
+            (rec->is_node_off &&
+             json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), node, true) < 0))
+                return error_oom(err);
+        return job_volume(j, &call, NULL, err);
+}
+
+/* Defines the guest and takes its volumes. libvirt comes first, because it may reject the definition. */
+static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        int r = job_definition_set_aside(j, "recovered", rec->guest->name, err);
+
+        if (r >= 0)
+                r = job_domain_define(j, rec->portable.domain.xml, err);
+        if (r >= 0)
+                r = job_portable_make_media_optional(j, rec->guest->name, &rec->portable, err);
+        VEC_EACH (volume, &rec->volumes)
+                if (r >= 0 && volume->lease != NEED_LEASE_READ)
+                        r = take_volume(j, rec, volume->volid, err);
+        if (r < 0)
+                return r;
+        return job_superseded_note(j, rec->guest, rec->options.only_defines ? NULL : rec->portable.domain.xml, err);
+}
+
+static int bring_here(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *name = rec->guest->name;
+        int r = take_guest(j, rec, err);
+
+        job_undo(j); /* a stopped task still finishes or reverts */
+        if (r < 0 && !rec->is_defined_here && job_domain_do(j, name, DOMAIN_UNDEFINE, &why) < 0)
+                job_log(j, "WARN: %s", why.text);
+        if (r >= 0)
+                r = job_domain_restore_history(j, name, json_get_string(rec->record, "xml"), true, err);
+        if (r < 0)
+                return r;
+        return job_domain_publish(j, name, err);
+}
+
+/* The lock keeps two nodes from recovering one guest at the same time. */
+static int recover_locked(Job *j, Recovery *rec, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        char name[64];
+        int r;
+
+        (void) snprintf(name, sizeof(name), "storaged-recover-%s", rec->guest->uuid);
+        r = job_lock(j, name, false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
+        if (r >= 0)
+                r = read_guest(j, rec, err);
+        if (r >= 0)
+                r = check(j, rec, err);
+        if (r < 0)
+                return r;
+        return bring_here(j, rec, err);
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Recovery *rec = data;
+        int r;
+
+        (void) ret;
+        if (!rec || !rec->wanted)
+                return error_oom(err);
+        r = find_guest(j, rec, err);
+        if (r >= 0)
+                r = recover_locked(j, rec, err);
+        if (r < 0 || rec->options.only_defines)
+                return r;
+        r = job_domain_do(j, rec->guest->name, DOMAIN_START, err);
+        if (r < 0 || !json_get(rec->record, "autostart"))
+                return r;
+        /* Afterwards, because the hook refuses a guest with autostart until its turn has come. */
+        return job_domain_do(j, rec->guest->name, DOMAIN_AUTOSTART_ON, err);
+}
+
+void recover_begin(Core *c, const char *guest, RecoverOptions options, const char *user, reply_fn fn, void *userdata)
+{
+        Recovery *rec = malloc(sizeof(*rec));
+
+        if (rec)
+                *rec = (Recovery) { strdup(guest), options };
+        job_begin(c,
+                  &(JobSpec) { "qmstart", guest, .has_task = true, .user = user, .run = run, .data = rec,
+                               .free_data = recovery_free },
+                  fn, userdata);
+}

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* corosync.conf gets numeric addresses: a name could resolve differently on another node, or not at all at boot. */
+#include "modules/members/address.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <netdb.h>
+
+#include "core/job/thread.h"
+
+const char *const link_params[COROCONF_LINKS] = {
+        "link0", "link1", "link2", "link3", "link4", "link5", "link6", "link7"
+};
+
+typedef struct Lookup {
+        const char *node;
+        CoroLink *link;
+} Lookup;
+
+static bool format_address(const struct sockaddr *a, char ret[static INET6_ADDRSTRLEN])
+{
+        return a && (a->sa_family == AF_INET || a->sa_family == AF_INET6) &&
+               getnameinfo(a, a->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6), ret,
+                           INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0;
+}
+
+/* Those that another node could reach. */
+static int list_own(StrList *ret)
+{
+        struct ifaddrs *all;
+        int r = 0;
+
+        if (getifaddrs(&all) < 0)
+                return -errno;
+        for (const struct ifaddrs *a = all; a && r >= 0; a = a->ifa_next) {
+                char text[INET6_ADDRSTRLEN];
+
+                if (format_address(a->ifa_addr, text) && !str_skip(text, "127.") && !str_eq(text, "::1") &&
+                    !strchr(text, '%'))
+                        r = strlist_adds(ret, text);
+        }
+        freeifaddrs(all);
+        return r;
+}
+
+static bool find_named(const char *name, const StrList *own, char ret[static INET6_ADDRSTRLEN])
+{
+        struct addrinfo *found = NULL;
+        bool is_own = false;
+
+        if (getaddrinfo(name, NULL, &(struct addrinfo) { .ai_socktype = SOCK_DGRAM }, &found) != 0)
+                return false;
+        for (const struct addrinfo *a = found; a && !is_own; a = a->ai_next)
+                is_own = format_address(a->ai_addr, ret) && strlist_has(own, ret);
+        freeaddrinfo(found);
+        return is_own;
+}
+
+static bool find_only(const StrList *own, char ret[static INET6_ADDRSTRLEN])
+{
+        unsigned n = 0;
+
+        for (size_t i = 0; i < own->n; i++)
+                if (!strchr(own->items[i], ':') && n++ == 0)
+                        (void) snprintf(ret, INET6_ADDRSTRLEN, "%s", own->items[i]);
+        return n == 1;
+}
+
+static int look_up(void *data, atomic_bool *is_ending, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList own = STRLIST_INIT;
+        AUTO(freep) char *choices = NULL;
+        const Lookup *l = data;
+        char *given = l->link->address, text[INET6_ADDRSTRLEN];
+        int r = list_own(&own);
+
+        (void) is_ending;
+        if (r < 0)
+                return error_set(err, r, "can't list this node's addresses: %s", strerror(-r));
+        if (find_named(*given ? given : l->node, &own, text) || (!*given && find_only(&own, text))) {
+                (void) snprintf(given, sizeof(l->link->address), "%s", text);
+                return 0;
+        }
+        choices = strlist_join(&own, ", ");
+        if (*given)
+                return error_set(err, -EINVAL, "'%s' is not a network address of node '%s', which has: %s", given,
+                                 l->node, choices ?: "");
+        return error_set(
+                err, -EINVAL,
+                "the name '%s' does not resolve to a network address of this node: use --link0 with one of: %s",
+                l->node, choices ?: "");
+}
+
+int job_address_resolve(Job *j, CoroLink *link, struct storaged_error *err)
+{
+        return job_thread(j, "resolving an address", look_up, &(Lookup) { job_get_core(j)->node, link }, err);
+}
+
+int link_set_parse(json_object *args, LinkSet *ret, struct storaged_error *err)
+{
+        memset(ret, 0, sizeof(*ret));
+        for (unsigned i = 0; i < COROCONF_LINKS; i++) {
+                const char *text = json_get_string(args, link_params[i]);
+                int r = text ? coroconf_parse_link(link_params[i], text, &ret->items[i], err) : 0;
+
+                if (r < 0)
+                        return r;
+                ret->n += text != NULL;
+        }
+        return 0;
+}
+
+int job_link_set_resolve(Job *j, json_object *args, LinkSet *ret, struct storaged_error *err)
+{
+        int r = link_set_parse(args, ret, err);
+
+        for (unsigned i = 0; r >= 0 && i < COROCONF_LINKS; i++)
+                if (ret->items[i].address[0] || (i == 0 && ret->n == 0))
+                        r = job_address_resolve(j, &ret->items[i], err);
+        return r;
+}
+
+int link_set_add_node(const LinkSet *links, json_object *conf, const char *name, uint64_t id, uint64_t votes)
+{
+        json_object *node = coroconf_append(json_get(conf, "nodelist"), "node");
+
+        if (json_add_string(node, "name", name) < 0 || coroconf_set_number(node, "nodeid", id) < 0 ||
+            coroconf_set_number(node, "quorum_votes", votes) < 0)
+                return -ENOMEM;
+        for (unsigned i = 0; i < COROCONF_LINKS; i++)
+                if (links->items[i].address[0] && coroconf_set_address(node, i, links->items[i].address) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int link_set_priority(json_object *conf, unsigned link, uint64_t priority)
+{
+        json_object *section =
+                coroconf_find_interface(conf, link) ?: coroconf_append(json_get(conf, "totem"), "interface");
+
+        if (coroconf_set_number(section, "linknumber", link) < 0)
+                return -ENOMEM;
+        return priority > 0 || json_get(section, "knet_link_priority")
+                       ? coroconf_set_number(section, "knet_link_priority", priority)
+                       : 0;
+}

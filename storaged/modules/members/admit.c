@@ -1,0 +1,250 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The member's side of a join: adds the node to corosync.conf, and hands out that file and Corosync's key. */
+#include <errno.h>
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "modules/fencing/power.h"
+#include "modules/ha-state/store.h"
+#include "modules/members/address.h"
+#include "modules/members/command.h"
+#include "modules/members/conf.h"
+#include "modules/members/files.h"
+#include "modules/members/storages.h"
+#include "modules/members/token.h"
+#include "wire/protocol/join.h"
+
+#define DEVICE_WARNING "the fence device of a former node of this name was removed: run `pvesm fence-device add`"
+
+typedef struct Admission {
+        json_object *args;
+        const char *name;
+        bool is_forced, had_device;
+        LinkSet links;
+        uint64_t id, votes;
+} Admission;
+
+static int check_params(json_object *args, struct storaged_error *err)
+{
+        const char *name = json_get_string(args, "member"), *ip = json_get_string(args, "new_node_ip");
+        LinkSet links;
+
+        if (!coroconf_is_name(name))
+                return error_set_param(err, -EINVAL, "node", "invalid node name '%s': use letters, digits and '-'",
+                                       name);
+        if (ip && !coroconf_is_address(ip))
+                return error_set_param(err, -EINVAL, "new_node_ip", "invalid address '%s'", ip);
+        return link_set_parse(args, &links, err);
+}
+
+/* Without links, the node's default address serves for the cluster's only link. */
+static int match_links(Admission *a, json_object *conf, struct storaged_error *err)
+{
+        const char *spare = a->links.n > 0 ? NULL : json_get_string(a->args, "new_node_ip") ?: a->name;
+
+        for (unsigned i = 0; i < COROCONF_LINKS; i++) {
+                CoroLink *link = &a->links.items[i];
+                bool is_needed = coroconf_has_link(conf, i);
+
+                if (is_needed && spare) {
+                        (void) snprintf(link->address, sizeof(link->address), "%s", spare);
+                        spare = NULL;
+                }
+                if (is_needed != (link->address[0] != '\0'))
+                        return error_set_param(
+                                err, -EINVAL, link_params[i],
+                                "the cluster has %s link %u: give an address for each link of pvesm cluster link list",
+                                is_needed ? "a" : "no", i);
+        }
+        return 0;
+}
+
+/* An id is never given again: lock managers and a former member may still know it. */
+static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_error *err)
+{
+        AUTO(freep) char *removed = NULL;
+        uint64_t highest = 0, wanted = coroconf_get_number(a->args, "nodeid", 0);
+        json_object *node;
+        int r = job_record_read_text(j, RECORD_REMOVED_NODES, NULL, &removed, err);
+
+        if (r < 0)
+                return r;
+        /* Each line begins with an id. */
+        for (char *rest = removed; rest;) {
+                uint64_t id = strtoull(strsep(&rest, "\n"), NULL, 10);
+
+                if (id > 0 && id == wanted)
+                        return error_set_param(err, -EINVAL, "nodeid",
+                                               "this id belonged to a node that was removed: choose another one");
+                highest = id > highest ? id : highest;
+        }
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
+                uint64_t id = coroconf_get_number(node, "nodeid", 0);
+
+                highest = id > highest ? id : highest;
+        }
+        a->id = wanted > 0 ? wanted : highest + 1;
+        return 0;
+}
+
+/* The entry is that of a failed join, or of a node that was reinstalled. */
+static int take_over(const Core *c, Admission *a, json_object *old, struct storaged_error *err)
+{
+        const Member *m = membership_find(c->members, a->name);
+        uint64_t id = coroconf_get_number(old, "nodeid", 0);
+        bool is_same = coroconf_get_number(a->args, "nodeid", id) == id;
+
+        for (unsigned i = 0; i < COROCONF_LINKS; i++)
+                is_same &= str_eq(coroconf_get_address(old, i) ?: "", a->links.items[i].address);
+        if (m && m->is_online)
+                return error_set(err, -EBUSY, "a node named '%s' is online in the cluster: choose another host name",
+                                 a->name);
+        if (coroconf_get_votes(old) > 0 && !(a->is_forced && is_same))
+                return error_set(err, -EBUSY,
+                                 "the cluster already has a node '%s': remove it with pvecm delnode, or replace it "
+                                 "with --force and the same addresses",
+                                 a->name);
+        if (!is_same && a->id == id)
+                return error_set_param(err, -EINVAL, "nodeid",
+                                       "Corosync knows this id with other addresses: choose another one");
+        if (is_same)
+                a->id = id;
+        return 0;
+}
+
+static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *pattern = NULL, *guest = NULL;
+        int r;
+
+        if (str_printf(&pattern, "*/nodes/%s/*/[0-9]*.conf", name) < 0)
+                return error_oom(err);
+        r = job_member_find(j, (const char *[]) { "-path", pattern, NULL }, &guest, err);
+        return guest ? error_set(err, -EBUSY,
+                                 "a former node '%s' has left guests (%s): move them, or take them over with --force",
+                                 name, guest)
+                     : r;
+}
+
+/* Not before Corosync has accepted the entry, so that a refused node can try again. */
+static int spend_token(Job *j, json_object *conf, const char *secret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        int r = job_conf_verify(j, conf, &text, err);
+
+        return r < 0 ? r : job_token_spend(j, secret, err);
+}
+
+/* The device of a former node of this name may switch another machine off, and HA would take that as a proof. */
+static int drop_fence_device(Job *j, Admission *a, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO_JSON *none = json_object_new_object();
+        int r = none ? job_power_list_nodes(j, &nodes, err) : error_oom(err);
+
+        if (r < 0 || !strlist_has(&nodes, a->name))
+                return r;
+        a->had_device = true;
+        log_warning("removing the fence device of the former node '%s'", a->name);
+        return job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, a->name, none }, err);
+}
+
+static int edit(Job *j, json_object *conf, void *data, struct storaged_error *err)
+{
+        Admission *a = data;
+        const char *secret = json_get_string(a->args, "secret");
+        json_object *old = coroconf_find_node(conf, a->name);
+        int r = conf_check_no_device(conf, err);
+
+        if (!str_eq(json_get_string(json_get(conf, "totem"), "keyfile") ?: FILE_AUTHKEY, FILE_AUTHKEY))
+                return error_set(err, -EOPNOTSUPP,
+                                 "corosync.conf names its own keyfile: joining needs the key in " FILE_AUTHKEY);
+        if (!str_eq(coroconf_get_name(old), a->name))
+                old = NULL;
+        if (r >= 0)
+                r = match_links(a, conf, err);
+        if (r >= 0)
+                r = choose_id(j, a, conf, err);
+        if (r >= 0 && old)
+                r = take_over(job_get_core(j), a, old, err);
+        coroconf_remove(json_get(conf, "nodelist"), "node", old);
+        if (r >= 0 && !a->is_forced)
+                r = conf_check_online(job_get_core(j), conf, err);
+        if (r >= 0 && !a->is_forced)
+                r = check_no_guests(j, a->name, err);
+        if (r < 0)
+                return r;
+        if (link_set_add_node(&a->links, conf, a->name, a->id, a->votes) < 0)
+                return error_oom(err);
+        r = coroconf_verify(conf, err);
+        if (r >= 0)
+                r = conf_recount(job_get_core(j), conf, err);
+        if (r == -EBUSY && a->votes > 0)
+                return error_set(err, r,
+                                 "the cluster would lose its quorum until node '%s' has joined: run pvecm add there, "
+                                 "which gives it its vote last",
+                                 a->name);
+        if (r >= 0)
+                r = drop_fence_device(j, a, err);
+        if (r >= 0 && !old) /* HA would apply the proofs about a former node of this name to the new one */
+                r = job_record_remove(j, RECORD_HA_NODE, a->name, NULL, err);
+        return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
+}
+
+static int hand_out(Job *j, const Admission *a, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
+        AUTO_JSON *answer = json_object_new_object();
+        AUTO(freep) char *text = NULL;
+        int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
+
+        if (r >= 0)
+                r = job_read_authkey(j, &key, err);
+        if (r < 0)
+                return r;
+        if (json_add_string(answer, "corosync_conf", text) < 0 ||
+            json_add_new(answer, "corosync_authkey", join_key_to_json(key.data, key.len)) < 0 ||
+            json_add_new(answer, "warnings", json_object_new_array()) < 0 ||
+            (a->had_device && json_push(json_get(answer, "warnings"), json_object_new_string(DEVICE_WARNING)) < 0) ||
+            (key.len == 0 &&
+             json_push(json_get(answer, "warnings"), json_object_new_string("the cluster has no authkey")) < 0))
+                return error_oom(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+/* `pvecm addnode` gives no version, because it does not run on the new node. */
+static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
+{
+        if (!ha_is_used(c) || coroconf_get_number(a->args, "apiversion", JOIN_API_VERSION_HA) >= JOIN_API_VERSION_HA)
+                return 0;
+        return error_set(err, -EBUSY,
+                         "node '%s' runs an older release, which could start a second copy of an HA guest: upgrade "
+                         "storaged on it first",
+                         a->name);
+}
+
+static int admit(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        const char *secret = json_get_string(args, "secret");
+        Admission a = { .args = args,
+                        .name = json_get_string(args, "member"),
+                        .is_forced = member_get_flag(args, "force"),
+                        .votes = member_get_flag(args, "staged") ? 0 : coroconf_get_number(args, "votes", 1) };
+        int r = secret ? job_token_check(j, secret, err) : 0; /* strangers must not take the lock */
+
+        if (r >= 0)
+                r = check_release(job_get_core(j), &a, err) ?: link_set_parse(args, &a.links, err);
+        if (r >= 0)
+                r = member_check_storages(job_get_core(j), a.name, json_get_string(args, "storages") ?: "", err);
+        if (r >= 0)
+                r = job_conf_change(j, edit, &a, err);
+        if (r < 0)
+                return r;
+        log_info("node '%s' was added to the cluster by %s", a.name, secret ? "a token" : "root@pam");
+        return hand_out(j, &a, ret, err);
+}
+
+/* Not a task: its record would keep the key. */
+const MemberCommand command_admit = { "addnode", "member", .is_change = true, .check = check_params, .run = admit };

@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Runs the steps of a create or join. The journal is on the node's own disk, and names the step that comes next. After
+ * a crash that step runs again, or the undo if the journal has a `failure`.
+ *
+ * Invariant: while files are exchanged, Corosync and clusterfs are disabled. So no reboot lets the old tree meet the
+ * cluster, or the cluster's tree run alone.
+ */
+#include "modules/members/bootstrap.h"
+
+#include <errno.h>
+
+#include "base/fault.h"
+#include "base/guard.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "modules/members/command.h"
+#include "modules/members/conf.h"
+#include "modules/members/files.h"
+#include "modules/members/lockspaces.h"
+#include "modules/members/ready.h"
+#include "modules/members/ring-key.h"
+#include "modules/members/runtime.h"
+#include "modules/members/services.h"
+#include "wire/config/coroconf.h"
+#include "wire/protocol/join.h"
+
+#define TIMEOUT_S 120
+
+static bool is_plain(const Core *c)
+{
+        return !member_file_exists(c, BOOTSTRAP_STATE_DIR "/clusterfs.db");
+}
+
+static bool has_journal(const Core *c)
+{
+        return record_exists(&c->paths, RECORD_JOIN, NULL) > 0;
+}
+
+int job_bootstrap_check(Job *j, struct storaged_error *err)
+{
+        static const char *const unfit[] = { "(", "!",  "-type", "d",      "!", "-type",
+                                             "f", "-o", "-size", "+1024k", ")", NULL };
+        AUTO(freep) char *found = NULL;
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (has_journal(c))
+                return error_set(err, -EBUSY,
+                                 "an earlier create or join is unfinished (/var/lib/storaged/join.json): restart "
+                                 "storaged to finish it");
+        if (!coroconf_is_name(c->node))
+                return error_set(err, -EINVAL, "invalid node name '%s': use letters, digits and '-' in the host name",
+                                 c->node);
+        r = job_run(j, (const char *[]) { "corosync", "-v", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
+        if (r == -ENOENT)
+                return error_set(err, r, "Corosync is missing: install the package storaged-clusterfs");
+        if (r >= 0)
+                r = job_lockspaces_check_left(j, c->node, err);
+        if (r >= 0 && is_plain(c))
+                r = job_member_find(j, unfit, &found, err);
+        if (found)
+                return error_set(err, -EINVAL,
+                                 "clusterfs holds only directories and regular files up to 1 MiB: move %s elsewhere",
+                                 found);
+        return r;
+}
+
+/* --- the steps; their `data` is the plan */
+
+static int turn_on(Job *j, const char *service, struct storaged_error *err)
+{
+        int r = job_service(j, "enable", service, err);
+
+        return r < 0 ? r : job_service(j, "start", service, err);
+}
+
+static int turn_off(Job *j, const char *service, struct storaged_error *err)
+{
+        int r = job_service(j, "disable", service, err);
+
+        return r < 0 ? r : job_service(j, "stop", service, err);
+}
+
+/* A plain /etc/pve becomes a tree of clusterfs in local mode. */
+static int adopt(Job *j, void *plan, struct storaged_error *err)
+{
+        int r = 0;
+
+        if (!json_get_bool(plan, "was_plain", false))
+                return 0;
+        if (!member_file_exists(job_get_core(j), BOOTSTRAP_STATE_DIR "/clusterfs.db"))
+                r = job_member_write(j, BOOTSTRAP_STATE_DIR "/import", "", 0, 0600, NULL, err);
+        return r < 0 ? r : job_service(j, "start", SERVICE_CLUSTERFS, err);
+}
+
+static int stop(Job *j, void *plan, struct storaged_error *err)
+{
+        int r = turn_off(j, SERVICE_CLUSTERFS, err);
+
+        (void) plan;
+        return r < 0 ? r : turn_off(j, SERVICE_COROSYNC, err);
+}
+
+static int back_up(Job *j, void *plan, struct storaged_error *err)
+{
+        const char *backup = json_get_string(plan, "backup");
+        const Core *c = job_get_core(j);
+
+        job_log(j, "it is kept in %s", backup);
+        return member_file_exists(c, backup) ? 0 : member_file_rename(c, BOOTSTRAP_STATE_DIR, backup, err);
+}
+
+/* Without content, the file is removed. */
+static int put_bytes(Job *j, const char *file, json_object *content, mode_t mode, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf bytes = STRBUF_INIT;
+
+        if (content && join_key_from_json(content, &bytes) < 0)
+                return error_set(err, -EINVAL, "invalid content for %s", file);
+        return job_member_write(j, file, bytes.data, bytes.len, mode, NULL, err);
+}
+
+static int install(Job *j, void *plan, struct storaged_error *err)
+{
+        const char *conf = json_get_string(plan, "corosync_conf");
+        int r = job_service(j, "stop", SERVICE_COROSYNC, err); /* after a reboot, dlm.service may have started it */
+
+        if (r >= 0)
+                r = job_ring_key_forget(j, err); /* or a former cluster's key would be passed on to this one */
+        if (r >= 0)
+                r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err);
+        return r < 0 ? r : job_member_write(j, FILE_OWN_CONF, conf, strlen(conf), 0644, NULL, err);
+}
+
+static int start(Job *j, void *plan, struct storaged_error *err)
+{
+        int r = turn_on(j, SERVICE_COROSYNC, err);
+
+        (void) plan;
+        return r < 0 ? r : turn_on(j, SERVICE_CLUSTERFS, err);
+}
+
+static size_t count_online(const Core *c)
+{
+        size_t n, n_online = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                n_online += members[i].is_online;
+        return n_online;
+}
+
+static int get_tree(Job *j, void *plan, struct storaged_error *err)
+{
+        if (count_online(job_get_core(j)) < 2)
+                return error_set(err, -ETIMEDOUT,
+                                 "Corosync reaches no member: check its log, the addresses of the links, and that UDP "
+                                 "ports 5405 to 5412 are open");
+        return ready_check_tree(j, plan, err);
+}
+
+static int publish(Job *j, void *plan, struct storaged_error *err)
+{
+        AUTO_JSON *present = NULL;
+        const char *conf = json_get_string(plan, "corosync_conf");
+        int r = job_conf_read(j, &present, err);
+
+        return r == -ENOENT ? job_member_write(j, FILE_SHARED_CONF, conf, strlen(conf), 0640, NULL, err) : r;
+}
+
+/*
+ * On a reload, the other nodes may raise the expected votes before this one has announced its vote. In a cluster of two
+ * that costs the quorum for a moment. So this node announces it first.
+ */
+static int announce_votes(Job *j, const char *votes, struct storaged_error *err)
+{
+        int r = job_run(j, (const char *[]) { "corosync-quorumtool", "-v", votes, NULL }, RUNTIME_TIMEOUT_S, NULL, err);
+
+        (void) fault_point("join.announced");
+        return r;
+}
+
+/* Only in the last step, because an undo could not bring them back. */
+static int drop_records(Job *j, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
+                if (record_kinds[kind].join == JOIN_DROPPED)
+                        r = job_member_remove_records(j, kind, NULL, err);
+        return r;
+}
+
+/* A node that is offline would miss the change, and Corosync would refuse it when it returns. */
+static int vote(Job *j, void *plan, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        const Core *c = job_get_core(j);
+        int r = drop_records(j, err) ?: job_conf_read(j, &conf, err);
+
+        if (r >= 0 && (!member_get_flag(plan, "force") || count_online(c) < 2))
+                r = conf_check_online(c, conf, err);
+        if (r >= 0)
+                r = announce_votes(j, json_get_string(plan, "votes") ?: "1", err);
+        return r < 0 ? r : job_conf_set_votes(j, c->node, (unsigned) coroconf_get_number(plan, "votes", 1), err);
+}
+
+static int restore_tree(Job *j, const char *backup, struct storaged_error *err)
+{
+        int r;
+
+        if (!backup || !member_file_exists(job_get_core(j), backup))
+                return 0;
+        r = job_member_remove_dir(j, BOOTSTRAP_STATE_DIR, err);
+        (void) fault_point("join.undo.removed");
+        return r < 0 ? r : member_file_rename(job_get_core(j), backup, BOOTSTRAP_STATE_DIR, err);
+}
+
+/* Once a later step has begun, the node keeps clusterfs, with its previous tree. */
+static int undo_adopt(Job *j, void *plan, struct storaged_error *err)
+{
+        if (!str_eq(json_get_string(plan, "step"), "adopt") || !json_get_bool(plan, "was_plain", false))
+                return 0;
+        (void) job_service(j, "stop", SERVICE_CLUSTERFS, err); /* it may not even be installed */
+        return job_member_remove_dir(j, BOOTSTRAP_STATE_DIR, err);
+}
+
+/* Undoes `stop` and all steps after it at once, because the services must be disabled meanwhile. */
+static int restore(Job *j, void *plan, struct storaged_error *err)
+{
+        int r = stop(j, plan, err);
+
+        if (r >= 0)
+                r = put_bytes(j, FILE_OWN_CONF, json_get(plan, "old_conf"), 0644, err);
+        if (r >= 0)
+                r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "old_authkey"), 0400, err);
+        if (r >= 0)
+                r = restore_tree(j, json_get_string(plan, "backup"), err);
+        (void) fault_point("join.undo.restored");
+        return r < 0 ? r : turn_on(j, SERVICE_CLUSTERFS, err);
+}
+
+/* --- the two procedures */
+
+enum { RETRIED = 1 }; /* until the plan's timeout */
+
+static const Step create_steps[] = {
+        { "adopt", "preparing the cluster file system", adopt, undo_adopt },
+        { "stop", "stopping clusterfs and Corosync", stop, restore },
+        { "install", "writing corosync.conf and its key", install },
+        { "start", "starting Corosync and clusterfs", start },
+        { "sync", "waiting for quorum", ready_check_tree, .flags = RETRIED },
+        { "publish", "copying corosync.conf to /etc/pve", publish, .is_final = true, .flags = RETRIED,
+          .detail = "copy " FILE_OWN_CONF " there" },
+        { "certify", "creating certificates", ready_check_certificates, .is_final = true, .flags = RETRIED,
+          .detail = "run pvecm updatecerts" },
+        { 0 },
+};
+
+static const Step join_steps[] = {
+        { "adopt", "preparing the cluster file system", adopt, undo_adopt },
+        { "stop", "stopping clusterfs and Corosync", stop, restore },
+        { "backup", "setting this node's /etc/pve aside", back_up },
+        { "install", "writing corosync.conf and its key", install },
+        { "start", "starting Corosync and clusterfs", start },
+        { "sync", "waiting for the cluster's files", get_tree, .flags = RETRIED },
+        { "certify", "connecting to the other nodes", ready_check_certificates, .flags = RETRIED },
+        { "vote", "getting this node's vote", vote, .is_final = true, .flags = RETRIED,
+          .detail = "run pvecm votes NODE 1" },
+        { 0 },
+};
+
+static int note(Job *j, json_object *plan, const char *key, const char *value, struct storaged_error *err)
+{
+        return json_add_string(plan, key, value) < 0 ? error_oom(err)
+                                                     : job_record_write(j, RECORD_JOIN, NULL, plan, NULL, err);
+}
+
+static int forget(Job *j, struct storaged_error *err)
+{
+        return job_record_remove(j, RECORD_JOIN, NULL, NULL, err);
+}
+
+static int save_step(Job *j, StepRun *run, struct storaged_error *err)
+{
+        int r = note(j, run->data, "step", run->step->name, err);
+
+        if (r >= 0)
+                job_log(j, "%s", run->step->title);
+        return r;
+}
+
+static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
+{
+        uint64_t timeout_s = run->step->flags & RETRIED ? coroconf_get_number(run->data, "timeout", TIMEOUT_S) : 0;
+
+        return job_retry(j, (unsigned) timeout_s, fn, run->data, err);
+}
+
+const Procedure create_procedure = { create_steps, .fault_after = "join.*", .save = save_step, .call = call_step };
+const Procedure join_procedure = { join_steps, .fault_after = "join.*", .save = save_step, .call = call_step };
+
+/* --- running them */
+
+static int roll_back(Job *j, StepRun *run, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        json_object *plan = run->data;
+        const char *failure = json_get_string(plan, "failure");
+
+        job_undo(j);
+        job_log(j, "restoring this node's previous configuration");
+        if (job_steps_undo(j, run, &why) < 0 || forget(j, &why) < 0)
+                return error_set(err, -EIO, "%s. The undo failed, too: %s. Restart storaged to repeat it", failure,
+                                 why.text);
+        return error_set(
+                err, -EIO, "%s. This node has its previous configuration%s%s", failure,
+                is_plain(job_get_core(j)) ? "; restart storaged to use it" : "",
+                json_get(plan, "backup")
+                        ? ". The cluster still lists it, without a vote: join again, or run pvecm delnode there"
+                        : "");
+}
+
+static int fail(Job *j, StepRun *run, struct storaged_error *err)
+{
+        const struct storaged_error why = *err;
+        int r;
+
+        if (job_get_core(j)->is_stopping)
+                return -ECANCELED;
+        if (!steps_can_undo(run)) {
+                (void) forget(j, err); /* if it stays, the next start tries again */
+                return error_set(err, -EIO, "this node is a member, but %s failed: %s. To finish, %s", run->step->title,
+                                 why.text, (const char *) run->step->detail);
+        }
+        r = note(j, run->data, "failure", why.text, err);
+        return json_get(run->data, "failure") ? roll_back(j, run, err) : r;
+}
+
+static int proceed(Job *j, json_object *plan, struct storaged_error *err)
+{
+        const Procedure *p = json_get(plan, "backup") ? &join_procedure : &create_procedure;
+        const char *next = json_get_string(plan, "step");
+        StepRun run = { p, plan, next ? steps_find(p, next) : p->steps };
+
+        if (!run.step)
+                return record_damaged(&job_get_core(j)->paths, RECORD_JOIN, NULL, err);
+        /* From now on the bare mount point is neither read nor changed. */
+        if (guard_set(job_get_core(j)->paths.cluster) < 0)
+                return error_oom(err);
+        if (json_get_string(plan, "failure"))
+                return roll_back(j, &run, err);
+        if (job_steps_run(j, &run, err) < 0)
+                return fail(j, &run, err);
+        job_log(j, "node '%s' is a member of the cluster", job_get_core(j)->node);
+        return forget(j, err);
+}
+
+static int remember(Job *j, json_object *plan, const char *key, const char *file, struct storaged_error *err)
+{
+        AUTO(freep) char *bytes = NULL;
+        size_t len = 0;
+        int r;
+
+        if (!member_file_exists(job_get_core(j), file))
+                return 0;
+        r = job_member_read(j, file, &bytes, &len, err);
+        return r >= 0 && json_add_new(plan, key, join_key_to_json(bytes, len)) < 0 ? error_oom(err) : r;
+}
+
+int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
+{
+        int r = remember(j, plan, "old_conf", FILE_OWN_CONF, err);
+
+        if (r >= 0)
+                r = remember(j, plan, "old_authkey", FILE_AUTHKEY, err);
+        if (r >= 0 && json_add_bool01(plan, "was_plain", is_plain(job_get_core(j))) < 0)
+                r = error_oom(err);
+        return r < 0 ? r : proceed(j, plan, err);
+}
+
+static int resume(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = NULL;
+        int r = job_record_read(j, RECORD_JOIN, NULL, &plan, err);
+
+        (void) args, (void) ret;
+        return r < 0 || !plan ? r : proceed(j, plan, err);
+}
+
+static void on_resumed(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata, (void) reply;
+        if (err)
+                log_error("the interrupted create or join of a cluster failed: %s", err->text);
+}
+
+static void on_start(Core *c, const DutyEvent *e)
+{
+        static const MemberCommand command = { "clusterjoin", .has_task = true, .is_sync = true, .is_exclusive = true,
+                                               .run = resume };
+        AUTO_JSON *args = json_object_new_object();
+
+        (void) e;
+        if (has_journal(c))
+                member_begin(c, &command, args, NULL, on_resumed, NULL);
+}
+
+const Duty bootstrap_duty = { .wake_on = DUTY_ON_START, .on_event = on_start };

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks of this node's membership, and of what former members have left behind. */
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/nodes.h"
+#include "core/problem/doctor.h"
+#include "modules/fencing/cutoff.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/members/command.h"
+#include "modules/members/conf.h"
+#include "wire/json-rows.h"
+
+void check_quorum_rules(Doctor *d)
+{
+        const char *option = membership_get_split_option(d->core->members);
+
+        if (membership_needs_all(d->core->members) && fencing_is_automatic(d->core))
+                doctor_row(d, "warning", "FENCING_TWO_VOTES", "cluster.cfg",
+                           "add a third node or a quorum device, or run `pvesm fencing set --mode manual`",
+                           "with two votes, a lost node can't be fenced automatically");
+        if (option)
+                doctor_row(d, "info", "QUORUM_ON_BOTH_SIDES", option,
+                           "add a quorum device or a node, and remove that option",
+                           "with %s both sides of a split can have quorum: a lost node must be fenced by hand before "
+                           "its volumes can be taken over",
+                           option);
+}
+
+static int report_links(Doctor *d, struct storaged_error *err)
+{
+        AUTO_JSON *ends = NULL;
+        int r = command_link_list.run(d->job, NULL, &ends, err);
+
+        JSON_EACH (end, ends) {
+                const Member *m = membership_find(d->core->members, json_get_string(end, "node") ?: "");
+
+                if (m && m->is_online && !json_get_bool(end, "connected", true))
+                        doctor_row(d, "warning", "LINK_DOWN", m->name,
+                                   "check the cables, switches and firewalls of that network",
+                                   "node '%s' can't be reached on cluster link %u", m->name,
+                                   (unsigned) json_get_uint(end, "link", 0));
+        }
+        return r;
+}
+
+static int report_device(Doctor *d, struct storaged_error *err)
+{
+        AUTO_JSON *status = NULL;
+        int r = command_qdevice_status.run(d->job, NULL, &status, err);
+
+        if (r >= 0 && !str_eq(json_get_string(status, "State"), "Connected"))
+                doctor_row(d, "warning", "QDEVICE_DOWN", NULL,
+                           "check corosync-qdevice on this node, corosync-qnetd on its server, and TCP port 5403",
+                           "the quorum device is not connected");
+        return r;
+}
+
+/* Other checks report a Corosync or a cluster directory that fails. */
+void check_links(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *conf = NULL;
+        unsigned n_links = 0;
+
+        if (!membership_is_cluster(d->core->members) || !membership_is_settled(d->core->members) ||
+            job_conf_read_if_any(d->job, &conf, &why) < 0)
+                return;
+        for (unsigned link = 0; link < COROCONF_LINKS; link++)
+                n_links += coroconf_has_link(conf, link);
+        if ((n_links > 1 && report_links(d, &why) < 0) || (coroconf_get_device(conf) && report_device(d, &why) < 0))
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+}
+
+void check_node_name(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (node_check_name(d->core, &why) < 0)
+                doctor_row(d, "error", "NODE_NAME_DIFFERS", d->core->node,
+                           "correct the name; until then, this node can't activate or change shared volumes", "%s",
+                           why.text);
+}
+
+static int load_fenced(Core *c, void *ret, struct storaged_error *err)
+{
+        AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
+
+        return fenced_load(&c->paths, ret, err);
+}
+
+/* The check of fencing reports a record that can't be read. */
+void check_reservations(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *fenced = NULL;
+
+        if (job_aside(d->job, load_fenced, &fenced, &why) < 0 || !membership_is_settled(d->core->members))
+                return;
+        json_object_object_foreach (fenced, node, entry) {
+                AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+                AUTO(freep) char *action = NULL;
+
+                if (!entry || membership_find(d->core->members, node) ||
+                    cutoff_list_reserved(d->core, fenced, node, &storages) < 0 ||
+                    str_printf(&action, "unmap them from that node on the array, then run pvesm separate release %s",
+                               node) < 0)
+                        continue;
+                for (size_t i = 0; i < storages.n; i++)
+                        doctor_row(
+                                d, "warning", "LUNS_RESERVED", storages.items[i], action,
+                                "the LUNs of storage '%s' are still reserved against the separated node '%s': writes "
+                                "can fail when a path returns",
+                                storages.items[i], node);
+        }
+}

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* `pvecm add`, on the new node: checks it, asks a member to admit it, and enters the cluster with what it got. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "cluster/pinned-call.h"
+#include "core/job/thread.h"
+#include "modules/members/address.h"
+#include "modules/members/bootstrap.h"
+#include "modules/members/command.h"
+#include "modules/members/files.h"
+#include "modules/members/storages.h"
+#include "wire/json-rows.h"
+#include "wire/protocol/join.h"
+
+#define DEFAULT_PORT "8006"
+
+static int check_host(json_object *args, struct storaged_error *err)
+{
+        const char *host = json_get_string(args, "hostname");
+
+        if (host && !coroconf_is_address(host))
+                return error_set_param(err, -EINVAL, "hostname", "invalid host '%s': use a name or an IP address",
+                                       host);
+        return 0;
+}
+
+static int check_params(json_object *args, struct storaged_error *err)
+{
+        static const char *const needed[] = { "hostname", "fingerprint", "password" };
+        const char *text = json_get_string(args, "token");
+        AUTO_JSON *token = NULL;
+        LinkSet links;
+        int r = text ? join_parse_token(text, &token, err) : 0;
+
+        for (size_t i = 0; !text && i < sizeof(needed) / sizeof(needed[0]); i++)
+                if (!json_get(args, needed[i]))
+                        return error_set_param(err, -EINVAL, needed[i], "required without a token");
+        if (r >= 0)
+                r = check_host(args, err);
+        return r < 0 ? r : link_set_parse(args, &links, err);
+}
+
+/* Reports all reasons together. */
+static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
+{
+        static const char *const guests[] = { "-type", "f", "-regex",
+                                              ".*/nodes/[^/]*/\\(qemu-server\\|lxc\\)/[0-9]*\\.conf", NULL };
+        static const char *const leases[] = { "-type", "f", "-path", "*/priv/storaged/leases/*", NULL };
+        AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
+        AUTO(freep) char *guest = NULL, *lease = NULL;
+        const Core *c = job_get_core(j);
+        size_t n_members;
+        int r = job_member_find(j, guests, &guest, err);
+
+        if (r >= 0)
+                r = job_member_find(j, leases, &lease, err);
+        if (r < 0)
+                return r;
+        (void) membership_get_members(c->members, &n_members);
+        if (n_members > 1 && membership_is_quorate(c->members))
+                return error_set(err, -EBUSY,
+                                 "node '%s' is already in a cluster with other nodes: remove it there first", c->node);
+        if (membership_is_cluster(c->members))
+                strbuf_adds(&reasons, "it has the corosync.conf of a cluster; ");
+        if (member_file_exists(c, FILE_AUTHKEY))
+                strbuf_adds(&reasons, FILE_AUTHKEY " exists; ");
+        if (guest)
+                strbuf_addf(&reasons, "it has guests (%s); ", guest);
+        if (lease)
+                strbuf_addf(&reasons, "it has active volumes (%s); ", lease);
+        if (reasons.len > 0 && !is_forced)
+                return error_set(err, -EBUSY,
+                                 "node '%s' can't join: %sa join replaces its /etc/pve. Use --force to join anyway",
+                                 c->node, reasons.data);
+        if (reasons.len > 0)
+                job_log(j, "warning: %sjoining anyway", reasons.data);
+        return 0;
+}
+
+static int post(Job *j, const PinnedCall *member, const char *path, const char *headers, const StrBuf *form,
+                json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *request = NULL;
+        AUTO_JSON *answer = NULL;
+        PinnedCall call = *member;
+        bool is_v6 = strchr(call.host, ':');
+        int r;
+
+        if (strbuf_error(form) < 0 ||
+            str_printf(&request,
+                       "POST /api2/json%s HTTP/1.1\r\nHost: %s%s%s:%s\r\nConnection: close\r\n%sContent-Type: "
+                       "application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n\r\n%s",
+                       path, is_v6 ? "[" : "", call.host, is_v6 ? "]" : "", call.port, headers, form->len,
+                       form->data) < 0)
+                return error_oom(err);
+        call.request = request;
+        r = job_thread(j, "asking the cluster", pinned_call, &call, err);
+        explicit_bzero(request, strlen(request));
+        if (r >= 0 && call.body.len > 0)
+                (void) json_parse(call.body.data, call.body.len, &answer); /* the callers check what they need */
+        strbuf_deinit(&call.body);
+        if (r >= 0 && json_get(json_get(answer, "errors"), "storages"))
+                return error_set(err, -EBUSY,
+                                 "%s can't tell whether the cluster has the storages with this node's disks: upgrade "
+                                 "it, or use --force",
+                                 call.host);
+        if (r >= 0 && call.status != 200)
+                return error_set(err, -EPERM, "%s refuses (status %d): %s", call.host, call.status,
+                                 everywhere_get_reason(answer) ?: "no reason given");
+        *ret = json_object_get(json_get(answer, "data"));
+        return r;
+}
+
+static int log_in(Job *j, const PinnedCall *member, const char *password, char **ret_headers,
+                  struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO_JSON *login = NULL;
+        const char *ticket, *csrf;
+        int r;
+
+        everywhere_add_param(&form, "username", "root@pam");
+        everywhere_add_param(&form, "password", password);
+        r = post(j, member, "/access/ticket", "", &form, &login, err);
+        if (r < 0)
+                return r;
+        if (json_get(login, "NeedTFA"))
+                return error_set(err, -EPERM, "root@pam needs a second factor on %s: join with a token instead",
+                                 member->host);
+        ticket = json_get_string(login, "ticket");
+        csrf = json_get_string(login, "CSRFPreventionToken");
+        if (!ticket || !csrf || str_has_control(ticket) || str_has_control(csrf))
+                return error_set(err, -EPROTO, "%s sent no valid login ticket", member->host);
+        return str_printf(ret_headers, "Cookie: PVEAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", ticket, csrf) < 0
+                       ? error_oom(err)
+                       : 0;
+}
+
+/* Proxmox VE refuses `staged`, as it must: its cluster file system does not work with ours. */
+static int describe_node(Job *j, json_object *args, StrBuf *form, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf storages = STRBUF_INIT;
+        LinkSet links;
+        int r = job_link_set_resolve(j, args, &links, err);
+
+        if (r >= 0 && !member_get_flag(args, "force"))
+                r = job_member_list_storages(j, &storages, err);
+        strbuf_addf(form, "apiversion=%d&staged=1&force=%d", JOIN_API_VERSION_HA, member_get_flag(args, "force"));
+        if (storages.len > 0)
+                everywhere_add_param(form, "storages", storages.data);
+        if (json_get(args, "nodeid"))
+                everywhere_add_param(form, "nodeid", json_get_string(args, "nodeid"));
+        for (unsigned i = 0; i < COROCONF_LINKS; i++)
+                if (links.items[i].address[0])
+                        everywhere_add_param(form, links.n > 0 ? link_params[i] : "new_node_ip",
+                                             links.items[i].address);
+        return r;
+}
+
+static int ask_member(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
+        AUTO(freep) char *headers = NULL, *path = NULL;
+        AUTO_JSON *token = NULL;
+        int r = json_get(args, "token") ? join_parse_token(json_get_string(args, "token"), &token, err) : 0;
+        const PinnedCall member = { .host = json_get_string(args, "hostname") ?: json_get_string(token, "address"),
+                                    .port = json_get_string(args, "port") ?: json_get_string(token, "port") ?: DEFAULT_PORT,
+                                    .fingerprint = json_get_string(args, "fingerprint") ?: json_get_string(token, "fingerprint") };
+
+        if (r >= 0)
+                r = describe_node(j, args, &form, err);
+        if (r >= 0 && !token)
+                r = log_in(j, &member, json_get_string(args, "password"), &headers, err);
+        if (r < 0)
+                return r;
+        if (token)
+                everywhere_add_param(&form, "secret", json_get_string(token, "secret"));
+        if (str_printf(&path, "/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node) < 0)
+                return error_oom(err);
+        job_log(j, "asking %s to add this node without a vote", member.host);
+        return post(j, &member, path, headers ?: "", &form, ret, err);
+}
+
+static int copy(json_object *to, json_object *from, const char *key)
+{
+        return json_add(to, key, json_object_get(json_get(from, key)));
+}
+
+static int join(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL, *conf = NULL, *plan = json_object_new_object();
+        AUTO(freep) char *backup = NULL;
+        json_object *warnings;
+        int r = job_bootstrap_check(j, err);
+
+        (void) ret;
+        if (r >= 0)
+                r = check_fresh(j, member_get_flag(args, "force"), err);
+        if (r >= 0)
+                r = ask_member(j, args, &answer, err);
+        if (r >= 0)
+                r = coroconf_parse(json_get_string(answer, "corosync_conf") ?: "", &conf, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("join.admitted");
+        warnings = json_get(answer, "warnings");
+        for (size_t i = 0; json_object_is_type(warnings, json_type_array) && i < json_object_array_length(warnings);
+             i++)
+                job_log(j, "warning: %s", json_object_get_string(json_object_array_get_idx(warnings, i)) ?: "");
+        if (str_printf(&backup, BOOTSTRAP_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME)) < 0 ||
+            json_add_string(plan, "backup", backup) < 0 || copy(plan, answer, "corosync_conf") < 0 ||
+            copy(plan, answer, "corosync_authkey") < 0 || copy(plan, args, "votes") < 0 ||
+            copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
+                return error_oom(err);
+        return job_bootstrap_run(j, plan, err);
+}
+
+const MemberCommand command_join = { "clusterjoin",        .has_task = true,      .is_change = true,
+                                     .is_exclusive = true, .check = check_params, .run = join };
+
+static int get_fingerprint(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        PinnedCall call = { .host = json_get_string(args, "hostname"),
+                            .port = json_get_string(args, "port") ?: DEFAULT_PORT };
+        int r = job_thread(j, "asking the cluster", pinned_call, &call, err);
+
+        if (r >= 0)
+                *ret = json_object_new_string(call.found);
+        return r;
+}
+
+const MemberCommand command_fingerprint = { "fingerprint", .is_change = true, .check = check_host,
+                                            .run = get_fingerprint };

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* dlm_controld lists the members of each lockspace in configfs. */
+#include "modules/members/lockspaces.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "modules/members/files.h"
+
+#define DIR_SPACES "/sys/kernel/config/dlm/cluster/spaces"
+#define DIR_ADDRESSES "/sys/kernel/config/dlm/cluster/comms"
+
+int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = job_member_list(j, DIR_SPACES, &spaces, err);
+        const Member *m = membership_find(c->members, node);
+
+        if (r >= 0 && spaces.n > 0 && !m && !str_eq(node, c->node))
+                return error_set(err, -EBUSY,
+                                 "can't tell whether node '%s' is in a DLM lockspace, because Corosync has no member "
+                                 "of that name: run pvecm reload",
+                                 node);
+        for (size_t i = 0; r >= 0 && i < spaces.n; i++) {
+                AUTO(freep) char *entry = NULL;
+
+                if (str_printf(&entry, DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0) < 0)
+                        return error_oom(err);
+                if (str_eq(node, c->node) || member_file_exists(c, entry))
+                        return error_set(err, -EBUSY,
+                                         "node '%s' is in the DLM lockspace '%s', which needs Corosync: stop its locks "
+                                         "there first (for LVM: vgchange --lock-stop)",
+                                         node, spaces.items[i]);
+        }
+        return r;
+}
+
+int job_lockspaces_check_stopped(Job *j, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        int r = job_member_list(j, DIR_ADDRESSES, &nodes, err);
+
+        if (r >= 0 && nodes.n > 0)
+                return error_set(err, -EBUSY,
+                                 "DLM uses the link with the lowest number, and can't change its addresses: stop it on "
+                                 "all nodes first (vgchange --lock-stop; systemctl stop lvmlockd dlm)");
+        return r;
+}

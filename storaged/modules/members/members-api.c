@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The members of the cluster, their links and votes: what pvecm does. */
+#include <errno.h>
+
+#include "api/request.h"
+#include "api/route.h"
+#include "modules/members/command.h"
+#include "wire/json.h"
+
+static void begin(Request *r, const MemberCommand *command, reply_fn fn)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        for (size_t i = 0; i < r->params.n; i++)
+                if (json_add_string(args, r->params.items[i].name, r->params.items[i].value) < 0)
+                        json_object_put(TAKE(args));
+        member_begin(r->core, command, args, r->user, fn, r);
+}
+
+/* clang-format off */
+#define HANDLER(name) static void handle_##name(Request *r) { begin(r, &command_##name, request_on_reply); }
+HANDLER(create)
+HANDLER(nodes)
+HANDLER(admit)
+HANDLER(set_votes)
+HANDLER(token)
+HANDLER(join)
+HANDLER(fingerprint)
+HANDLER(totem)
+HANDLER(quorum)
+HANDLER(expected)
+HANDLER(reload)
+HANDLER(update_certificates)
+HANDLER(link_list)
+HANDLER(link_add)
+HANDLER(link_set)
+HANDLER(link_remove)
+HANDLER(qdevice_status)
+HANDLER(qdevice_request)
+HANDLER(qdevice_setup)
+HANDLER(qdevice_remove)
+HANDLER(qdevice_service)
+HANDLER(qdevice_store)
+HANDLER(link_check)
+/* clang-format on */
+
+static void handle_index(Request *r)
+{
+        request_reply_index(r, "name", (const char *[]) { "nodes", "totem", "join", "qdevice", "apiversion", NULL });
+}
+
+static void handle_version(Request *r)
+{
+        request_reply_take(r, json_object_new_int(JOIN_API_VERSION));
+}
+
+static void handle_remove(Request *r)
+{
+        begin(r, params_get_bool(&r->params, "sync", true) ? &command_remove : &command_remove_task, request_on_reply);
+}
+
+static void on_join_info(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        if (err && err->code == -ENOENT)
+                request_fail_status(request, 424, NULL, "%s", err->text);
+        else
+                request_on_reply(request, reply, err);
+}
+
+static void handle_join_info(Request *r)
+{
+        begin(r, &command_join_info, on_join_info);
+}
+
+#define VOTES_MAX 1000
+#define BASE64_MAX (256u << 10)
+#define LINK(n) { "link" #n, .description = "Address on link " #n ": ADDRESS[,priority=N]." }
+#define NODEID { "nodeid", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "The node's id." }
+#define VOTES(min) { "votes", PARAM_INTEGER, 0, min, VOTES_MAX, .description = "The node's votes; default 1." }
+#define MEMBER(min_votes) \
+        NODEID, VOTES(min_votes), LINK(0), LINK(1), LINK(2), LINK(3), LINK(4), LINK(5), LINK(6), LINK(7)
+
+static const char *const views[] = { "status", "nodes", NULL };
+static const char *const qdevice_states[] = { "installed", "connected", "started", "stopped", "removed", NULL };
+
+static const ParamSpec create_params[] = {
+        { "clustername", .flags = PARAM_REQUIRED, .max_length = 15, .description = "Name of the cluster." },
+        MEMBER(1),
+        { "token-coefficient", PARAM_INTEGER, 0, 0, 100000,
+          .description = "Milliseconds that each node beyond two adds to Corosync's timeout; default 125." },
+        { 0 },
+};
+
+/* The route for root@pam skips the first row. */
+static const ParamSpec admit_params[] = {
+        { "secret", .flags = PARAM_REQUIRED, .max_length = 64, .description = "The secret in the token." },
+        MEMBER(0),
+        { "force", PARAM_BOOLEAN, .description = "Replace an offline node; accept offline members." },
+        { "new_node_ip", .description = "Its address, if no link is given." },
+        { "apiversion", PARAM_INTEGER, 0, 0, JOIN_API_VERSION + 1, .description = "Its version of the join protocol." },
+        { "storages", .max_length = 65536, .description = "The storages that it must keep, with semicolons." },
+        { "staged", PARAM_BOOLEAN,
+          .description = "Add it without a vote: it takes its votes when it has the cluster's files." },
+        { 0 },
+};
+
+static const ParamSpec votes_params[] = {
+        { "votes", PARAM_INTEGER, PARAM_REQUIRED, 0, VOTES_MAX, .description = "Votes of the node." },
+        { 0 },
+};
+
+static const ParamSpec remove_params[] = {
+        { "force", PARAM_BOOLEAN,
+          .description =
+                  "Remove it despite active volumes, a quorum device or other lost nodes. Switch those off first." },
+        { "sync", PARAM_BOOLEAN, .description = "Answer when it is done (the default), instead of with a task." },
+        { 0 },
+};
+
+static const ParamSpec join_info_params[] = {
+        { "node", .max_length = 63, .description = "The member to join through; default: this one." },
+        { 0 },
+};
+
+static const ParamSpec join_params[] = {
+        { "token", .description = "A join token. It replaces hostname, port, fingerprint and password." },
+        { "hostname", .description = "Name or address of a member." },
+        { "port", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "Its HTTPS port; default 8006." },
+        { "fingerprint", .max_length = 95, .description = "SHA-256 fingerprint of its certificate." },
+        { "password", .max_length = 128, .description = "Password of root@pam there." },
+        MEMBER(0),
+        { "force", PARAM_BOOLEAN, .description = "Join although this node has guests or a cluster configuration." },
+        { "timeout", PARAM_INTEGER, 0, 1, 3600,
+          .description = "Seconds to wait for the cluster in each step; default 120." },
+        { 0 },
+};
+
+static const ParamSpec fingerprint_params[] = {
+        { "hostname", .flags = PARAM_REQUIRED, .description = "Name or address of a member." },
+        { "port", PARAM_INTEGER, 0, 1, UINT16_MAX, .description = "Its HTTPS port; default 8006." },
+        { 0 },
+};
+
+static const ParamSpec quorum_params[] = {
+        { "view", PARAM_ENUM, PARAM_REQUIRED, .values = views, .description = "Which command." },
+        { 0 },
+};
+
+static const ParamSpec expected_params[] = {
+        { "expected", PARAM_INTEGER, PARAM_REQUIRED, 1, INT32_MAX, .description = "Expected votes." },
+        { "force", PARAM_BOOLEAN, .description = "Do it despite HA resources. Switch the missing nodes off first." },
+        { 0 },
+};
+
+static const ParamSpec certificate_params[] = {
+        { "force", PARAM_BOOLEAN, .description = "Replace this node's key and certificate." },
+        { 0 },
+};
+
+static const ParamSpec link_params[] = {
+        { "addresses", .flags = PARAM_LIST, .description = "NODE=ADDRESS for each node." },
+        { "priority", PARAM_INTEGER, 0, 0, 255, .description = "The working link with the highest priority is used." },
+        { 0 },
+};
+
+static const ParamSpec link_check_params[] = {
+        { "address", .description = "An address that this node must have." },
+        { "links", .max_length = 15, .description = "Each node must be connected on one of these links." },
+        { "no-dlm", PARAM_BOOLEAN, .description = "DLM must not be running." },
+        { 0 },
+};
+
+static const ParamSpec qdevice_request_params[] = {
+        { "force", PARAM_BOOLEAN, .description = "Replace a device; accept an odd number of nodes." },
+        { 0 },
+};
+
+static const ParamSpec qdevice_params[] = {
+        { "address", .flags = PARAM_REQUIRED, .description = "Address of the server." },
+        { "ca", .flags = PARAM_REQUIRED, .max_length = BASE64_MAX,
+          .description = "Certificate of the server's authority, in Base64." },
+        { "certificate", .flags = PARAM_REQUIRED, .max_length = BASE64_MAX,
+          .description = "The signed certificate, in Base64." },
+        { "force", PARAM_BOOLEAN, .description = "Replace a device; accept an odd number of nodes." },
+        { 0 },
+};
+
+static const ParamSpec qdevice_service_params[] = {
+        { "state", PARAM_ENUM, PARAM_REQUIRED, .values = qdevice_states,
+          .description = "installed and connected only check; removed deletes its certificates." },
+        { 0 },
+};
+
+static const ParamSpec qdevice_store_params[] = {
+        { "certificates", .flags = PARAM_REQUIRED, .max_length = BASE64_MAX, .description = "cert9.db in Base64." },
+        { "keys", .flags = PARAM_REQUIRED, .max_length = BASE64_MAX, .description = "key4.db in Base64." },
+        { 0 },
+};
+
+const Route member_routes[] = {
+        { "GET", "/cluster/config", .permission = PERMIT("/", PRIV_SYS_AUDIT), .description = "Index of this path.",
+          .handler = handle_index },
+        { "POST", "/cluster/config", create_params, .permission = PERMIT_ROOT,
+          .description = "Create a cluster with this node as its first member.", .handler = handle_create },
+        { "GET", "/cluster/config/apiversion", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Version of the join protocol.", .handler = handle_version },
+        { "GET", "/cluster/config/nodes", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "The nodes in corosync.conf.", .handler = handle_nodes },
+        { "POST", "/cluster/config/nodes/{member}", admit_params + 1, .permission = PERMIT_ROOT,
+          .description = "Add a node to corosync.conf. A joining node calls this.", .handler = handle_admit },
+        { "POST", "/cluster/config/admit/{member}", admit_params, .permission = PERMIT_PUBLIC,
+          .description = "Add a node that has a join token to corosync.conf.", .handler = handle_admit },
+        { "PUT", "/cluster/config/nodes/{member}", votes_params, .permission = PERMIT_ROOT,
+          .description = "Change the votes of a node.", .handler = handle_set_votes },
+        { "DELETE", "/cluster/config/nodes/{member}", remove_params, .permission = PERMIT_ROOT,
+          .description = "Remove a node, and renew the cluster's keys.", .handler = handle_remove },
+        { "POST", "/cluster/config/token", .permission = PERMIT_ROOT,
+          .description = "Make a token with which one node can join within 15 minutes.", .handler = handle_token },
+        { "GET", "/cluster/config/join", join_info_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "What a node needs to know to join. Status 424 without a cluster.",
+          .handler = handle_join_info },
+        { "POST", "/cluster/config/join", join_params, .permission = PERMIT_ROOT,
+          .description = "Join a cluster with this node, by a token or by password.", .handler = handle_join },
+        { "GET", "/cluster/config/fingerprint", fingerprint_params, .permission = PERMIT_ROOT,
+          .description = "Fingerprint of the certificate that another node presents.", .handler = handle_fingerprint },
+        { "GET", "/cluster/config/totem", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "The totem section of corosync.conf.", .handler = handle_totem },
+        { "GET", "/cluster/config/quorum", quorum_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "The output of pvecm status or pvecm nodes.", .handler = handle_quorum },
+        { "PUT", "/cluster/config/quorum", expected_params, .permission = PERMIT_ROOT,
+          .description = "Set the expected votes until more nodes join.", .handler = handle_expected },
+        { "POST", "/cluster/config/reload", .permission = PERMIT_ROOT,
+          .description = "Check corosync.conf, raise its version, and wait until all online nodes use it.",
+          .handler = handle_reload },
+        { "POST", "/cluster/config/certificates", certificate_params, .permission = PERMIT_ROOT,
+          .description = "Create this node's missing certificates and directories.",
+          .handler = handle_update_certificates },
+        { "GET", "/cluster/config/links", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Corosync's links to each node, as this node sees them.", .handler = handle_link_list },
+        { "POST", "/cluster/config/links/{link}", link_params, .permission = PERMIT_ROOT, .description = "Add a link.",
+          .handler = handle_link_add },
+        { "PUT", "/cluster/config/links/{link}", link_params, .permission = PERMIT_ROOT,
+          .description = "Change the addresses or the priority of a link.", .handler = handle_link_set },
+        { "DELETE", "/cluster/config/links/{link}", .permission = PERMIT_ROOT, .description = "Remove a link.",
+          .handler = handle_link_remove },
+        { "GET", "/cluster/config/qdevice", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "State of the quorum device; empty without one.", .handler = handle_qdevice_status },
+        { "POST", "/cluster/config/qdevice/request", qdevice_request_params, .permission = PERMIT_ROOT,
+          .description = "Make a certificate request for the quorum device's server to sign.",
+          .handler = handle_qdevice_request },
+        { "POST", "/cluster/config/qdevice", qdevice_params, .permission = PERMIT_ROOT,
+          .description = "Set up the quorum device with the signed certificate.", .handler = handle_qdevice_setup },
+        { "DELETE", "/cluster/config/qdevice", .permission = PERMIT_ROOT, .description = "Remove the quorum device.",
+          .handler = handle_qdevice_remove },
+        { "POST", "/nodes/{node}/corosync/qdevice", qdevice_service_params, .permission = PERMIT_NODES,
+          .description = "Start, stop or check this node's client of the quorum device.",
+          .handler = handle_qdevice_service },
+        { "POST", "/nodes/{node}/corosync/qdevice-store", qdevice_store_params, .permission = PERMIT_NODES,
+          .description = "Install the certificates for the quorum device.", .handler = handle_qdevice_store },
+        { "POST", "/nodes/{node}/corosync/link-check", link_check_params, .permission = PERMIT_NODES,
+          .description = "Check this node's side of a link.", .handler = handle_link_check },
+        { 0 },
+};

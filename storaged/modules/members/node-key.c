@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Other nodes know this one by its key (cluster/trust.c), and they can't all learn of a new one at the same moment. So
+ * nodes/NODE.keys names both keys while this node changes from one to the other.
+ */
+#include "modules/members/node-key.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "cluster/certs.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/nodes/https-cert.h"
+#include "core/nodes/links.h"
+#include "modules/members/files.h"
+#include "modules/members/runtime.h"
+
+#define OVERLAP_USEC (USEC_PER_SEC / 2) /* for other nodes' caches, and for handshakes in progress */
+#define IN_USE_S 90
+
+typedef int (*certs_fn)(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
+
+typedef struct CertsCall {
+        certs_fn fn;
+        CertsPlace place;
+        const Fence *fence;
+} CertsCall;
+
+static int call_certs(Core *c, void *data, struct storaged_error *err)
+{
+        const CertsCall *call = data;
+
+        (void) c;
+        return call->fn(&call->place, call->fence, err);
+}
+
+static int change_locked(Job *j, certs_fn fn, const ClusterLock *lock, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(freep)
+        char *dir = member_path(c, "/etc/pve/priv/storaged"), *key = member_path(c, "/var/lib/storaged/node.key");
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(fence_deinit) Fence fence = { 0 };
+        CertsCall call = { fn, { dir, key, c->node, membership_is_settled(c->members) ? &names : NULL }, &fence };
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        int r = dir && key ? cluster_lock_prove(lock, &fence, err) : error_oom(err);
+
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                if (strlist_adds(&names, members[i].name) < 0)
+                        return error_oom(err);
+                if (members[i].is_local)
+                        call.place.node = names.items[i];
+        }
+        return r < 0 ? r : job_aside(j, call_certs, &call, err);
+}
+
+static int change(Job *j, certs_fn fn, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, CERTS_LOCK, false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
+
+        if (r >= 0)
+                r = change_locked(j, fn, lock, err);
+        (void) cluster_lock_release(lock);
+        if (r < 0)
+                return r;
+        links_look(c->links);
+        https_cert_reload(c->https_cert);
+        return 0;
+}
+
+int job_authority_renew(Job *j, struct storaged_error *err)
+{
+        return change(j, certs_replace_authority, err);
+}
+
+static int check_in_use(Job *j, void *unused, struct storaged_error *err)
+{
+        AUTO(freep) char *key = NULL;
+        Core *c = job_get_core(j);
+        int r = job_member_read(j, "/var/lib/storaged/node.key", &key, NULL, err);
+
+        (void) unused;
+        if (r < 0)
+                return r;
+        if (links_has_other_key(c->links, key))
+                r = error_set(err, -ETIME, "node '%s' does not use its new key yet: see the log of storaged", c->node);
+        explicit_bzero(key, strlen(key));
+        return r;
+}
+
+static int replace_key(Job *j, struct storaged_error *err)
+{
+        int r = change(j, certs_announce_key, err);
+
+        if (r < 0)
+                return r;
+        (void) fault_point("rotate.node-key.announced");
+        r = job_sleep(j, OVERLAP_USEC, err);
+        if (r >= 0)
+                r = change(j, certs_switch_key, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("rotate.node-key.switched");
+        r = job_retry(j, IN_USE_S, check_in_use, NULL, err);
+        if (r >= 0)
+                r = job_sleep(j, OVERLAP_USEC, err);
+        return r < 0 ? r : change(j, certs_retire_key, err);
+}
+
+int job_node_key_renew(Job *j, struct storaged_error *err)
+{
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, "node-key", true, LOCK_WAIT_EXPIRY_USEC, &lock, err);
+
+        if (r >= 0)
+                r = replace_key(j, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+/* The daily rotation (access/login/state.c) would keep the previous key valid. */
+int job_ticket_key_revoke(Job *j, struct storaged_error *err)
+{
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, "storaged-ticket-keys", false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
+
+        if (r >= 0)
+                r = job_record_remove(j, RECORD_TICKET_KEYS, NULL, lock, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a member needs besides Corosync, and `pvecm updatecerts`. */
+#include "modules/members/ready.h"
+
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/nodes/links.h"
+#include "modules/members/command.h"
+#include "modules/members/files.h"
+#include "modules/members/node-key.h"
+#include "modules/members/runtime.h"
+
+#define UPDATE_TIMEOUT_S 80
+
+static int make_directories(Core *c, void *node, struct storaged_error *err)
+{
+        static const char *const names[] = { "qemu-server", "lxc", "priv" };
+
+        for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+                AUTO(freep) char *path = NULL;
+                int r;
+
+                if (str_printf(&path, "%s/nodes/%s/%s", c->paths.cluster, (const char *) node, names[i]) < 0)
+                        return error_oom(err);
+                r = fs_mkdir_p(path, 0755);
+                if (r < 0)
+                        return error_set(err, r, "can't create %s: %s", path, fs_strerror(r));
+        }
+        return 0;
+}
+
+/* clusterfs applies a change only after it has received the tree. */
+int ready_check_tree(Job *j, void *unused, struct storaged_error *err)
+{
+        int r = runtime_check_writable(j, unused, err);
+
+        return r < 0 ? r : job_aside(j, make_directories, job_get_core(j)->node, err);
+}
+
+/* Until then its fingerprint is about to change, which would spoil a token. */
+static int check_https(Job *j, struct storaged_error *err)
+{
+        AUTO(freep) char *shared = NULL, *own = NULL;
+        int r = job_member_read(j, "/etc/pve/priv/storaged/ca.crt", &shared, NULL, err);
+
+        if (r >= 0)
+                r = job_member_read(j, "/var/lib/storaged/https/ca.crt", &own, NULL, err);
+        if (r >= 0 && !strstr(shared, own))
+                return error_set(err, -EAGAIN,
+                                 "the cluster has not signed this node's HTTPS certificate: see storaged's log");
+        return r;
+}
+
+int ready_check_certificates(Job *j, void *unused, struct storaged_error *err)
+{
+        const EverywhereCall ask = { .method = "GET", .path = "/clock" };
+        AUTO(answers_deinit) Answers answers = { 0 };
+        Core *c = job_get_core(j);
+        int64_t end;
+        int r = runtime_check_writable(j, unused, err);
+
+        if (r < 0)
+                return r;
+        links_look(c->links);
+        if (links_get_certificate_end(c->links, &end) < 0)
+                return error_set(err, -EAGAIN, "node '%s' has no certificate of the cluster: see storaged's log",
+                                 c->node);
+        r = job_ask(j, &ask, &answers, err);
+        if (answers.n == 0)
+                return r;
+        for (size_t i = 0; i < answers.n; i++) {
+                const Member *m = membership_find(c->members, answers.items[i].node);
+
+                if (m && m->is_online && answers.items[i].err.code < 0)
+                        return error_set(err, -EHOSTDOWN, "%s", answers.items[i].err.text);
+        }
+        return c->https_cert ? check_https(j, err) : 0;
+}
+
+static int update(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        int r;
+
+        (void) ret;
+        if (!membership_is_cluster(job_get_core(j)->members)) {
+                job_log(j, "this node is not in a cluster, so it needs no certificate of one");
+                return 0;
+        }
+        r = job_retry(j, UPDATE_TIMEOUT_S, ready_check_tree, NULL, err);
+        if (r >= 0 && member_get_flag(args, "force"))
+                r = job_node_key_renew(j, err);
+        return r < 0 ? r : job_retry(j, UPDATE_TIMEOUT_S, ready_check_certificates, NULL, err);
+}
+
+const MemberCommand command_update_certificates = { "updatecerts", .has_task = true, .is_exclusive = true,
+                                                    .run = update };

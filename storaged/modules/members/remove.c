@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * `pvecm delnode`. A node that still runs loses its vote first, so that the others keep their quorum when it goes, and
+ * it never has one alone. After a crash the command can be repeated; once the node is out, the keys renew themselves.
+ */
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/job/thread.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/nodes.h"
+#include "core/nodes/removed.h"
+#include "core/volume/held.h"
+#include "modules/ha-state/store.h"
+#include "modules/members/command.h"
+#include "modules/members/conf.h"
+#include "modules/members/files.h"
+#include "modules/members/lockspaces.h"
+#include "modules/members/qdevice.h"
+#include "modules/members/renewal.h"
+#include "modules/members/runtime.h"
+
+#define LEAVE_TIMEOUT_S 60
+
+/* By its id: the running Corosync may know it under another name than the file. */
+static const Member *find_member(const Core *c, json_object *node)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (members[i].id == coroconf_get_number(node, "nodeid", 0))
+                        return &members[i];
+        return membership_find(c->members, coroconf_get_name(node));
+}
+
+static int check_offline(Job *j, void *node, struct storaged_error *err)
+{
+        const Member *m = find_member(job_get_core(j), node);
+
+        if (m && m->is_online)
+                return error_set(err, -EBUSY, "node '%s' is still online: stop Corosync there, and repeat this command",
+                                 m->name);
+        return runtime_check_writable(j, NULL, err);
+}
+
+static int expel(Job *j, json_object *node, struct storaged_error *err)
+{
+        const char *argv[] = { "corosync-cfgtool", "-k", json_get_string(node, "nodeid"), NULL };
+        int r = job_lockspaces_check_left(j, coroconf_get_name(node), err);
+
+        if (r >= 0)
+                r = job_conf_set_votes(j, coroconf_get_name(node), 0, err);
+        if (r < 0)
+                return r;
+        job_log(j, "stopping Corosync on %s. It can still reach the shared storages: switch it off",
+                coroconf_get_name(node));
+        (void) job_run(j, argv, RUNTIME_TIMEOUT_S, NULL, err); /* it may have left meanwhile */
+        return job_retry(j, LEAVE_TIMEOUT_S, check_offline, node, err);
+}
+
+static int load_removed(Core *c, void *ret, struct storaged_error *err)
+{
+        return removed_load(&c->paths, ret, err);
+}
+
+/* A member that may use another name may hold every volume that is not another member's, or a former member's. */
+static int list_held(Job *j, const char *name, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList others = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const Member *m = membership_find(c->members, name);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+        AUTO(removed_deinit) RemovedNodes removed = { 0 };
+        int r;
+
+        if (m && node_has_own_name(c, m) > 0)
+                return job_held_volumes(j, name, ret, err);
+        for (size_t i = 0; i < n; i++)
+                if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
+                        return error_oom(err);
+        r = job_aside(j, load_removed, &removed, err);
+        for (size_t i = 0; r >= 0 && i < removed.n; i++)
+                if (!str_eq(removed.items[i].name, name) && strlist_adds(&others, removed.items[i].name) < 0)
+                        return error_oom(err);
+        return r < 0 ? r : job_held_by_rest(j, &others, ret, err);
+}
+
+static int load_fenced(Core *c, void *ret, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, ret, err);
+}
+
+/* Its guests would go on writing: a node that is offline may only be cut off. */
+static int check_idle(Job *j, const char *name, bool is_online, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        AUTO_JSON *fenced = NULL;
+        int r = list_held(j, name, &held, err);
+
+        if (r < 0 || held.n == 0)
+                return r;
+        if (is_online)
+                return error_set(err, -EBUSY,
+                                 "node '%s' is running, and volume '%s' is active there: move its guests away, use "
+                                 "pvesm separate, or fence it and add --force",
+                                 name, held.items[0]);
+        r = job_aside(j, load_fenced, &fenced, err);
+        if (r < 0 || str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
+                return r;
+        return error_set(err, -EBUSY,
+                         "node '%s' is offline but not fenced, and may still write to volume '%s': run `pvesm fence "
+                         "%s`, or power it off and add --force",
+                         name, held.items[0], name);
+}
+
+/* Not even with --force: the proofs that let a guest start elsewhere are kept in the record of a member. */
+static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
+        int r = job_ha_store_list_owned(j, name, &owned, err);
+
+        if (r < 0 || owned.n == 0)
+                return r;
+        return error_set(err, -EBUSY,
+                         "node '%s' has the HA resource %s: if it runs, move its resources with `ha-manager "
+                         "crm-command node-maintenance enable %s`; if it is switched off, run `ha-manager confirm-off "
+                         "%s`; or remove them from HA",
+                         name, owned.items[0], name, name);
+}
+
+/* *ret_is_clean: it leaves without volumes and lockspaces, so DLM need not wait for a fence. */
+static int take_out(Job *j, json_object *node, bool is_online, bool is_forced, bool *ret_is_clean,
+                    struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = check_idle(j, coroconf_get_name(node), is_online, is_forced ? &why : err);
+
+        if (r < 0 && !is_forced)
+                return r;
+        *ret_is_clean = is_online && r >= 0;
+        job_undo(j);
+        return is_online ? expel(j, node, err) : 0;
+}
+
+/* corosync.conf has changed already, so a node that can't be reached must not keep the keys from being renewed. */
+static void stop_device(Job *j)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        job_log(j, "the quorum device was removed. Its server would give the offline nodes a quorum of their own: "
+                   "reinstall them before you start them");
+        (void) job_qdevice_control(j, "stopped", &why);
+        (void) job_qdevice_control(j, "removed", &why);
+        if (why.code < 0)
+                job_log(j, "warning: corosync-qdevice was not disabled on %s", why.text);
+}
+
+static int remove_node(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        const Core *c = job_get_core(j);
+        int r = job_conf_read(j, &conf, err);
+        json_object *node = coroconf_find_node(conf, json_get_string(args, "member"));
+        const char *name = coroconf_get_name(node);
+        const Member *m = find_member(c, node);
+        bool is_online = m && m->is_online, is_forced = member_get_flag(args, "force");
+        bool is_lost = is_forced && !is_online, is_clean = false;
+
+        (void) ret;
+        if (r < 0)
+                return r;
+        if (!node)
+                return error_set(err, -ENOENT, "no such node '%s' in the cluster: see pvesm cluster status",
+                                 json_get_string(args, "member"));
+        if (m && m->is_local)
+                return error_set(err, -EBUSY, "node '%s' can't remove itself: run this on a node that stays", name);
+        r = membership_check_quorum(c->members, err);
+        if (r >= 0 && !is_lost)
+                r = conf_check_no_device(conf, err);
+        if (r >= 0 && !membership_is_settled(c->members))
+                r = error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+        if (r >= 0)
+                r = check_no_ha_guests(j, name, err);
+        if (r >= 0)
+                r = take_out(j, node, is_online, is_forced, &is_clean, err);
+        if (r >= 0)
+                r = job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), is_clean, err);
+        if (r >= 0)
+                r = (is_lost ? job_conf_remove_lost_node : job_conf_remove_node)(j, name, err);
+        if (r >= 0 && coroconf_get_device(conf))
+                stop_device(j);
+        if (r >= 0)
+                r = job_renewal_run(j, err);
+        return r < 0 ? r : 0;
+}
+
+const MemberCommand command_remove = { "clusterdelnode",  "member",          .has_task = true,
+                                       .is_sync = true,   .is_change = true, .is_exclusive = true,
+                                       .run = remove_node };
+const MemberCommand command_remove_task = { "clusterdelnode",     "member",
+                                            .has_task = true,     .is_change = true,
+                                            .is_exclusive = true, .run = remove_node };

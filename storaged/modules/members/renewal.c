@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * leaving/NODE announces a removal. Once that node is out of the ring, so that it can't read new keys, its line moves
+ * to removed-nodes, and the file `renewal` names the next step. Every step may be repeated. Each daemon looks for these
+ * files when the members change, and retries with growing pauses.
+ */
+#include "modules/members/renewal.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/random.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/guard.h"
+#include "base/log.h"
+#include "cluster/file-cache.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/nodes/removed.h"
+#include "modules/members/files.h"
+#include "modules/members/key-action.h"
+#include "modules/members/node-key.h"
+#include "modules/members/ring-key.h"
+#include "modules/members/runtime.h"
+#include "modules/members/services.h"
+
+#define PAUSE_USEC (3 * USEC_PER_SEC)
+#define PAUSE_USEC_MAX (60 * USEC_PER_SEC)
+#define GONE_S 60
+
+/* --- the steps */
+
+typedef struct Rotation {
+        const ClusterLock *lock;
+        const Step *first; /* of this run: the file names it already */
+} Rotation;
+
+static int renew_ticket_key(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return job_ticket_key_revoke(j, err);
+}
+
+static int renew_authority(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return job_authority_renew(j, err);
+}
+
+static int renew_ring_key(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return services_belong_to_pve(job_get_core(j)) ? RING_KEY_E_NONE : job_ring_key_renew(j, err);
+}
+
+static int renew_node_keys(Job *j, void *rotation, struct storaged_error *err)
+{
+        (void) rotation;
+        return job_key_action(j, "node-key", NULL, NULL, err);
+}
+
+/* Node keys come last: a node that has missed Corosync's new key must still recognise those who bring it. */
+static const Step steps[] = {
+        { "ticket-key", "the key of login tickets", renew_ticket_key, .is_final = true },
+        { "authority", "the certificate authority", renew_authority },
+        { "corosync-key", "Corosync's key", renew_ring_key },
+        { "node-keys", "the keys of all nodes", renew_node_keys },
+        { 0 },
+};
+
+static int save_step(Job *j, StepRun *run, struct storaged_error *err)
+{
+        const Rotation *rotation = run->data;
+
+        return run->step == rotation->first
+                       ? 0
+                       : job_record_write_text(j, RECORD_RENEWAL, NULL, run->step->name, rotation->lock, err);
+}
+
+static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *title = run->step->title;
+        int r = fn(j, run->data, &why);
+
+        if (r < 0)
+                return error_set(err, r, "can't replace %s yet: %s", title, why.text);
+        if (r == RING_KEY_E_NONE && services_belong_to_pve(job_get_core(j))) {
+                job_log(j, "warning: the removed node knows Proxmox VE's keys: replace " FILE_AUTHKEY
+                           ", and authkey.key and pve-root-ca.key in /etc/pve/priv");
+                job_log(j, "warning: root can still log in from one side to the other by SSH: on both, remove the "
+                           "other side's keys from /etc/pve/priv/authorized_keys");
+        } else if (r == RING_KEY_E_NONE) {
+                job_log(j, "warning: Corosync uses no key file, so none was replaced: see secauth in corosync.conf(5)");
+        } else {
+                job_log(j, "replaced %s", title);
+                log_info("replaced %s, because a node has left", title);
+        }
+        return 0;
+}
+
+const Procedure renewal_procedure = { steps, .fault_after = "rotate.*", .save = save_step, .call = call_step };
+
+/* A name that this release does not know begins anew. */
+static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct storaged_error *err)
+{
+        Rotation rotation = { lock, steps_find(&renewal_procedure, name) ?: steps };
+        int r = job_steps_run(j, &(StepRun) { &renewal_procedure, &rotation, rotation.first }, err);
+
+        return r < 0 ? r : job_record_remove(j, RECORD_RENEWAL, NULL, lock, err);
+}
+
+/* --- removals */
+
+int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err)
+{
+        AUTO(freep) char *line = NULL;
+        uint32_t token;
+
+        if (getrandom(&token, sizeof(token), 0) < 0)
+                return error_set(err, -errno, "can't get a random number: %m");
+        if (str_printf(&line, "%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node,
+                       is_clean ? " " REMOVED_CLEAN : "") < 0)
+                return error_oom(err);
+        return job_record_write_text(j, RECORD_LEAVING, node, line, NULL, err);
+}
+
+static bool has_left(const Core *c, const char *name)
+{
+        return membership_is_settled(c->members) && !membership_find(c->members, name);
+}
+
+static int check_gone(Job *j, void *line, struct storaged_error *err)
+{
+        AUTO_JSON *keys = NULL;
+        unsigned long nodeid = strtoul(line, NULL, 10);
+        int r = job_runtime_read(j, "icmap", "runtime.members.", &keys, err);
+
+        if (r >= 0 && str_eq(runtime_get(keys, "runtime.members.%lu.status", nodeid), "joined"))
+                return error_set(err, -EBUSY,
+                                 "the removed node with id %lu is still in Corosync's ring: stop Corosync there",
+                                 nodeid);
+        return r < 0 ? r : runtime_check_writable(j, NULL, err);
+}
+
+static int note_removal(Job *j, const char *node, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO(freep) char *line = NULL, *old = NULL, *text = NULL;
+        int r = job_record_read_text(j, RECORD_LEAVING, node, &line, err);
+
+        if (r < 0 || !line)
+                return r;
+        r = job_retry(j, GONE_S, check_gone, line, err);
+        if (r >= 0)
+                r = job_record_read_text(j, RECORD_REMOVED_NODES, NULL, &old, err);
+        if (r < 0)
+                return r;
+        if (str_printf(&text, "%s%s", old ?: "", old && strstr(old, line) ? "" : line) < 0)
+                return error_oom(err);
+        r = job_record_write_text(j, RECORD_REMOVED_NODES, NULL, text, lock, err);
+        if (r >= 0)
+                r = job_record_write_text(j, RECORD_RENEWAL, NULL, steps[0].name, lock, err);
+        (void) fault_point("rotate.recorded");
+        return r < 0 ? r : job_record_remove(j, RECORD_LEAVING, node, lock, err);
+}
+
+static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList leaving = { 0 };
+        AUTO(freep) char *next = NULL;
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, "storaged-renewal", false, wait_usec, &lock, err);
+
+        if (r >= 0)
+                r = job_record_list(j, RECORD_LEAVING, &leaving, err);
+        for (size_t i = 0; r >= 0 && i < leaving.n; i++)
+                if (has_left(job_get_core(j), leaving.items[i].name))
+                        r = note_removal(j, leaving.items[i].name, lock, err);
+        if (r >= 0)
+                r = job_record_read_text(j, RECORD_RENEWAL, NULL, &next, err);
+        if (r >= 0 && next)
+                r = rotate_from(j, next, lock, err);
+        (void) cluster_lock_release(lock);
+        job_get_core(j)->has_renewal_failed = r < 0;
+        return r;
+}
+
+int job_renewal_run(Job *j, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = job_ring_key_resume(j, &why);
+
+        if (r != -ECANCELED)
+                r = renew(j, LOCK_WAIT_EXPIRY_USEC, &why);
+        renewal_look(job_get_core(j));
+        if (r == -ECANCELED)
+                return error_set(err, r, "%s", why.text);
+        if (r < 0)
+                job_log(j, "warning: %s. storaged keeps trying; see pvesm doctor", why.text);
+        job_log(j, "the removed node has copies of API tokens, password hashes, and the secrets of storages, realms, "
+                   "notification targets and fence devices: change them if you "
+                   "do not trust it");
+        return r < 0 ? RENEWAL_E_PENDING : 0;
+}
+
+/* What job_record_list() leaves out is no work, because renew() would never remove it. */
+static bool is_record(const char *file)
+{
+        return file[0] != '.' && !strstr(file, ".tmp.");
+}
+
+/* 1, 0, or the error of the cluster directory. */
+static int has_work(const Core *c, bool is_patient)
+{
+        AUTO(freep) char *dir = NULL, *next = NULL;
+        AUTO(strlist_deinit) StrList leaving = STRLIST_INIT;
+        FsSeen seen = { 0 };
+        int r;
+
+        if (!membership_is_cluster(c->members))
+                return 0;
+        if (ring_key_is_pending(c))
+                return 1;
+        if (!membership_is_quorate(c->members))
+                return 0;
+        r = record_directory(&c->paths, RECORD_LEAVING, &dir) ?: record_path(&c->paths, RECORD_RENEWAL, NULL, &next);
+        if (r >= 0)
+                r = (is_patient ? fs_list_dir : file_cache_glance_dir)(dir, &leaving);
+        for (size_t i = 0; r >= 0 && i < leaving.n; i++)
+                if (is_record(leaving.items[i]) && has_left(c, leaving.items[i]))
+                        return 1;
+        if (r >= 0 || r == -ENOENT)
+                r = is_patient ? fs_look(next, &seen) : file_cache_glance(next, &seen);
+        if (r >= 0)
+                return seen.inode != 0;
+        /* On a busy node a moment is too short for an answer. */
+        return c->has_renewal_failed ? 1 : r;
+}
+
+int renewal_check_done(const Core *c, struct storaged_error *err)
+{
+        if (has_work(c, false) > 0)
+                return error_set(err, -EBUSY, "a node has left the cluster, and not all keys have been replaced yet");
+        return 0;
+}
+
+/* --- in the background */
+
+/* After each attempt it looks once more, so that it only rests when nothing is left. */
+static int look(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        /* After two looks without an answer, unless the file system hangs. */
+        bool is_patient = duty_get_pause(c, &renewal_duty) >= 4 * PAUSE_USEC && guard_get_silence_usec() == 0;
+        int r = has_work(c, is_patient);
+
+        (void) data;
+        if (r == 0)
+                c->has_renewal_failed = false;
+        if (r <= 0)
+                return r < 0 ? DUTY_E_AGAIN : 0;
+        r = job_ring_key_resume(j, err);
+        if (r >= 0)
+                r = renew(j, PAUSE_USEC, err);
+        if (r < 0 && r != -ECANCELED)
+                log_info("the renewal of keys waits: %s", err->text);
+        return r < 0 ? r : DUTY_E_AGAIN;
+}
+
+void renewal_look(Core *c)
+{
+        if (!membership_is_cluster(c->members))
+                return;
+        duty_cancel(c, &renewal_duty);
+        duty_reset_pause(c, &renewal_duty);
+        duty_want(c, &renewal_duty, PAUSE_USEC);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        renewal_look(c);
+}
+
+const Duty renewal_duty = {
+        .name = "renew",
+        .id = "keys",
+        .wake_on = DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/renewal"),
+        .on_event = on_event,
+        .run = look,
+        .retry_first_usec = 2 * PAUSE_USEC,
+        .retry_max_usec = PAUSE_USEC_MAX,
+};

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A token is a file in the cluster directory that holds its expiry. Its name is a hash of the secret and Corosync's
+ * key. So the file does not reveal the secret, and a token that a node has made is void once that node has been
+ * removed.
+ */
+#include "modules/members/token.h"
+
+#include <errno.h>
+#include <nettle/base16.h>
+#include <nettle/hmac.h>
+#include <sys/random.h>
+#include <time.h>
+
+#include "base/parse.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "core/nodes/https-cert.h"
+#include "modules/members/command.h"
+#include "modules/members/conf.h"
+#include "modules/members/files.h"
+#include "wire/protocol/join.h"
+
+#define NAME_SIZE (2 * SHA256_DIGEST_SIZE + 1)
+#define LIFE_S (15 * 60)
+#define SECRET_SIZE 24
+#define EXPIRY_SIZE 24
+
+int job_read_authkey(Job *j, StrBuf *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *key = NULL;
+        size_t len = 0;
+        int r = member_file_exists(job_get_core(j), FILE_AUTHKEY) ? job_member_read(j, FILE_AUTHKEY, &key, &len, err)
+                                                                  : 0;
+
+        strbuf_add(ret, key, len);
+        return strbuf_error(ret) < 0 ? error_oom(err) : r;
+}
+
+static int make_name(Job *j, const char *secret, char ret[static NAME_SIZE], struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
+        uint8_t digest[SHA256_DIGEST_SIZE];
+        struct hmac_sha256_ctx ctx;
+        int r = job_read_authkey(j, &key, err);
+
+        if (r < 0)
+                return r;
+        hmac_sha256_set_key(&ctx, key.len, (const uint8_t *) key.data);
+        hmac_sha256_update(&ctx, strlen(secret), (const uint8_t *) secret);
+        hmac_sha256_digest(&ctx, sizeof(digest), digest);
+        base16_encode_update(ret, sizeof(digest), digest);
+        ret[NAME_SIZE - 1] = '\0';
+        return 0;
+}
+
+static bool is_current(const char *expiry)
+{
+        int64_t end;
+
+        return parse_i64(expiry, &end) >= 0 && time(NULL) < end;
+}
+
+static int find(Job *j, const char *secret, char name[static NAME_SIZE], struct storaged_error *err)
+{
+        AUTO(freep) char *expiry = NULL;
+
+        if (make_name(j, secret, name, err) < 0 || job_record_read_text(j, RECORD_JOIN_TOKEN, name, &expiry, err) < 0 ||
+            !expiry || !is_current(expiry))
+                return error_set(err, -EACCES,
+                                 "the token is unknown, used or expired: make a new one with pvecm token");
+        return 0;
+}
+
+int job_token_check(Job *j, const char *secret, struct storaged_error *err)
+{
+        char name[NAME_SIZE];
+
+        return find(j, secret, name, err);
+}
+
+int job_token_spend(Job *j, const char *secret, struct storaged_error *err)
+{
+        char name[NAME_SIZE];
+        int r = find(j, secret, name, err);
+
+        return r < 0 ? r : job_record_remove(j, RECORD_JOIN_TOKEN, name, NULL, err);
+}
+
+/* What can't be removed now is removed with the next token. */
+static int remove_expired(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        (void) data, (void) err;
+        (void) record_list_names(&c->paths, RECORD_JOIN_TOKEN, &names, NULL);
+        for (size_t i = 0; i < names.n; i++) {
+                AUTO(freep) char *expiry = NULL;
+
+                (void) record_load_text(&c->paths, RECORD_JOIN_TOKEN, names.items[i], &expiry, NULL);
+                if (expiry && *expiry && !is_current(expiry))
+                        (void) record_remove(&c->paths, RECORD_JOIN_TOKEN, names.items[i], FENCE_NONE, NULL);
+        }
+        return 0;
+}
+
+/* How to reach this node's HTTPS port. */
+static int add_contact(Job *j, json_object *token, struct storaged_error *err)
+{
+        AUTO(freep) char *https_port = NULL;
+        const Core *c = job_get_core(j);
+        const Member *self;
+        char address[64], port[8];
+
+        if (job_member_read(j, "/run/storaged/https", &https_port, NULL, err) < 0 ||
+            sscanf(https_port, "%63s %7s", address, port) != 2 || !https_cert_get_fingerprint(c->https_cert))
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        "node '%s' has no HTTPS port for the new node to call: see --https-listen in storaged(8)",
+                        c->node);
+        self = membership_find(c->members, c->node);
+        if (json_add_string(token, "address", self && !address[strspn(address, "0.:")] ? self->ip : address) < 0 ||
+            json_add_string(token, "port", port) < 0 ||
+            json_add_string(token, "fingerprint", https_cert_get_fingerprint(c->https_cert)) < 0 ||
+            json_add_string(token, "cluster", membership_get_name(c->members)) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_error *err)
+{
+        AUTO(freep) char *secret = NULL;
+        char name[NAME_SIZE], expiry[EXPIRY_SIZE];
+        uint8_t bytes[SECRET_SIZE];
+        int r;
+
+        if (getentropy(bytes, sizeof(bytes)) < 0)
+                return error_set(err, -EIO, "can't make a secret: %m");
+        secret = join_encode_base64(bytes, sizeof(bytes));
+        if (!secret || json_add_string(token, "secret", secret) < 0)
+                return error_oom(err);
+        (void) snprintf(expiry, sizeof(expiry), "%lld", (long long) end);
+        r = make_name(j, secret, name, err);
+        return r < 0 ? r : job_record_write_text(j, RECORD_JOIN_TOKEN, name, expiry, NULL, err);
+}
+
+static int make(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL, *token = json_object_new_object(), *answer = json_object_new_object();
+        AUTO(freep) char *encoded = NULL;
+        int64_t end = time(NULL) + LIFE_S;
+        const char *text;
+        int r = job_conf_read(j, &conf, err);
+
+        (void) args;
+        if (r >= 0)
+                r = membership_check_quorum(job_get_core(j)->members, err);
+        if (r >= 0)
+                r = job_aside(j, remove_expired, NULL, err);
+        if (r >= 0)
+                r = add_contact(j, token, err);
+        if (r >= 0)
+                r = add_secret(j, token, end, err);
+        if (r < 0)
+                return r;
+        text = json_text(token);
+        encoded = text ? join_encode_base64(text, strlen(text)) : NULL;
+        if (!encoded || json_add_string(answer, "token", encoded) < 0 || json_add_int(answer, "expire", end) < 0)
+                return error_oom(err);
+        *ret = TAKE(answer);
+        return 0;
+}
+
+const MemberCommand command_token = { "token", .is_change = true, .run = make };

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the source finds out by itself before a migration. It changes nothing. */
+#include "cluster/membership.h"
+#include "core/nodes/node-call.h"
+#include "core/nodes/releases.h"
+#include "core/nodes/stream.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/outdated.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/migration.h"
+#include "modules/guest/volumes.h"
+#include "modules/migration/local-disks.h"
+#include "modules/migration/parts.h"
+#include "modules/migration/rules.h"
+#include "modules/migration/snapshots.h"
+
+#define CHECKPOINTS_SIZE_MAX (256u << 10) /* half of what the target accepts as a journal */
+
+int migration_check_target(const Core *c, const char *target, struct storaged_error *err)
+{
+        const Member *member = membership_find(c->members, target);
+
+        if (inventory_has_file(c, GUEST_QM))
+                return error_set(err, -EOPNOTSUPP, "Proxmox VE migrates the guests of this node: use 'qm migrate'");
+        if (str_eq(target, c->node))
+                return error_set_param(err, -EINVAL, "target", "target is local node");
+        if (!member)
+                return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", target);
+        if (!member->is_online)
+                return error_set(err, -EHOSTDOWN, "node %s is offline", target);
+        return membership_check_quorum(c->members, err);
+}
+
+static int check_owner(const Guest *g, const MigrationRequest *request, struct storaged_error *err)
+{
+        if (g->owner == GUEST_PVE)
+                return error_set(err, -EOPNOTSUPP, "it is a guest of Proxmox VE: use 'qm migrate'");
+        if (g->owner != GUEST_LIBVIRT)
+                return error_set(err, -EOPNOTSUPP,
+                                 "it is plain QEMU, which storaged can't start on another node: migrate it with "
+                                 "QEMU's monitor and 'pvesm migrate'");
+        if (g->is_running && !request->is_online)
+                return error_set(err, -EBUSY, "can't migrate a running guest without --online");
+        if (str_eq(g->pinned, GUEST_SAVED))
+                return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
+        if (str_eq(g->pinned, GUEST_IN_BACKUP))
+                return error_set(err, -EBUSY, "%s", g->pinned);
+        return 0;
+}
+
+/* A live migration carries this state along with the memory. But QEMU stores the variables only when it resumes. */
+static int check_firmware(const Guest *g, const Migration *m, struct storaged_error *err)
+{
+        const Need *nvram = guest_find_nvram(g);
+
+        if (nvram && !nvram->volid)
+                return m->is_online
+                               ? error_set(err, -EXDEV,
+                                           "a paused guest would arrive without its UEFI variables: "
+                                           "resume it first")
+                               : error_set(err, -EXDEV, "its UEFI variables are only on this node: migrate it online");
+        if (!m->is_online && strstr(m->xml, "<backend type='emulator'"))
+                return error_set(err, -EXDEV, "the state of its TPM is only on this node: migrate it online");
+        return 0;
+}
+
+static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged_error *err)
+{
+        AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
+        int r = job_guest_volumes(j, g, &volumes, err);
+
+        VEC_EACH (v, &volumes) {
+                GuestVolumeState state = { 0 };
+
+                if (r >= 0 && v->lease != NEED_LEASE_READ)
+                        r = job_guest_volume_state(j, v->volid, &state, err);
+                if (state.is_held && state.is_contested && strlist_adds(ret, v->volid) < 0)
+                        return error_oom(err);
+        }
+        return r;
+}
+
+/* A guest must be able to leave its node, even if its next backup then has to be a full one. */
+static json_object *read_checkpoints(Job *j, const char *name)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = NULL;
+        int r = job_domain_call(j, "domain-get-checkpoints", name, NULL, &answer, &why);
+
+        if (r >= 0 && strlen(json_text(answer) ?: "") <= CHECKPOINTS_SIZE_MAX)
+                return json_object_get(json_get(answer, "checkpoints"));
+        job_log(j, "warning: its checkpoints can't go along, so its next backup has to be a full one: %s",
+                r < 0 ? why.text : "there are too many");
+        return NULL;
+}
+
+static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        char token[STREAM_TOKEN_SIZE];
+        int r = job_outdated_read_checked(j, g->name, &d, err);
+
+        if (r < 0)
+                return r;
+        if (d.is_active != g->is_running)
+                return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
+        stream_make_token(token);
+        memcpy(m->id, token, sizeof(m->id) - 1);
+        (void) snprintf(m->source, sizeof(m->source), "%s", job_get_core(j)->node);
+        (void) snprintf(m->target, sizeof(m->target), "%s", target);
+        m->uuid = TAKE(d.uuid);
+        m->xml = TAKE(d.xml);
+        m->checkpoints = read_checkpoints(j, g->name);
+        m->is_online = d.is_active;
+        m->was_running = d.is_running;
+        m->is_transient = !d.is_persistent;
+        m->has_autostart = d.has_autostart;
+        if (str_set(&m->name, g->name) < 0 || str_set(&m->upid, job_get_upid(j)) < 0)
+                return error_oom(err);
+        r = m->was_running ? 0 : check_firmware(g, m, err);
+        return r < 0 ? r : collect_volumes(j, g, &m->volumes, err);
+}
+
+int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err)
+{
+        const InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
+        int r = job_inventory_here(j, &q, guests, err);
+
+        if (r < 0)
+                return r;
+        *ret = inventory_find_named(guests, name);
+        return *ret ? 0
+                    : error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                                job_get_core(j)->node, name);
+}
+
+int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,
+                              struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList copied = STRLIST_INIT;
+        Core *c = job_get_core(j);
+        int r = migration_check_target(c, request->target, err) ?: check_owner(g, request, err);
+
+        if (r >= 0)
+                r = migration_check_alone(c, g->name, err);
+        if (r >= 0)
+                r = job_release_check(j, request->target, err);
+        if (r >= 0 && request->with_local_disks)
+                r = job_local_disks_collect(j, g, request->target, ret, &copied, err);
+        if (r >= 0)
+                r = job_migrate_check_disks(j, g, request->target, &copied, err);
+        if (r >= 0)
+                r = local_disks_collect_media(c, g, ret, err);
+        if (r >= 0)
+                r = fill_journal(j, g, request->target, ret, err);
+        if (r >= 0)
+                r = job_migration_read_snapshots(j, request, ret, err);
+        if (r >= 0 && !request->is_forced && migration_count_host_devices(ret->xml) > 0)
+                return error_set(err, -EXDEV, "it uses devices of node %s: detach them, or use --force", c->node);
+        return r;
+}
+
+int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        const Guest *g = NULL;
+        int r = migration_check_target(job_get_core(j), request->target, err)
+                        ?: job_migration_find(j, request->guest, &guests, &g, err);
+
+        return r < 0 ? r : job_migration_check_guest(j, g, request, ret, err);
+}

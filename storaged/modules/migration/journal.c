@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The journals are on the nodes, so that a guest is handed over even if the cluster directory stalls just then. */
+#include "modules/migration/journal.h"
+
+#include "base/fault.h"
+#include "core/job/record.h"
+#include "wire/json-struct.h"
+
+static const char *const states[MIGRATION_STATE_MAX] = {
+        "sending", "handing", "aborting", "restoring", "waiting", "resuming", "committing", "settling", "taken",
+};
+
+static const JsonField disk_fields[] = {
+        JSON_STRING(LocalDisk, slot, "slot", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, format, "format", JSON_REQUIRED),
+        JSON_UINT(LocalDisk, vmid, "vmid"),
+        JSON_UINT(LocalDisk, size, "size"),
+        JSON_UINT(LocalDisk, needed, "needed"),
+        JSON_STRING(LocalDisk, storage, "storage", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, from, "from", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, from_path, "from-path", JSON_REQUIRED),
+        JSON_STRING(LocalDisk, to, "to"),
+        JSON_STRING(LocalDisk, to_path, "to-path"),
+        { 0 },
+};
+
+static const JsonField medium_fields[] = {
+        JSON_STRING(LocalMedium, slot, "slot", JSON_REQUIRED),
+        JSON_STRING(LocalMedium, path, "path", JSON_REQUIRED),
+        JSON_STRING(LocalMedium, fingerprint, "fingerprint", JSON_REQUIRED),
+        JSON_BOOL(LocalMedium, is_base, "base", JSON_LENIENT),
+        JSON_BOOL(LocalMedium, is_unused, "unused", JSON_LENIENT),
+        { 0 },
+};
+
+static const JsonField fields[] = {
+        JSON_CHARS(Migration, id, "id", JSON_REQUIRED),
+        JSON_ENUM(Migration, state, "state", states, JSON_REQUIRED),
+        JSON_STRING(Migration, name, "guest", JSON_REQUIRED),
+        JSON_STRING(Migration, uuid, "uuid", JSON_REQUIRED),
+        JSON_CHARS(Migration, source, "source", JSON_REQUIRED),
+        JSON_CHARS(Migration, target, "target", JSON_REQUIRED),
+        JSON_STRING(Migration, upid, "upid"),
+        JSON_BOOL(Migration, is_online, "online", JSON_ALWAYS),
+        JSON_BOOL(Migration, was_running, "running", JSON_ALWAYS),
+        JSON_BOOL(Migration, is_transient, "transient", JSON_ALWAYS),
+        JSON_BOOL(Migration, has_autostart, "autostart", JSON_ALWAYS),
+        JSON_STRING(Migration, xml, "xml"),
+        JSON_TREE(Migration, checkpoints, "checkpoints"),
+        JSON_TREE(Migration, snapshots, "snapshots"),
+        JSON_STRINGS(Migration, volumes, "volumes", JSON_ALWAYS),
+        JSON_STRUCTS(Migration, disks, "disks", disk_fields),
+        JSON_STRUCTS(Migration, media, "media", medium_fields),
+        { 0 },
+};
+
+void migration_deinit(Migration *m)
+{
+        json_struct_deinit(fields, m);
+}
+
+void migrations_deinit(Migrations *l)
+{
+        VEC_EACH (m, l)
+                migration_deinit(m);
+        VEC_DEINIT(l);
+}
+
+int migration_from_json(json_object *o, Migration *ret, struct storaged_error *err)
+{
+        int r = json_struct_read(fields, o, ret, err);
+
+        if (r >= 0 && strspn(ret->id, "0123456789abcdef") != MIGRATION_ID_SIZE - 1)
+                return error_set(err, -EBADMSG, "invalid id of a migration");
+        return r;
+}
+
+json_object *migration_to_json(const Migration *m)
+{
+        return json_struct_new(fields, m);
+}
+
+bool migration_is_outgoing(const Migration *m)
+{
+        return m->state < MIGRATION_WAITING;
+}
+
+bool migration_has_guest(const Migration *m)
+{
+        return m->state != MIGRATION_RESTORING && m->state < MIGRATION_SETTLING;
+}
+
+int migration_load(const Core *c, const char *id, Migration *ret, struct storaged_error *err)
+{
+        AUTO_JSON *record = NULL;
+        int r = record_load(&c->paths, RECORD_MIGRATION, id, &record, err);
+
+        migration_deinit(ret);
+        if (r < 0)
+                return r;
+        if (!record)
+                return error_set(err, -ENOENT, "node %s has no part in this migration", c->node);
+        return migration_from_json(record, ret, NULL) < 0 ? record_damaged(&c->paths, RECORD_MIGRATION, id, err) : 0;
+}
+
+int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        int r = record_list_names(&c->paths, RECORD_MIGRATION, &ids, err);
+
+        for (size_t i = 0; r >= 0 && i < ids.n; i++)
+                r = VEC_PUSH(ret, (Migration) { 0 }) < 0 ? error_oom(err)
+                                                         : migration_load(c, ids.items[i], &ret->items[i], err);
+        return r;
+}
+
+int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err)
+{
+        AUTO(migrations_deinit) Migrations all = { 0 };
+        int r = migrations_load(c, &all, err);
+
+        VEC_EACH (m, &all)
+                if (r >= 0 && str_eq(m->name, name) && migration_has_guest(m)) {
+                        *ret = *m;
+                        *m = (Migration) { 0 };
+                        return 1;
+                }
+        return r;
+}
+
+int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err)
+{
+        Migration next = *m;
+        AUTO_JSON *record = NULL;
+        char point[48];
+        int r;
+
+        next.state = state;
+        record = migration_to_json(&next);
+        if (!record)
+                return error_oom(err);
+        (void) snprintf(point, sizeof(point), "migration.%s.before", states[state]);
+        r = fault_point(point);
+        if (r < 0)
+                return error_set(err, r, "guest %s: can't write the journal: %s", m->name, strerror(-r));
+        r = record_store(&c->paths, RECORD_MIGRATION, m->id, record, NULL, err);
+        if (r < 0)
+                return r;
+        m->state = state;
+        (void) snprintf(point, sizeof(point), "migration.%s.after", states[state]);
+        (void) fault_point(point);
+        return 0;
+}
+
+int migration_forget(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        (void) fault_point("migration.forget");
+        return record_remove(&c->paths, RECORD_MIGRATION, m->id, NULL, err);
+}
+
+int job_migration_lock(Job *j, const char *id, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err)
+{
+        char name[64];
+        int r;
+
+        (void) snprintf(name, sizeof(name), "migration-%s", id);
+        r = job_lock(j, name, true, wait_usec, ret, err);
+        return r == -ETIMEDOUT ? error_set(err, -EBUSY, "a task is still working on the guest's migration") : r;
+}

@@ -1,0 +1,383 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/migration/local-disks.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/log.h"
+#include "core/config/config.h"
+#include "core/storage/storage.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/migration.h"
+#include "modules/migration/parts.h"
+#include "modules/move/file.h"
+#include "modules/move/old-file.h"
+#include "wire/command-name.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/traits.h"
+
+#define MEDIUM_USEC (90 * USEC_PER_SEC)
+#define BASE_USEC (900 * USEC_PER_SEC)
+
+static const char *find_obstacle(const Guest *g, const Need *drive, bool is_file)
+{
+        if (!g->is_running)
+                return "only a running guest takes its disks along: start it";
+        if (!drive->is_attached || !drive->is_configured)
+                return "its definition has a pending change: restart the guest";
+        GUEST_EACH_NEED (n, g)
+                if (n->role == NEED_BACKING && str_eq(n->slot, drive->slot) && (!is_file || n->is_configured))
+                        return "it has a backing file: move it to a shared storage";
+        return drive->pinned;
+}
+
+/* The first that has images as files. */
+static const char *choose_storage(const Core *c, const char *target)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (s->type && s->type->naming == STORAGED_NAMING_FILE && !s->is_shared &&
+                    (s->contents & STORAGED_CONTENT_IMAGES) && storage_config_is_enabled_on(s, target))
+                        return s->id;
+        }
+        return NULL;
+}
+
+static const char *find_flaw(const Need *n, const Source *s, const char *storage)
+{
+        if (s->problem)
+                return s->problem;
+        if (s->snapshots.n > 0)
+                return "its snapshots can't go along: delete them first";
+        if (path_is_device(n->path ?: "") &&
+            str_eq(n->format, "qcow2")) /* libvirt's mirror can't wait for an extension */
+                return "it is qcow2 on LVM: move it to a shared storage";
+        if (!str_eq(n->format, s->stat.format))
+                return "its definition names another format than its storage";
+        return storage ? NULL : "the target has no local directory for images: allow them with `pvesm set --content`";
+}
+
+static int add_disk(Job *j, const Need *n, const char *from, const char *target, Migration *m,
+                    struct storaged_error *err)
+{
+        AUTO(source_deinit) Source s = { 0 };
+        const char *storage;
+        LocalDisk *d;
+        int r = source_read(j, NULL, from, &s, err);
+
+        if (r >= 0 && s.name.vmid == 0)
+                r = move_choose_vmid(j, &s.name.vmid, err);
+        if (r < 0)
+                return r;
+        storage = path_is_local(from) ? choose_storage(job_get_core(j), target) : s.name.storage;
+        if (find_flaw(n, &s, storage))
+                return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_flaw(n, &s, storage));
+        if (VEC_PUSH(&m->disks, (LocalDisk) { 0 }) < 0)
+                return error_oom(err);
+        d = &m->disks.items[m->disks.n - 1];
+        *d = (LocalDisk) { .vmid = s.name.vmid, .size = s.stat.size, .needed = MIN(s.stat.size, s.stat.used) };
+        if (str_set(&d->slot, n->slot) < 0 || str_set(&d->format, n->format) < 0 || str_set(&d->from, from) < 0 ||
+            str_set(&d->from_path, n->path) < 0 || str_set(&d->storage, storage) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+static int read_fingerprint(Job *j, const LocalMedium *d, char **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = TEXTS("path", d->path, "whole", d->is_base ? "1" : NULL), *answer = NULL;
+        int r = args ? job_libvirt_within(j, d->is_base ? BASE_USEC : MEDIUM_USEC, "fingerprint", args, &answer, err)
+                     : error_oom(err);
+
+        return r >= 0 && str_set(ret, json_get_string(answer, "fingerprint")) < 0 ? error_oom(err) : r;
+}
+
+static int add_medium(const Need *n, Migration *m, struct storaged_error *err)
+{
+        LocalMedium *d = VEC_PUSH(&m->media, (LocalMedium) { 0 }) < 0 ? NULL : &m->media.items[m->media.n - 1];
+
+        if (!d || str_set(&d->slot, n->slot) < 0 || str_set(&d->path, n->path) < 0)
+                return error_oom(err);
+        d->is_base = n->role == NEED_BACKING;
+        d->is_unused = !d->is_base && !n->is_attached;
+        return 0;
+}
+
+int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err)
+{
+        GUEST_EACH_NEED (drive, g) {
+                if (!need_is_drive(drive))
+                        continue;
+                if (guest_is_local_medium(c, drive) && add_medium(drive, m, err) < 0)
+                        return err->code;
+                GUEST_EACH_NEED (n, g)
+                        if (guest_is_local_layer(c, drive, n) && add_medium(n, m, err) < 0)
+                                return err->code;
+        }
+        return 0;
+}
+
+int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err)
+{
+        VEC_EACH (d, &m->media) {
+                if (d->is_base)
+                        job_log(j, "comparing %s on both nodes", d->path);
+                if (read_fingerprint(j, d, &d->fingerprint, err) >= 0)
+                        continue;
+                if (!d->is_unused)
+                        return err->code;
+                if (str_set(&d->fingerprint, "unreadable") < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
+                            struct storaged_error *err)
+{
+        GUEST_EACH_NEED (n, g) {
+                const StorageConfig *s = migration_find_storage(job_get_core(j), n->volid);
+                const bool is_volume = s && !volume_is_lease_only(job_get_core(j), n->volid);
+                const bool is_regular = path_is_local(n->path) && !path_is_device(n->path);
+                int r;
+
+                if (!need_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
+                        continue;
+                if (n->role != NEED_DISK || !need_is_unshared(n) || !(is_volume || is_regular))
+                        continue;
+                if (find_obstacle(g, n, !is_volume))
+                        r = error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
+                else
+                        r = add_disk(j, n, is_volume ? n->volid : n->path, target, m, err);
+                if (r < 0)
+                        return r;
+                if (strlist_adds(slots, n->slot) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err)
+{
+        VEC_EACH (d, &m->disks) {
+                char id[STORAGE_ID_MAX];
+                const char *volname;
+
+                if (path_is_local(d->from))
+                        continue;
+                if (VEC_PUSH(ret, NULL) < 0)
+                        return error_oom(err);
+                if (volid_split(d->from, id, &volname, err) < 0 ||
+                    volume_hold_snapshots(c, id, volname, &ret->items[ret->n - 1], err) < 0)
+                        return err->code;
+        }
+        return 0;
+}
+
+void local_holds_deinit(LocalHolds *holds)
+{
+        VEC_EACH (hold, holds)
+                *hold = hold_free(*hold);
+        VEC_DEINIT(holds);
+}
+
+static int compare_medium(Job *j, const Migration *m, const LocalMedium *d, struct storaged_error *err)
+{
+        AUTO(freep) char *here = NULL;
+        int r = read_fingerprint(j, d, &here, err);
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (str_eq(here, d->fingerprint))
+                return 0;
+        if (d->is_base)
+                return error_set(err, -EXDEV,
+                                 "the backing file %s is missing or different there: merge that into the disk "
+                                 "with `virsh blockpull`, or stop the guest and use `qemu-img rebase -b ''`",
+                                 d->path);
+        if (d->is_unused)
+                return error_set(err, -EXDEV,
+                                 "the medium %s is missing or different there: copy it before the guest's next start",
+                                 d->path);
+        return error_set(err, -EXDEV,
+                         "the medium %s is missing or different there: copy it, or run `virsh "
+                         "change-media %s %s --eject`",
+                         d->path, command_name_argument(m->name, "GUEST"), d->slot);
+}
+
+int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err)
+{
+        VEC_EACH (d, &m->media) {
+                int r = compare_medium(j, m, d, err);
+
+                if (r >= 0)
+                        continue;
+                if (!d->is_unused)
+                        return r;
+                if (json_push(warnings, json_object_new_string(err->text)) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err)
+{
+        VEC_EACH (d, &m->disks) {
+                const StorageConfig *s = core_find_usable(job_get_core(j), d->storage, err);
+                const StorageStatus *status;
+                uint64_t needed = 0;
+
+                if (!s)
+                        return err->code;
+                status = storage_get_status(job_get_core(j), s);
+                VEC_EACH (other, &m->disks)
+                        needed += str_eq(other->storage, s->id) ? other->needed : 0;
+                if (status->state == STORAGE_ACTIVE && needed > status->avail_bytes)
+                        return error_set(err, -ENOSPC,
+                                         "it needs %" PRIu64 " MiB, and storage '%s' has %" PRIu64 " MiB free",
+                                         needed >> 20, s->id, status->avail_bytes >> 20);
+        }
+        return 0;
+}
+
+/* A guest whose disk was freed still has its name. */
+static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &guests, err);
+
+        INVENTORY_EACH (g, &guests)
+                if (guest_find_need(g, volid))
+                        return error_set(err, -EEXIST, "guest %s still has the missing disk '%s': detach it", g->id,
+                                         volid);
+        return r;
+}
+
+static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *err)
+{
+        AUTO_JSON *volid = NULL, *path = NULL;
+        json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
+                                 json_with(args, "size", json_object_new_uint64(d->size)), &volid, err);
+
+        if (r < 0)
+                return r;
+        if (str_set(&d->to, json_object_get_string(volid) ?: "") < 0)
+                return error_oom(err);
+        r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err)
+                    ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_object_new_object(), &path, err);
+        return r >= 0 && str_set(&d->to_path, json_get_string(path, "path")) < 0 ? error_oom(err) : r;
+}
+
+int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err)
+{
+        int r = 0;
+
+        VEC_EACH (d, &m->disks)
+                r = r ?: allocate(j, m, d, err);
+        if (r < 0 || m->disks.n == 0)
+                return r;
+        return local_disks_rewrite(m, err) ?: migration_enter(job_get_core(j), m, MIGRATION_WAITING, err);
+}
+
+int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err)
+{
+        const Guest g = { .id = m->name, .uuid = m->uuid, .owner = GUEST_LIBVIRT };
+        int r = 0;
+
+        VEC_EACH (d, &m->disks)
+                r = r ?: job_guest_agent(j, &g, NULL, "grant", TEXTS("path", d->to_path, "disk", d->slot), NULL, err);
+        return r;
+}
+
+static bool is_sparse_raw(const LocalDisk *d)
+{
+        return str_eq(d->format, "raw") && d->needed < d->size && !path_is_device(d->from_path);
+}
+
+json_object *local_disks_describe(const Migration *m)
+{
+        AUTO_JSON *rows = json_object_new_array();
+
+        VEC_EACH (d, &m->disks)
+                if (json_push(rows, TEXTS("slot", d->slot, "to", d->to_path, "sparse", is_sparse_raw(d) ? "1" : NULL)) <
+                    0)
+                        return NULL;
+        return TAKE(rows);
+}
+
+static const LocalDisk *find_disk(const Migration *m, const char *text)
+{
+        VEC_EACH (d, &m->disks) {
+                const char *end = str_skip(text, d->from_path);
+
+                if (end && *end == '\'' && d->to_path && !strpbrk(d->to_path, "<&'"))
+                        return d;
+        }
+        return NULL;
+}
+
+/* In one pass, because one disk's new path may be another's old one. */
+int local_disks_rewrite(Migration *m, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        size_t n = 0;
+
+        if (m->disks.n == 0)
+                return 0;
+        for (const char *p = m->xml ?: ""; *p;) {
+                const char *path = str_skip(p, "<source file='") ?: str_skip(p, "<source dev='");
+                const LocalDisk *d = path ? find_disk(m, path) : NULL;
+
+                if (!d) {
+                        strbuf_addc(&b, *p++);
+                        continue;
+                }
+                strbuf_addf(&b, "%.*s%s", (int) (path - p), p, d->to_path);
+                p = path + strlen(d->from_path);
+                n++;
+        }
+        if (strbuf_error(&b) < 0)
+                return error_oom(err);
+        free(m->xml);
+        m->xml = strbuf_take(&b);
+        return n == m->disks.n
+                       ? 0
+                       : error_set(err, -EXDEV, "its definition must name each local disk once, by a plain path");
+}
+
+/* A restart of storaged ends the hold, so the source may have got a snapshot. */
+static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_error *err)
+{
+        AUTO_JSON *snapshots = NULL;
+        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_LIST_SNAPSHOTS }, volid, json_object_new_object(), &snapshots,
+                                 err);
+
+        if (r < 0 && r != -EOPNOTSUPP)
+                return r;
+        if (json_count_rows(snapshots) > 0)
+                return error_set(err, -EBUSY, "its snapshots can't go along: delete them first");
+        (void) job_migration_on_volume(j, volid, false, err);
+        return job_volume_by_id(j, (VolumeCall) { VOLUME_FREE }, volid,
+                                json_with(json_object_new_object(), "if-unused", json_object_new_boolean(is_source)),
+                                NULL, err);
+}
+
+void job_local_disks_free(Job *j, const Migration *m)
+{
+        VEC_EACH (d, &m->disks) {
+                const char *volid = migration_is_outgoing(m) ? d->from : d->to;
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (path_is_local(volid)) {
+                        old_file_note(j, &(Need) { .path = d->from }, m->name, m->target);
+                        job_log(j, "the outdated file %s is kept", volid);
+                        continue;
+                }
+                if (!volid || free_copy(j, volid, migration_is_outgoing(m), &why) >= 0)
+                        continue;
+                job_log(j, "warning: the outdated copy '%s' remains: %s", volid, why.text);
+                log_warning("guest %s: the outdated copy '%s' remains: %s", m->name, volid, why.text);
+        }
+}

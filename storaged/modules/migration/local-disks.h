@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The disks that a running guest takes along. The target allocates each on the storage of the same id, and libvirt
+ * mirrors it through the relay. The node that does not keep the guest frees its own copies. A file that is no
+ * volume becomes one, and stays behind as after a move.
+ */
+#include "core/volume/hold.h"
+#include "modules/migration/journal.h"
+#include "wire/guest.h"
+
+/* On the source: adds the guest's local volumes and files, and their slots. */
+int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
+                            struct storaged_error *err);
+/* Adds the guest's local ISO images, and the local backing files of its shared disks, as media. */
+int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err);
+/* Reads the media, which job_local_disks_compare() repeats on the target. */
+int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err);
+typedef VEC(VolumeHold *) LocalHolds;
+/* Keeps snapshots and resizes away from them during the copy. */
+int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err);
+void local_holds_deinit(LocalHolds *holds);
+/* On the target. */
+int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
+/* Fails if a medium that the guest has open differs here. Other differences are appended to `warnings`. */
+int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err);
+int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
+/* Once the guest is defined there. */
+int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err);
+/* Turns the source's definition into the target's. -EXDEV: it lacks a disk; the others are changed all the same. */
+int local_disks_rewrite(Migration *m, struct storaged_error *err);
+/* For storaged-libvirt: [{"slot", "to"}]. NULL: out of memory. */
+json_object *local_disks_describe(const Migration *m);
+/* Only once the journal is gone: a second attempt might find another volume under that name. */
+void job_local_disks_free(Job *j, const Migration *m);

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The journals of this node as others see them, and the duty that works on each one until it is gone. */
+#include "modules/migration/migration.h"
+
+#include "base/log.h"
+#include "core/job/record.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/migration/parts.h"
+#include "modules/migration/relay.h"
+
+#define PAUSE_USEC USEC_PER_SEC
+#define LOCK_USEC (5 * USEC_PER_SEC)
+
+/* A journal that can't be read may be that of any guest. */
+enum migration_role migration_get_role(Core *c, const char *name)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(migrations_deinit) Migrations all = { 0 };
+
+        if (migrations_load(c, &all, &ignored) < 0)
+                return MIGRATION_SOURCE;
+        VEC_EACH (m, &all)
+                if (str_eq(m->name, name) && m->state != MIGRATION_TAKEN)
+                        return migration_is_outgoing(m) ? MIGRATION_SOURCE : MIGRATION_TARGET;
+        return MIGRATION_NONE;
+}
+
+bool migration_has_volume(Core *c, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(migrations_deinit) Migrations all = { 0 };
+
+        if (migrations_load(c, &all, &ignored) < 0)
+                return true;
+        VEC_EACH (m, &all)
+                if (migration_has_guest(m) && strlist_has(&m->volumes, volid))
+                        return true;
+        return false;
+}
+
+int migration_list(Core *c, json_object **ret, struct storaged_error *err)
+{
+        AUTO(migrations_deinit) Migrations all = { 0 };
+        AUTO_JSON *rows = json_object_new_array();
+        int r = rows ? migrations_load(c, &all, err) : error_oom(err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (m, &all) {
+                AUTO_JSON *row = NULL;
+
+                free(TAKE(m->xml)); /* it may have passwords */
+                row = migration_to_json(m);
+                if (json_add_bool01(row, "outgoing", migration_is_outgoing(m)) < 0 ||
+                    json_add_bool01(row, "busy", migration_has_guest(m)) < 0 || json_push(rows, TAKE(row)) < 0)
+                        return error_oom(err);
+        }
+        *ret = TAKE(rows);
+        return 0;
+}
+
+/* A copy that runs is the guest, even if a crash or a full disk has kept that out of the journal. */
+static int abandon_incoming(Job *j, Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = m->state == MIGRATION_RESUMING ? job_domain_get(j, m->name, &d, err) : 0;
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        if (m->state > MIGRATION_RESUMING || d.is_running)
+                return error_set(err, -EBUSY, "its migration has not ended yet");
+        return job_receive_end(j, m, err);
+}
+
+static int abandon(Job *j, const char *id, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(migration_deinit) Migration m = { 0 };
+        Core *c = job_get_core(j);
+        int r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        if (!migration_is_outgoing(&m))
+                return m.state == MIGRATION_TAKEN ? 0 : abandon_incoming(j, &m, err);
+        free(relay_stop(c, &m));
+        /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
+        r = job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err);
+        return r < 0 ? r : migration_forget(c, &m, err);
+}
+
+int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
+{
+        AUTO(migrations_deinit) Migrations all = { 0 };
+        int r = migrations_load(job_get_core(j), &all, err);
+
+        VEC_EACH (m, &all)
+                if (r >= 0 && str_eq(m->name, name))
+                        r = abandon(j, m->id, err);
+        return r;
+}
+
+/* --- the duties */
+
+/* The source is asked without the lock, or its word would have to wait while the guest is paused. */
+static int work_on(Job *j, void *id, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(migration_deinit) Migration m = { 0 };
+        Core *c = job_get_core(j);
+        int r = migration_load(c, id, &m, err);
+        enum migration_state seen = m.state;
+        bool is_over = r >= 0 && job_receive_is_over(j, &m);
+
+        if (r >= 0)
+                r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
+        if (r < 0)
+                return r == -ENOENT ? 0 : r == -EBUSY ? DUTY_E_AGAIN : r;
+        if (migration_is_outgoing(&m))
+                return job_send_continue(j, &m, err);
+        return is_over && m.state == seen ? job_receive_end(j, &m, err) : job_receive_continue(j, &m, err);
+}
+
+static const Duty journal_duty = {
+        .name = "migration",
+        .run = work_on,
+        .free_data = free,
+        .retry_first_usec = PAUSE_USEC,
+        .retry_max_usec = PAUSE_USEC,
+        .failure = "can't finish the migration %s yet",
+};
+
+void migration_watch(Core *c, const char *id)
+{
+        char *copy = duty_has(c, &journal_duty, id) ? NULL : strdup(id);
+
+        if (copy && duty_add(c, &journal_duty, id, copy) == -ENOMEM)
+                duty_want(c, &migration_duty, PAUSE_USEC);
+}
+
+static int watch_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        int r = record_list_names(&job_get_core(j)->paths, RECORD_MIGRATION, &ids, err);
+
+        (void) data;
+        for (size_t i = 0; i < ids.n; i++)
+                migration_watch(job_get_core(j), ids.items[i]);
+        return r;
+}
+
+const Duty migration_duty = {
+        .name = "recover",
+        .id = "guests",
+        .wake_on = DUTY_ON_READY,
+        .run = watch_all,
+        .retry_first_usec = PAUSE_USEC,
+        .retry_max_usec = 60 * PAUSE_USEC,
+        .failure = "can't read the journals of migrations",
+};

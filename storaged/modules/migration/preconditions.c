@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/migration/preconditions.h"
+
+#include "cluster/membership.h"
+#include "core/config/config.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/migration/parts.h"
+#include "modules/migration/rules.h"
+#include "wire/json-rows.h"
+
+typedef struct Question {
+        char *guest;
+        char target[NODE_NAME_MAX]; /* or empty */
+        bool with_local_disks;
+} Question;
+
+static void question_free(void *data)
+{
+        Question *q = data;
+
+        if (q)
+                free(q->guest);
+        free(q);
+}
+
+static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
+{
+        json_object *rows = json_ensure(answer, "local_disks", json_object_new_array);
+
+        GUEST_EACH_NEED (drive, g) {
+                const StorageConfig *s = migration_find_storage(c, drive->volid);
+                json_object *row;
+
+                if (!need_is_drive(drive) || (s ? s->is_shared : drive->is_everywhere))
+                        continue;
+                row = json_push_object(rows);
+                if (json_add_string(row, "volid", drive->volid ?: drive->path) < 0 ||
+                    json_add_string(row, "drivename", drive->slot) < 0 || json_add_uint(row, "size", drive->size) < 0 ||
+                    json_add_bool01(row, "cdrom", drive->is_cdrom) < 0 || json_add_bool01(row, "is_unused", false) < 0)
+                        return -ENOMEM;
+        }
+        return rows ? 0 : -ENOMEM;
+}
+
+static int add_local_resources(Job *j, const Guest *g, json_object *answer, struct storaged_error *err)
+{
+        json_object *names = json_ensure(answer, "local_resources", json_object_new_array);
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = g->owner == GUEST_LIBVIRT ? job_domain_read(j, g->name, &d, err) : 0;
+        size_t n = migration_count_host_devices(d.xml ?: "");
+
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                char name[32];
+
+                (void) snprintf(name, sizeof(name), "hostdev%zu", i);
+                r = json_push(names, json_object_new_string(name)) < 0 ? error_oom(err) : 0;
+        }
+        return names ? r : error_oom(err);
+}
+
+static int add_obstacles(const Core *c, const Guest *g, const char *node, json_object *o)
+{
+        json_object *ids = json_ensure(o, "unavailable_storages", json_object_new_array);
+        AUTO(strlist_deinit) StrList seen = STRLIST_INIT;
+
+        GUEST_EACH_NEED (drive, g) {
+                const StorageConfig *s = need_is_drive(drive) ? migration_find_storage(c, drive->volid) : NULL;
+
+                if (s && !storage_config_is_enabled_on(s, node) && !strlist_has(&seen, s->id) &&
+                    (strlist_adds(&seen, s->id) < 0 || json_push(ids, json_object_new_string(s->id)) < 0))
+                        return -ENOMEM;
+        }
+        return ids ? 0 : -ENOMEM;
+}
+
+static int add_node(Job *j, const Question *q, const Guest *g, const char *node, json_object *answer)
+{
+        const MigrationRequest request = { .target = node, .is_online = true, .with_local_disks = q->with_local_disks };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(migration_deinit) Migration m = { 0 };
+        json_object *o;
+
+        if (job_migration_check_guest(j, g, &request, &m, &why) >= 0)
+                return json_push(json_get(answer, "allowed_nodes"), json_object_new_string(node));
+        o = json_ensure(json_get(answer, "not_allowed_nodes"), node, json_object_new_object);
+        return json_add_string(o, "reason", why.text) ?: add_obstacles(job_get_core(j), g, node, o);
+}
+
+static int list_targets(const Core *c, const Question *q, StrList *ret, struct storaged_error *err)
+{
+        size_t n;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (!str_eq(members[i].name, c->node) && (!q->target[0] || str_eq(members[i].name, q->target)) &&
+                    strlist_adds(ret, members[i].name) < 0)
+                        return error_oom(err);
+        return q->target[0] && ret->n == 0 ? migration_check_target(c, q->target, err) : 0;
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO_JSON *answer = json_object_new_object();
+        const Question *q = data;
+        const Guest *g = NULL;
+        int r;
+
+        if (!q || !q->guest)
+                return error_oom(err);
+        r = list_targets(job_get_core(j), q, &nodes, err)
+                    ?: job_migration_find(j, q->guest, &guests, &g, err) ?: add_local_resources(j, g, answer, err);
+        if (r < 0)
+                return r;
+        if (json_add_bool01(answer, "running", g->is_running) < 0 || add_local_disks(job_get_core(j), g, answer) < 0 ||
+            !json_ensure(answer, "allowed_nodes", json_object_new_array) ||
+            !json_ensure(answer, "not_allowed_nodes", json_object_new_object) ||
+            !json_ensure(answer, "mapped-resources", json_object_new_array) ||
+            !json_ensure(answer, "mapped-resource-info", json_object_new_object) ||
+            json_add_bool01(answer, "has-dbus-vmstate", false) < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < nodes.n; i++)
+                if (add_node(j, q, g, nodes.items[i], answer) < 0)
+                        return error_oom(err);
+        *ret = TAKE(answer);
+        return job_check_stop(j, err);
+}
+
+void preconditions_get(Core *c, const char *guest, const char *target, bool with_local_disks, reply_fn fn,
+                       void *userdata)
+{
+        Question *q = calloc(1, sizeof(*q));
+        const JobSpec spec = {
+                .name = "migrate-check", .id = guest, .run = run, .data = q, .free_data = question_free
+        };
+
+        if (q) { /* run() reports a failure */
+                q->guest = strdup(guest);
+                q->with_local_disks = with_local_disks;
+                (void) snprintf(q->target, sizeof(q->target), "%s", target ?: "");
+        }
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,420 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The target of a migration. Its copy arrives paused. Killing that copy is always safe; resuming it is safe only on the
+ * source's word, and never on the assumption that a silent source is down.
+ */
+#include "modules/migration/receive.h"
+
+#include <ifaddrs.h>
+#include <netdb.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/nodes/node-call.h"
+#include "core/nodes/nodes.h"
+#include "core/volume/state.h"
+#include "modules/migration/local-disks.h"
+#include "modules/migration/parts.h"
+#include "modules/migration/relay.h"
+#include "modules/migration/rules.h"
+#include "modules/migration/snapshots.h"
+#include "wire/domain-xml.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define LOCK_USEC (60 * USEC_PER_SEC)
+
+enum { RECEIVE_E_REFUSED = 1 };
+enum receive_op { OP_CHECK, OP_PREPARE, OP_RESUME, OP_END };
+const char *const receive_ops[] = { "check", "prepare", "resume", "end", NULL };
+
+typedef struct Receiver {
+        enum receive_op op;
+        Migration told; /* the source's journal */
+        json_object *args;
+} Receiver;
+
+/* --- before the memory comes */
+
+static int list_addresses(StrList *ret)
+{
+        struct ifaddrs *all = NULL;
+        int r = getifaddrs(&all) < 0 ? -errno : 0;
+
+        for (const struct ifaddrs *i = all; r >= 0 && i; i = i->ifa_next) {
+                char text[NI_MAXHOST];
+
+                if (i->ifa_addr && (i->ifa_addr->sa_family == AF_INET || i->ifa_addr->sa_family == AF_INET6) &&
+                    getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
+                                NI_NUMERICHOST) == 0)
+                        r = strlist_adds(ret, text);
+        }
+        if (all)
+                freeifaddrs(all);
+        return r;
+}
+
+static int add_address(const Core *c, const char *network, json_object *answer, struct storaged_error *err)
+{
+        const Member *self = membership_find(c->members, c->node);
+        AUTO(strlist_deinit) StrList all = STRLIST_INIT;
+        const char *address = self ? self->ip : "";
+        int r = network ? list_addresses(&all) : 0;
+
+        if (r < 0)
+                return error_set(err, r, "can't list its addresses: %s", strerror(-r));
+        r = network ? migration_choose_address(&all, network, &address, err) : 0;
+        if (r >= 0 && !address[0])
+                return error_set(err, -EADDRNOTAVAIL, "its address is not known: name a migration network");
+        return r < 0 ? r : json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
+}
+
+/* *ret: {"uid", "gid", "address"?, "warnings"?, "takes-disks"}. A source of 0.4.0 insists on the last one. */
+static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        int r = migration_check_alone(c, v->told.name, &why);
+
+        if (r >= 0)
+                r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why)
+                            ?: job_local_disks_check(j, &v->told, &why);
+        if (r >= 0 && json_add_bool01(*ret, "takes-disks", true) < 0)
+                return error_oom(err);
+        if (r >= 0 && v->told.is_online)
+                r = add_address(c, json_get_string(v->args, "network"), *ret, &why);
+        return r < 0 ? error_set(err, r, "node %s: %s", c->node, why.text) : 0;
+}
+
+static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = check(j, v, ret, err);
+
+        if (r < 0)
+                return r;
+        r = job_local_disks_compare(j, &v->told, json_ensure(*ret, "warnings", json_object_new_array), &why);
+        if (r < 0)
+                return error_set(err, r, "node %s: %s", job_get_core(j)->node, why.text);
+        return 0;
+}
+
+static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Migration *m = &v->told;
+        const char *cert;
+        unsigned port;
+        int r = check(j, v, ret, err) ?: migration_check_alone(c, m->name, err)
+                        ?: migration_enter(c, m, MIGRATION_WAITING, err);
+
+        if (r < 0)
+                return r;
+        migration_watch(c, m->id);
+        r = job_local_disks_allocate(j, m, err);
+        if (r >= 0 && json_add_new(*ret, "disks", local_disks_describe(m)) < 0)
+                return error_oom(err);
+        /* If libvirt can't store the first definition of a guest that runs, it forgets the guest, and may start it
+         * again. */
+        if (r >= 0 && m->is_online && !m->is_transient)
+                r = job_domain_define(j, m->xml ?: "", err) ?: job_local_disks_grant(j, m, err);
+        for (size_t i = 0; r >= 0 && i < m->volumes.n; i++)
+                r = job_migration_on_volume(j, m->volumes.items[i], true, err);
+        if (r < 0 || !m->is_online)
+                return r;
+        r = job_relay_start(j, m,
+                            &(RelaySpec) { .peer = json_get_string(v->args, "cert"),
+                                           .address = json_get_string(*ret, "address"),
+                                           .uid = (unsigned) json_get_uint(*ret, "uid", 0),
+                                           .gid = (unsigned) json_get_uint(*ret, "gid", 0) },
+                            &port, err)
+                    ?: relay_get_certificate(c, &cert, err);
+        if (r < 0)
+                return r;
+        return json_add_uint(*ret, "port", port) < 0 || json_add_string(*ret, "cert", cert) < 0 ? error_oom(err) : 0;
+}
+
+/* --- giving up */
+
+/* The source aborts the tickets. */
+static int discard(Job *j, const Migration *m, struct storaged_error *err)
+{
+        AUTO(freep) char *relay_error = relay_stop(job_get_core(j), m);
+        int r = 0;
+
+        if (relay_error)
+                log_warning("guest %s: the relay of its migration: %s", m->name, relay_error);
+        if (m->is_online)
+                r = job_domain_do(j, m->name, DOMAIN_KILL, err);
+        if (r >= 0 && (m->is_online || m->state == MIGRATION_RESUMING))
+                r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
+        r = r < 0 ? r : migration_forget(job_get_core(j), m, err);
+        if (r >= 0 && m->state == MIGRATION_WAITING)
+                job_local_disks_free(j, m);
+        VEC_EACH (d, &m->disks)
+                if (r >= 0 && m->state == MIGRATION_RESUMING)
+                        log_warning("guest %s: '%s' is kept, because the guest may have run on it", m->name, d->to);
+        return r;
+}
+
+int job_receive_end(Job *j, Migration *m, struct storaged_error *err)
+{
+        if (m->state <= MIGRATION_RESUMING)
+                return discard(j, m, err);
+        free(relay_stop(job_get_core(j), m));
+        return m->state == MIGRATION_TAKEN ? migration_forget(job_get_core(j), m, err) : 0;
+}
+
+/* --- taking the guest over */
+
+/* The disks must not have changed hands since the source stopped its copy. */
+static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
+{
+        for (size_t i = 0; i < m->volumes.n; i++) {
+                AUTO(freep) VolumeRecords *v = NULL;
+                int r = job_read_records(j, m->volumes.items[i], &v, err);
+
+                if (r < 0)
+                        return r;
+                if (!volume_is_held_by(v, m->target) || v->ticket.state == TICKET_ABORTING)
+                        return error_set(err, -EPERM, "the migration of volume '%s' was aborted", v->volid);
+        }
+        return 0;
+}
+
+/* The guest is paused, and the source's copy is gone. -EPERM: it must never be resumed. Other errors are retried. */
+static int before_resume(Job *j, const Migration *m, struct storaged_error *err)
+{
+        return check_disks(j, m, err) ?: migration_get_manager()->admit(j, m->name, err);
+}
+
+/* The guest runs as well without its checkpoints, so a libvirt that refuses them does not fail the migration. */
+static void set_checkpoints(Job *j, const Migration *m)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *args = NULL;
+
+        if (!m->checkpoints)
+                return;
+        args = json_with(json_object_new_object(), "checkpoints", json_object_get(m->checkpoints));
+        if (job_domain_call(j, "domain-set-checkpoints", m->name, args, NULL, &why) < 0)
+                log_warning("%s; its next backup has to be a full one", why.text);
+}
+
+/* It brings the edits from the time of the copy. But a guest that runs here may have got a snapshot since. */
+static int update_definition(Job *j, const Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO(freep) char *status = NULL;
+        int r = m->is_online ? job_domain_read(j, m->name, &d, err) : 0;
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        r = d.is_persistent ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
+        if (r > 0 &&
+            (status = domain_read_file(job_get_core(j), "run", m->name))) /* the source's may be the newer one */
+                r = domain_xml_has_switched(m->xml, status);
+        if (r > 0)
+                log_warning("guest %s keeps its definition here, whose disks differ from those on node %s", m->name,
+                            m->source);
+        return r < 0 ? error_oom(err) : r > 0 ? 0 : job_domain_define(j, m->xml ?: "", err);
+}
+
+static int define(Job *j, const Migration *m, struct storaged_error *err)
+{
+        enum domain_action autostart = m->has_autostart ? DOMAIN_AUTOSTART_ON : DOMAIN_AUTOSTART_OFF;
+        int r = m->is_transient ? 0 : update_definition(j, m, err) ?: job_domain_do(j, m->name, autostart, err);
+
+        if (r < 0)
+                return r;
+        set_checkpoints(j, m);
+        return job_migration_attach_snapshots(j, m, err);
+}
+
+/* It may have run. Then only this node has its local disks' latest writes, or knows of its new snapshot. */
+static int take_ended(Job *j, const Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_read(j, m->name, &d, err);
+
+        if (r < 0 && r != -ESRCH)
+                return r;
+        r = d.xml ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
+        if (r < 0)
+                return error_oom(err);
+        return r > 0 || m->disks.n > 0 ? before_resume(j, m, err)
+                                       : error_set(err, -EPERM, "its copy on node %s has ended", m->target);
+}
+
+static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_get(j, m->name, &d, err);
+
+        if (r == -ESRCH || (r >= 0 && !d.is_active))
+                return take_ended(j, m, err);
+        if (r < 0 || d.is_running)
+                return r;
+        r = before_resume(j, m, err);
+        return r < 0 || !m->was_running ? r : job_migration_resume(j, m, err);
+}
+
+/* RECEIVE_E_REFUSED with `err`: the journal is gone, and so is the copy. */
+static int resume(Job *j, Migration *m, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = m->is_online ? resume_copy(j, m, err) : define(j, m, err);
+
+        if (r >= 0)
+                return migration_enter(job_get_core(j), m, MIGRATION_COMMITTING, err);
+        if (r != (m->is_online ? -EPERM : -EIO))
+                return r;
+        r = discard(j, m, &why);
+        return r < 0 ? error_set(err, r, "%s", why.text) : RECEIVE_E_REFUSED;
+}
+
+/* The guest runs meanwhile, so a slow storage does not lengthen its pause. */
+static int commit(Job *j, Migration *m, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int defined = m->is_online ? define(j, m, &why) : 0, r = job_migration_decide(j, m, MIGRATE_COMMIT, err);
+
+        if (r >= 0 && defined < 0)
+                return error_set(err, defined, "%s", why.text);
+        return r < 0 ? r : migration_enter(job_get_core(j), m, MIGRATION_SETTLING, err);
+}
+
+static int take_over(Job *j, Migration *m, struct storaged_error *err)
+{
+        int r = m->state == MIGRATION_RESUMING ? resume(j, m, err) : 0;
+
+        if (r == 0 && m->state == MIGRATION_COMMITTING)
+                r = commit(j, m, err);
+        if (r == 0 && m->state == MIGRATION_SETTLING)
+                r = job_migration_revive(j, m, NULL, err) ?: migration_enter(job_get_core(j), m, MIGRATION_TAKEN, err);
+        return r;
+}
+
+static int take_word(Job *j, Receiver *v, json_object *answer, struct storaged_error *err)
+{
+        AUTO(migration_deinit) Migration m = { 0 };
+        Core *c = job_get_core(j);
+        int r = migration_load(c, v->told.id, &m, err);
+
+        if (r == -ENOENT)
+                return json_add_string(answer, "refused", "the target has given it up") < 0 ? error_oom(err) : 0;
+        if (r >= 0 && m.state == MIGRATION_WAITING) {
+                m.has_autostart = v->told.has_autostart;
+                /* A disk may have been taken out of the definition meanwhile. */
+                r = str_set(&m.xml, v->told.xml) < 0 || local_disks_rewrite(&m, err) == -ENOMEM
+                            ? error_oom(err)
+                            : migration_enter(c, &m, MIGRATION_RESUMING, err);
+        }
+        if (r >= 0)
+                r = take_over(j, &m, err);
+        if (r == RECEIVE_E_REFUSED)
+                r = json_add_string(answer, "refused", err->text);
+        else if (m.state > MIGRATION_RESUMING) /* the duty does what is left */
+                r = json_add_string(answer, "unfinished", r < 0 ? err->text : NULL)
+                            ?: json_add_bool01(answer, "taken", true);
+        else
+                return r;
+        (void) fault_point("migration.answer");
+        return r < 0 ? error_oom(err) : 0;
+}
+
+/* --- without a call */
+
+/* Whether the source still needs our part. If it is silent, it may. */
+static bool is_awaited(Job *j, const Migration *m)
+{
+        const NodeCall call = {
+                .node = m->source, .method = "GET", .path = { "guests", "migrations" }, .row_key = "id"
+        };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        AUTO_JSON *rows = NULL;
+        const char *state;
+
+        if (migration_has_lost_peer(c, m))
+                return false;
+        if (job_node_call(j, &call, &rows, &why) < 0)
+                return m->state == MIGRATION_TAKEN || node_check_gone(c, m->source, &why) != NODE_E_GONE;
+        state = json_get_string(json_find_row(rows, "id", m->id), "state");
+        return str_eq(state, "sending") || str_eq(state, "handing");
+}
+
+int job_receive_continue(Job *j, Migration *m, struct storaged_error *err)
+{
+        int r = take_over(j, m, err);
+
+        if (r == RECEIVE_E_REFUSED)
+                log_error("guest %s: can't take it over from node %s: %s", m->name, m->source, err->text);
+        return r < 0 ? r : r == RECEIVE_E_REFUSED ? 0 : DUTY_E_AGAIN;
+}
+
+bool job_receive_is_over(Job *j, const Migration *m)
+{
+        return (m->state == MIGRATION_WAITING || m->state == MIGRATION_TAKEN) && !is_awaited(j, m);
+}
+
+/* --- the calls */
+
+static int receive_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(migration_deinit) Migration m = { 0 };
+        Receiver *v = data;
+        int r;
+
+        if (v->op == OP_CHECK)
+                return check_with_media(j, v, ret, err);
+        r = job_migration_lock(j, v->told.id, LOCK_USEC, &lock, err);
+        if (r < 0 || v->op == OP_PREPARE)
+                return r < 0 ? r : prepare(j, v, ret, err);
+        *ret = json_object_new_object();
+        if (v->op == OP_RESUME)
+                return take_word(j, v, *ret, err);
+        r = migration_load(job_get_core(j), v->told.id, &m, err);
+        return r == -ENOENT ? 0 : r < 0 ? r : job_receive_end(j, &m, err);
+}
+
+static void receiver_free(void *data)
+{
+        Receiver *v = data;
+
+        if (v) {
+                migration_deinit(&v->told);
+                json_object_put(v->args);
+        }
+        free(v);
+}
+
+void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Receiver *v = calloc(1, sizeof(*v));
+        AUTO_JSON *journal = NULL;
+
+        if (!v)
+                (void) error_oom(&err);
+        else if (json_parse(migration, strlen(migration), &journal) < 0 ||
+                 migration_from_json(journal, &v->told, NULL) < 0 || !str_eq(v->told.target, c->node) ||
+                 (args && json_parse(args, strlen(args), &v->args) < 0))
+                (void) error_set_param(&err, -EINVAL, "migration", "this is no migration to node %s", c->node);
+        if (err.code < 0) {
+                receiver_free(v);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        while (!str_eq(receive_ops[v->op], op))
+                v->op++;
+        job_begin(c,
+                  &(JobSpec) { .name = "receive",
+                               .id = v->told.name,
+                               .run = receive_run,
+                               .data = v,
+                               .free_data = receiver_free },
+                  fn, userdata);
+}

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/migration/relay.h"
+
+#include <ftw.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/macro.h"
+#include "core/job/helper.h"
+#include "core/nodes/links.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/migration/rules.h"
+#include "wire/json.h"
+
+#define START_USEC (30 * USEC_PER_SEC)
+#define ERROR_MAX 1024
+
+char *relay_get_path(const Core *c, const Migration *m, const char *file)
+{
+        char *path = NULL;
+
+        return str_printf(&path, "%s" RELAY_DIRECTORY "/%s%s", c->paths.root, m->id, file) < 0 ? NULL : path;
+}
+
+int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err)
+{
+        *ret = links_get_certs(c->links).cert;
+        return *ret ? 0 : error_set(err, -EAGAIN, "node %s has no certificate yet: try again", c->node);
+}
+
+/* QEMU's user may reach its own socket, and nothing else. */
+static int make_directory(const Core *c, const Migration *m, const RelaySpec *spec)
+{
+        AUTO(freep) char *top = relay_get_path(c, m, "/.."), *own = relay_get_path(c, m, "");
+        AUTO(freep) char *qemu = relay_get_path(c, m, "/qemu"), *running = relay_get_path(c, m, "/running");
+        int r = top && own && qemu && running ? fs_mkdir_p(qemu, 0700) : -ENOMEM;
+
+        if (r >= 0 &&
+            (chmod(top, 0711) < 0 || chmod(own, 0711) < 0 || (spec->uid != 0 && chown(qemu, spec->uid, spec->gid) < 0)))
+                r = -errno;
+        return r < 0 ? r : fs_write_atomic(running, m->uuid, strlen(m->uuid), 0600);
+}
+
+static int add_libvirt_socket(const Core *c, json_object *args)
+{
+        AUTO(freep) char *modular = NULL, *whole = NULL;
+
+        if (str_printf(&modular, "%s/run/libvirt/virtqemud-sock", c->paths.root) < 0 ||
+            str_printf(&whole, "%s/run/libvirt/libvirt-sock", c->paths.root) < 0)
+                return -ENOMEM;
+        return json_add_string(args, "libvirt", fs_exists(modular) > 0 ? modular : whole);
+}
+
+static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_object *args)
+{
+        AUTO(freep) char *directory = relay_get_path(c, m, "");
+        const LinkCerts own = links_get_certs(c->links);
+        char memory[MIGRATION_SOCKET_SIZE], disks[MIGRATION_SOCKET_SIZE];
+
+        migration_name_socket(m->name, "memory", memory);
+        migration_name_socket(m->name, "disks", disks);
+        if (!directory || json_add_string(args, "disks", m->disks.n > 0 ? disks : NULL) < 0 ||
+            json_add_string(args, "memory", memory) < 0 || json_add_string(args, "directory", directory) < 0 ||
+            json_add_string(args, "id", m->id) < 0 || json_add_string(args, "uuid", m->uuid) < 0 ||
+            json_add_string(args, "address", spec->address) < 0 || json_add_uint(args, "port", spec->port) < 0 ||
+            json_add_string(args, "cert", own.cert) < 0 || json_add_string(args, "key", own.key) < 0 ||
+            json_add_string(args, "peer", spec->peer) < 0 || json_add_bool01(args, "installed", !c->paths.root[0]) < 0)
+                return -ENOMEM;
+        return migration_is_outgoing(m) ? 0 : add_libvirt_socket(c, args);
+}
+
+/* The source's QEMU connects to the socket for its disks by itself. */
+static int admit_qemu(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        char name[1 + MIGRATION_SOCKET_SIZE] = "/", process[32];
+        AUTO(freep) char *qemu = relay_get_path(c, m, "/qemu"), *socket = NULL;
+        struct stat st;
+        pid_t pid = 0;
+
+        migration_name_socket(m->name, "disks", name + 1);
+        socket = relay_get_path(c, m, name);
+        if (!qemu || !socket)
+                return error_oom(err);
+        if (domain_read_pid(c, m->name, &pid, err) < 0)
+                return err->code;
+        (void) snprintf(process, sizeof(process), "/proc/%d", pid);
+        if (stat(process, &st) < 0 || chown(socket, st.st_uid, st.st_gid) < 0 || chmod(qemu, 0711) < 0)
+                return error_set(err, -errno, "can't start storaged-relay: %s", strerror(errno));
+        return 0;
+}
+
+int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned *ret_port, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO(freep) char *program = core_locate_file(c, "storaged-relay");
+        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
+        const HelperCall call = { .label = "storaged-relay",
+                                  .step = "starting the relay",
+                                  .op = "relay",
+                                  .args = args,
+                                  .timeout_usec = START_USEC,
+                                  .needs_new_process = true };
+        int r = make_directory(c, m, spec);
+        /* storaged's own pool would count the relay among the workers of storages. */
+        AUTO(helper_deinit) Helper helper = { 0 };
+
+        if (r >= 0)
+                r = program ? make_args(c, m, spec, args) : -ENOMEM;
+        if (r >= 0)
+                r = helper_init(&helper, c->event, program, &(WorkerLimits) { 1, 1 }, 0);
+        if (r < 0)
+                return error_set(err, r, "can't start storaged-relay: %s", strerror(-r));
+        r = job_helper_call(j, &helper, &call, &answer, err);
+        if (r >= 0 && ret_port)
+                *ret_port = (unsigned) json_get_uint(answer, "port", 0);
+        return r >= 0 && m->disks.n > 0 && migration_is_outgoing(m) ? admit_qemu(c, m, err) : r;
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *where)
+{
+        (void) st, (void) type, (void) where;
+        (void) remove(path); /* what remains is gone after the next boot */
+        return 0;
+}
+
+char *relay_stop(const Core *c, const Migration *m)
+{
+        AUTO(freep) char *directory = relay_get_path(c, m, ""), *file = relay_get_path(c, m, "/error");
+        char *error = NULL;
+
+        if (file)
+                (void) fs_read_file(file, ERROR_MAX, &error, NULL);
+        if (directory)
+                (void) nftw(directory, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
+        return error;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The decisions of a migration. Pure. */
+#include "modules/guest/domain/domain.h"
+#include "modules/migration/migration.h"
+
+/* What the source knows about an online migration. */
+typedef struct SourceFacts {
+        bool has_succeeded; /* by libvirt's call, or by its files */
+        bool is_migrating;
+        bool is_active;
+        enum domain_end end;
+} SourceFacts;
+
+enum source_verdict { VERDICT_WAIT, VERDICT_HAND_OVER, VERDICT_ABORT };
+
+enum source_verdict migration_judge(const SourceFacts *f);
+/* Whether a guest that ran before its migration is started afresh, now that it is not active. */
+bool migration_restarts(enum domain_end end);
+
+/* How many devices of its node a definition, as libvirt prints it, passes through. */
+size_t migration_count_host_devices(const char *xml);
+
+/* With RELAY_DIRECTORY and the id, it fits into the address of a socket. */
+#define MIGRATION_SOCKET_SIZE 68
+
+/* The socket for the guest's "memory" or "disks", in the relay's directory. */
+void migration_name_socket(const char *guest, const char *use, char ret[static MIGRATION_SOCKET_SIZE]);
+
+typedef struct MigrationRoute {
+        bool is_secure;
+        const char *network; /* borrowed; NULL: that of the cluster */
+} MigrationRoute;
+
+/* `options` is datacenter.cfg. -EINVAL. */
+int migration_choose_route(const MigrationRequest *request, json_object *options, MigrationRoute *ret,
+                           struct storaged_error *err);
+/* The only one of a node's addresses that is in the network; borrowed. -EADDRNOTAVAIL. */
+int migration_choose_address(const StrList *addresses, const char *network, const char **ret,
+                             struct storaged_error *err);

@@ -1,0 +1,539 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The source of a migration. begin() sets it going; from then on advance() derives each step from the journal and from
+ * libvirt, in the same way for the task and for the duty that takes over after a crash.
+ */
+#include <inttypes.h>
+
+#include "base/log.h"
+#include "core/config/options.h"
+#include "core/storage/limit.h"
+#include "modules/guest/agent.h"
+#include "modules/migration/local-disks.h"
+#include "modules/migration/parts.h"
+#include "modules/migration/relay.h"
+#include "modules/migration/rules.h"
+#include "modules/migration/snapshots.h"
+#include "modules/migration/traces.h"
+#include "wire/json-rows.h"
+
+#define PATIENCE_USEC (20 * USEC_PER_SEC) /* of the task, with a node or a libvirtd that does not answer */
+#define PAUSE_USEC (200 * USEC_PER_MSEC)
+#define STALL_USEC (60 * USEC_PER_SEC)
+#define CANCEL_USEC (5 * USEC_PER_SEC)
+#define LOG_USEC (5 * USEC_PER_SEC)
+#define LOCK_USEC USEC_PER_SEC
+
+typedef struct Sender {
+        Migration *m;
+        const MigrationRequest *request; /* NULL after a crash */
+        QmpHold hold;                    /* the process that has called libvirt */
+        LocalHolds local_holds;
+        Limit *limit;
+        sd_event_source *traces, *timer; /* of watch_traces() */
+        uint64_t rate;                   /* that libvirt has */
+        uint64_t logged_usec;
+        uint64_t stalled_usec; /* since when the guest is paused, or the migration cancelled */
+        bool is_cancelled, is_looking;
+        enum source_verdict verdict;  /* of the last look */
+        struct storaged_error unseen; /* why that has failed */
+        enum migration_outcome outcome;
+        struct storaged_error failure; /* why it is aborted: the first reason */
+        char *unfinished;              /* why the target has not completed its part */
+} Sender;
+
+static void sender_deinit(Sender *s)
+{
+        qmp_hold_deinit(&s->hold);
+        local_holds_deinit(&s->local_holds);
+        free(s->unfinished);
+        (void) sd_event_source_disable_unref(s->traces);
+        s->limit = limit_free(s->limit);
+}
+
+static void note_failure(Sender *s, int code, const char *text)
+{
+        if (s->failure.code == 0)
+                (void) error_set(&s->failure, code, "%s", text);
+}
+
+/* `args` (borrowed) and `ret` may be NULL. */
+static int ask_libvirt(Job *j, Sender *s, const char *op, json_object *args, json_object **ret,
+                       struct storaged_error *err)
+{
+        AUTO_JSON *all = args ? json_object_get(args) : json_object_new_object();
+
+        if (json_add_string(all, "name", s->m->name) < 0 || json_add_uint(all, "rate", s->rate) < 0)
+                return error_oom(err);
+        return job_agent_held(j, &s->hold, AGENT_LIBVIRT, op, NULL, all, ret, err);
+}
+
+/* --- the beginning */
+
+/* The storages' own limits are for copies of disks, so only that of datacenter.cfg and the request count. */
+static int begin_limit(Job *j, Sender *s, const MigrationRequest *request, struct storaged_error *err)
+{
+        const LimitSpec spec = { .operation = "migration",
+                                 .user = request->user,
+                                 .requested = request->has_bwlimit ? (int64_t) request->bwlimit_kib : LIMIT_UNSET };
+        int r = job_limit(j, &spec, &s->limit, err);
+
+        s->rate = r < 0 ? 0 : limit_get_rate(s->limit);
+        if (s->rate > 0)
+                job_log(j, "limited to %" PRIu64 " MiB/s", s->rate >> 20 ?: 1);
+        return r;
+}
+
+static int add_uris(const Migration *m, const char *address, bool is_secure, json_object *args)
+{
+        AUTO(freep) char *uri = NULL, *memory = NULL, *disks = NULL;
+        int r = str_printf(&uri, "qemu+unix:///system?socket=" RELAY_DIRECTORY "/%s/libvirt", m->id);
+        char name[MIGRATION_SOCKET_SIZE];
+
+        migration_name_socket(m->name, "disks", name);
+        r = r ?: str_printf(&disks, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name) ?: json_add_string(args, "disks-uri", disks);
+        migration_name_socket(m->name, "memory", name);
+        if (r >= 0)
+                r = is_secure ? str_printf(&memory, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name)
+                              : str_printf(&memory, strchr(address, ':') ? "tcp://[%s]" : "tcp://%s", address);
+        if (r < 0 || json_add_string(args, "uri", uri) < 0 || json_add_string(args, "memory", memory) < 0)
+                return -ENOMEM;
+        return json_add_string(args, "listen", is_secure ? NULL : address);
+}
+
+static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, struct storaged_error *err)
+{
+        const RelaySpec spec = { .peer = json_get_string(far, "cert"),
+                                 .address = json_get_string(far, "address") ?: "",
+                                 .port = (unsigned) json_get_uint(far, "port", 0) };
+        AUTO_JSON *args = json_object_new_object();
+        int r = add_uris(s->m, spec.address, is_secure, args) < 0 ? error_oom(err) : 0;
+
+        if (r >= 0)
+                r = job_relay_start(j, s->m, &spec, NULL, err);
+        if (r < 0)
+                return r;
+        if (s->m->disks.n > 0 && json_copy_members(args, far, (const char *const[]) { "disks", "libvirt", NULL }) < 0)
+                return error_oom(err);
+        job_reach(j, "copy");
+        VEC_EACH (d, &s->m->disks)
+                job_log(j, "copying '%s', encrypted: up to %" PRIu64 " MiB, as preallocated clusters count, too",
+                        d->from, d->size >> 20);
+        job_log(j, "copying its memory to %s, %s", spec.address, is_secure ? "encrypted" : "not encrypted");
+        return ask_libvirt(j, s, "migrate-begin", args, NULL, err);
+}
+
+/* A stopped guest has leases only if its volumes were activated by hand. The journal now keeps it from starting. */
+static int release_stopped(Job *j, const Migration *m, const StrList *volumes, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        int r = job_domain_get(j, m->name, &d, err);
+
+        if (r >= 0 && d.is_active)
+                return error_set(err, -EBUSY, "it has just been started");
+        for (size_t i = 0; r >= 0 && i < volumes->n; i++)
+                r = job_migration_on_volume(j, volumes->items[i], false, err);
+        return r;
+}
+
+static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, struct storaged_error *err)
+{
+        AUTO_JSON *far = NULL;
+        Migration *m = s->m;
+        int r = m->is_transient ? job_domain_define(j, m->xml, err) : 0;
+
+        job_reach(j, "prepare");
+        if (r >= 0)
+                r = m->is_online ? job_migration_decide(j, m, MIGRATE_PREPARE, err) : release_stopped(j, m, idle, err);
+        if (r >= 0)
+                r = job_migration_ask(j, m, "prepare", args, &far, err);
+        if (r >= 0)
+                r = job_migration_detach_snapshots(j, m, err);
+        if (r < 0)
+                return r;
+        return m->is_online ? send_memory(j, s, far, json_get_bool(args, "secure", true), err)
+                            : job_check_stop(j, err) ?: migration_enter(job_get_core(j), m, MIGRATION_HANDING, err);
+}
+
+/* Fills `args` with what the target needs to know, and asks it whether the guest fits. */
+static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_object *args, struct storaged_error *err)
+{
+        AUTO_JSON *options = NULL, *needs = NULL, *job = NULL, *far = NULL;
+        MigrationRoute route;
+        const char *cert;
+        int r = job_read_options(j, &options, err) ?: migration_choose_route(request, options, &route, err);
+
+        if (r >= 0)
+                r = ask_libvirt(j, s, "migrate-look", NULL, &job, err);
+        if (r >= 0 && json_get_bool(job, "migrating", false))
+                return error_set(err, -EBUSY, "libvirt is already migrating it");
+        if (r >= 0)
+                r = ask_libvirt(j, s, "migrate-describe", NULL, &needs, err);
+        if (r >= 0)
+                r = relay_get_certificate(job_get_core(j), &cert, err) ?: job_local_disks_fingerprint(j, s->m, err);
+        if (r < 0)
+                return r;
+        if (json_add(args, "needs", TAKE(needs)) < 0 || json_add_string(args, "cert", cert) < 0 ||
+            json_add_string(args, "network", route.network) < 0 || json_add_bool01(args, "secure", route.is_secure) < 0)
+                return error_oom(err);
+        r = job_migration_ask(j, s->m, "check", args, &far, err);
+        JSON_EACH (warning, json_get(far, "warnings"))
+                job_log(j, "warning: node %s: %s", s->m->target, json_object_get_string(warning));
+        return r;
+}
+
+/* An error means that nothing has changed. What fails later is in s->failure. */
+static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock **ret_lock, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList idle = STRLIST_INIT;
+        AUTO_JSON *args = json_object_new_object();
+        Core *c = job_get_core(j);
+        Migration *m = s->m;
+        int r = job_migration_check(j, request, m, err);
+
+        if (r >= 0 && !m->is_online) {
+                idle = m->volumes;
+                m->volumes = STRLIST_INIT;
+        }
+        if (r >= 0)
+                r = local_disks_hold(c, m, &s->local_holds, err) ?: check_far(j, s, request, args, err);
+        if (r >= 0 && m->is_online)
+                r = begin_limit(j, s, request, err);
+        if (r >= 0)
+                r = job_migration_lock(j, m->id, LOCK_USEC, ret_lock, err);
+        if (r >= 0) /* again, and without a wait until the journal is written */
+                r = migration_check_alone(c, m->name, err) ?: migration_enter(c, m, MIGRATION_SENDING, err);
+        if (r < 0)
+                return r;
+        job_log(j, "migrating guest %s to node %s, %s", m->name, m->target, m->is_online ? "online" : "offline");
+        r = prepare(j, s, args, &idle, &why);
+        if (r < 0)
+                note_failure(s, r, why.text);
+        return 0;
+}
+
+/* --- while libvirt works */
+
+static void steer(Job *j, Sender *s, json_object *news)
+{
+        uint64_t total = json_get_uint(news, "total", 0), remaining = json_get_uint(news, "remaining", 0);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (total > 0 && remaining <= total) {
+                job_progress(j, total - remaining, total);
+                if (now_usec() >= s->logged_usec + LOG_USEC) {
+                        job_log(j, "%" PRIu64 " of %" PRIu64 " MiB are left", remaining >> 20, total >> 20);
+                        s->logged_usec = now_usec();
+                }
+        }
+        if (s->is_cancelled) /* libvirt refuses this before its job has begun, and in the last moment */
+                (void) ask_libvirt(j, s, "migrate-cancel", NULL, NULL, &why);
+        else if (s->limit && limit_get_rate(s->limit) != s->rate) {
+                s->rate = limit_get_rate(s->limit);
+                if (ask_libvirt(j, s, "migrate-limit", NULL, NULL, &why) < 0)
+                        job_log(j, "%s", why.text);
+        }
+}
+
+static int look(Job *j, Sender *s, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        AUTO_JSON *news = NULL;
+        SourceFacts f = { 0 };
+        bool is_calling; /* then the helper has waited */
+        int r = ask_libvirt(j, s, "migrate-look", NULL, &news, err);
+
+        if (r < 0 || s->m->state != MIGRATION_SENDING)
+                return r;
+        if (json_get_string(news, "error"))
+                note_failure(s, -EIO, json_get_string(news, "error"));
+        f.has_succeeded = str_eq(json_get_string(news, "call"), "succeeded");
+        is_calling = str_eq(json_get_string(news, "call"), "running");
+        f.is_migrating = is_calling || json_get_bool(news, "migrating", false);
+        if (json_get_bool(news, "migrating", false))
+                steer(j, s, news);
+        else if (!f.has_succeeded)
+                r = job_domain_get(j, s->m->name, &d, err);
+        if (r < 0 && r != -ESRCH)
+                return r;
+        f.has_succeeded |= traces_show_departure(job_get_core(j), s->m);
+        f.is_active = d.is_active;
+        f.end = d.end;
+        s->verdict = migration_judge(&f);
+        return s->verdict == VERDICT_WAIT && !is_calling ? job_sleep(j, PAUSE_USEC, err) : 0;
+}
+
+static void stop_relay(Job *j, Sender *s)
+{
+        AUTO(freep) char *relay_error = relay_stop(job_get_core(j), s->m);
+
+        if (relay_error && s->failure.code != -ECANCELED)
+                (void) error_set(&s->failure, -EIO, "%s", relay_error);
+}
+
+/*
+ * libvirt waits for the target without a limit, and can't be cancelled meanwhile. Without the relay, it gives up and
+ * resumes the guest.
+ */
+static void end_stall(Job *j, Sender *s)
+{
+        if (!s->is_cancelled && !traces_show_pause(job_get_core(j), s->m)) {
+                s->stalled_usec = 0;
+                return;
+        }
+        s->stalled_usec = s->stalled_usec ?: now_usec();
+        if (now_usec() < s->stalled_usec + (s->is_cancelled ? CANCEL_USEC : STALL_USEC))
+                return;
+        note_failure(s, -ETIMEDOUT, "the guest was paused for a minute, and the target has not taken it");
+        stop_relay(j, s);
+}
+
+static int enter_handing(Job *j, Sender *s, struct storaged_error *err)
+{
+        traces_read_definition(job_get_core(j), s->m);
+        return migration_enter(job_get_core(j), s->m, MIGRATION_HANDING, err);
+}
+
+static int hand_over(Job *j, Sender *s, struct storaged_error *err);
+
+/* Its failure must not cancel watch_traces(). */
+static int watch_libvirt(Job *j, void *sender, struct storaged_error *err)
+{
+        Sender *s = sender;
+
+        (void) err;
+        s->unseen.code = look(j, s, &s->unseen);
+        s->is_looking = false;
+        job_rouse(s->timer);
+        return 0;
+}
+
+/* libvirt answers nobody while it cleans up and runs its hooks. The guest is paused, and must not wait for that. */
+static int watch_traces(Job *j, void *sender, struct storaged_error *err)
+{
+        Sender *s = sender;
+        int r = 0;
+
+        job_undo(j); /* a stopped task waits for libvirt's answer, too */
+        s->traces = s->traces ?: traces_watch(job_get_core(j), &s->timer);
+        while (r >= 0 && !traces_show_departure(job_get_core(j), s->m)) {
+                if (!s->is_looking)
+                        return 0;
+                end_stall(j, s);
+                r = job_doze(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err);
+        }
+        return r < 0 ? r : enter_handing(j, s, err) ?: hand_over(j, s, err);
+}
+
+static int watch(Job *j, Sender *s, struct storaged_error *err)
+{
+        Migration *m = s->m;
+        int r;
+
+        if (!m->is_online)
+                return migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err);
+        s->is_looking = true;
+        r = job_both(j, watch_libvirt, watch_traces, s, err);
+        if (r < 0 || m->state != MIGRATION_SENDING)
+                return r;
+        if (s->unseen.code < 0)
+                return error_set(err, s->unseen.code, "%s", s->unseen.text);
+        /* The call of a killed process may have reached libvirtd only now. Without the relay, no later one succeeds. */
+        if (s->verdict == VERDICT_ABORT) {
+                stop_relay(j, s);
+                r = look(j, s, err);
+        }
+        if (r < 0 || s->verdict == VERDICT_WAIT)
+                return r;
+        return s->verdict == VERDICT_ABORT ? migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err)
+                                           : enter_handing(j, s, err);
+}
+
+/* --- the end */
+
+/* If this is lost, the target finds out by asking. */
+static void tell_end(Job *j, const Migration *m)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (job_migration_ask(j, m, "end", NULL, NULL, &why) < 0)
+                job_log(j, "node %s will clean up later: %s", m->target, why.text);
+}
+
+/* Without an answer, the guest may run there. Only a target that was removed from the cluster is given up. */
+static int hand_over(Job *j, Sender *s, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        AUTO_JSON *answer = NULL;
+        Migration *m = s->m;
+        int r;
+
+        job_undo(j);
+        job_reach(j, "resume");
+        if (migration_has_lost_peer(c, m)) {
+                m->was_running = false;
+                return migration_enter(c, m, MIGRATION_ABORTING, err);
+        }
+        r = job_migration_ask(j, m, "resume", NULL, &answer, err);
+        if (r < 0)
+                return r;
+        if (json_get_string(answer, "refused")) {
+                note_failure(s, -EIO, json_get_string(answer, "refused"));
+                return migration_enter(c, m, MIGRATION_ABORTING, err);
+        }
+        if (!json_get_bool(answer, "taken", false))
+                return error_set(err, -EPROTO, "node %s does not say whether it has the guest", m->target);
+        if (str_set(&s->unfinished, json_get_string(answer, "unfinished")) < 0)
+                return error_oom(err);
+        if (s->request && s->request->on_taken)
+                s->request->on_taken(s->request->userdata);
+        job_reach(j, "commit");
+        r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* it waits for the end of libvirt's job */
+        stop_relay(j, s);
+        if (r >= 0)
+                r = migration_forget(c, m, err);
+        if (r < 0)
+                return r;
+        s->outcome = MIGRATION_MOVED;
+        tell_end(j, m);
+        local_holds_deinit(&s->local_holds);
+        job_local_disks_free(j, m);
+        return 0;
+}
+
+/* The target never resumes its copy without our word, so ours need not wait for it. */
+static int take_back(Job *j, Sender *s, struct storaged_error *err)
+{
+        AUTO(domain_deinit) Domain d = { 0 };
+        Migration *m = s->m;
+        int r = m->was_running ? job_domain_get(j, m->name, &d, err) : 0;
+
+        job_undo(j);
+        stop_relay(j, s);
+        local_holds_deinit(&s->local_holds);
+        if (r < 0 && r != -ESRCH)
+                return r;
+        tell_end(j, m); /* first, since its QEMU may have locked the images */
+        r = d.is_active && !d.is_running ? job_migration_resume(j, m, err) : 0;
+        if (r >= 0)
+                r = job_migration_decide(j, m, MIGRATE_ABORT, err);
+        return r < 0 ? r : migration_enter(job_get_core(j), m, MIGRATION_RESTORING, err);
+}
+
+static int restore(Job *j, Sender *s, struct storaged_error *err)
+{
+        bool is_active = false;
+        Migration *m = s->m;
+        int r = job_migration_revive(j, m, &is_active, err);
+
+        if (r >= 0 && m->is_transient)
+                r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
+        if (r >= 0)
+                r = job_migration_attach_snapshots(j, m, err);
+        if (r >= 0)
+                r = migration_forget(job_get_core(j), m, err);
+        if (r >= 0)
+                s->outcome = m->is_online && !is_active ? MIGRATION_STOPPED : MIGRATION_STAYED;
+        return r;
+}
+
+static int advance(Job *j, Sender *s, struct storaged_error *err)
+{
+        switch (s->m->state) {
+        case MIGRATION_SENDING:
+                return watch(j, s, err);
+        case MIGRATION_HANDING:
+                return hand_over(j, s, err);
+        case MIGRATION_ABORTING:
+                return take_back(j, s, err);
+        default:
+                return restore(j, s, err);
+        }
+}
+
+int job_send_continue(Job *j, Migration *m, struct storaged_error *err)
+{
+        AUTO(sender_deinit) Sender s = { .m = m, .outcome = MIGRATION_UNSETTLED };
+        int r = 0;
+
+        while (r >= 0 && s.outcome == MIGRATION_UNSETTLED)
+                r = advance(j, &s, err);
+        if (r >= 0)
+                log_warning("guest %s: its interrupted migration to node %s was %s", m->name, m->target,
+                            s.outcome == MIGRATION_MOVED ? "completed" : "undone");
+        return r;
+}
+
+/* The end of storaged does not cancel it: libvirt and the relay continue, and the next storaged takes over. */
+static int follow(Job *j, Sender *s, struct storaged_error *err)
+{
+        uint64_t worked_usec = now_usec();
+
+        while (s->outcome == MIGRATION_UNSETTLED) {
+                struct storaged_error stop = STORAGED_ERROR_INIT;
+                int r;
+
+                if (job_check_stop(j, &stop) < 0) {
+                        job_undo(j);
+                        if (job_get_core(j)->is_stopping || job_check_stop(j, err) < 0)
+                                return error_set(err, -ECANCELED, "%s", stop.text);
+                        s->is_cancelled = true;
+                        s->failure = stop;
+                }
+                r = advance(j, s, err);
+                if (r >= 0)
+                        worked_usec = now_usec();
+                else if (now_usec() >= worked_usec + PATIENCE_USEC)
+                        return r;
+                else
+                        (void) job_sleep(j, PAUSE_USEC, &stop); /* the next round sees a stop */
+        }
+        return 0;
+}
+
+static int report(Job *j, Sender *s, const char *guest, struct storaged_error *err)
+{
+        const Migration *m = s->m;
+
+        if (job_migration_await_disks(j, m, err) == MIGRATE_E_UNSETTLED)
+                job_log(j, "a node has not released the disks yet: see 'pvesm work list'");
+        if (s->outcome == MIGRATION_MOVED && s->unfinished)
+                return error_set(err, -EIO,
+                                 "guest %s is on node %s, but its migration is unfinished: %s. That node keeps trying: "
+                                 "see 'pvesm work list'",
+                                 m->name, m->target, s->unfinished);
+        if (s->outcome == MIGRATION_MOVED) {
+                job_log(j, "guest %s is on node %s", m->name, m->target);
+                return 0;
+        }
+        note_failure(s, -EIO, "libvirt has not completed it");
+        if (s->failure.code == -ECANCELED)
+                return error_set(err, -ECANCELED, "%s", s->failure.text);
+        return error_set(err, s->failure.code, "can't migrate guest %s to node %s: %s. It %s node %s", guest, m->target,
+                         s->failure.text, s->outcome == MIGRATION_STAYED ? "remains on" : "is stopped, on", m->source);
+}
+
+int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_outcome *ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(migration_deinit) Migration m = { 0 };
+        AUTO(sender_deinit) Sender s = { .m = &m, .request = request, .outcome = MIGRATION_UNSETTLED };
+        int r;
+
+        *ret = MIGRATION_STAYED;
+        job_plan(j, (const char *const[]) { "check", "prepare", "copy", "resume", "commit", NULL });
+        r = begin(j, &s, request, &lock, &why);
+        if (r < 0)
+                return error_set(err, r, "can't migrate guest %s to node %s: %s", request->guest, request->target,
+                                 why.text);
+        r = follow(j, &s, &why);
+        *ret = s.outcome;
+        if (r >= 0)
+                return report(j, &s, request->guest, err);
+        migration_watch(job_get_core(j), m.id);
+        return error_set(err, r,
+                         "the migration of guest %s is unfinished: %s. storaged keeps trying: see 'pvesm work list'",
+                         m.name, why.text);
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/migration/snapshots.h"
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/domain/portable.h"
+#include "wire/json-rows.h"
+
+#define SENT_SIZE_MAX (192u << 10)    /* the target accepts a journal of 512 KiB, which also has the checkpoints */
+#define STORED_SIZE_MAX (1024u << 10) /* the most that the cluster's copy of a guest holds */
+
+/* *ret becomes {"snapshots", "current"?}, and stays NULL if the guest has no snapshot. */
+static int read_snapshots(Job *j, const char *name, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *domain = NULL, *snapshots = json_object_new_object();
+        int r = job_domain_call(j, "domain-read-all", name, NULL, &domain, err);
+
+        if (r < 0 || !json_get(domain, "snapshots"))
+                return r;
+        if (json_copy_members(snapshots, domain, (const char *const[]) { "snapshots", "current", NULL }) < 0 ||
+            json_add_string(snapshots, "snapshots", json_get_string(domain, "packed")) < 0)
+                return error_oom(err);
+        *ret = TAKE(snapshots);
+        return 0;
+}
+
+static size_t get_size(const Migration *m)
+{
+        return m->snapshots ? strlen(json_text(m->snapshots) ?: "") : 0;
+}
+
+bool migration_can_send_snapshots(const Migration *m)
+{
+        return get_size(m) <= SENT_SIZE_MAX;
+}
+
+int job_migration_read_snapshots(Job *j, const MigrationRequest *request, Migration *m, struct storaged_error *err)
+{
+        const size_t limit = request->restores_snapshots ? STORED_SIZE_MAX : SENT_SIZE_MAX;
+        int r = read_snapshots(j, m->name, &m->snapshots, err);
+
+        if (r < 0 || !m->snapshots)
+                return r;
+        if (m->disks.n > 0)
+                return error_set(err, -EXDEV,
+                                 "libvirt's snapshots refer to its local disks: delete the snapshots first");
+        if (get_size(m) > limit)
+                return error_set(err, -EFBIG,
+                                 "the descriptions of its snapshots take %zu KiB, and %zu KiB can go along: delete "
+                                 "some snapshots",
+                                 get_size(m) >> 10, limit >> 10);
+        return 0;
+}
+
+int job_migration_detach_snapshots(Job *j, Migration *m, struct storaged_error *err)
+{
+        AUTO_JSON *current = NULL;
+        int r = read_snapshots(j, m->name, &current, err);
+
+        if (r < 0)
+                return r;
+        if (!json_object_equal(current, m->snapshots)) {
+                json_object_put(TAKE(m->snapshots)); /* otherwise the undo would bring a deleted snapshot back */
+                return error_set(err, -EAGAIN, "its snapshots have just changed: try again");
+        }
+        if (!m->snapshots)
+                return 0;
+        r = job_definition_set_aside(j, m->uuid, m->name, err);
+        if (r < 0)
+                return r;
+        r = job_domain_call(j, "domain-drop-snapshots", m->name, NULL, NULL, err);
+        (void) fault_point("migration-snapshots.detached");
+        return r;
+}
+
+int job_migration_attach_snapshots(Job *j, const Migration *m, struct storaged_error *err)
+{
+        int r;
+
+        if (!m->snapshots)
+                return 0;
+        r = job_domain_call(j, "domain-define-snapshots", m->name, m->snapshots, NULL, err);
+        if (r != -EIO && r != -ESRCH)
+                return r;
+        /* The guest runs as well without its snapshots, so a refusal by libvirt does not hold the migration up. */
+        log_warning("%s; node %s keeps the snapshots of guest %s in /var/lib/storaged/ha-definitions/%s.snapshots.xml",
+                    err->text, m->source, m->name, m->uuid);
+        return 0;
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * libvirt stores the phase `confirm3` in the domain's status file once the target has all of the memory. From then on
+ * it never resumes the copy here, not even after a restart. It ends QEMU, runs the hook, and removes the file; so what
+ * the hook has seen there is noted.
+ */
+#include "modules/migration/traces.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/fs.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/migration/relay.h"
+
+#define XML_MAX (10u << 20)
+
+static char *read_xml(const Core *c, const char *top, const Migration *m)
+{
+        AUTO(freep) char *path = NULL;
+        char *text = NULL;
+
+        if (str_printf(&path, "%s/%s/libvirt/qemu/%s.xml", c->paths.root, top, m->name) >= 0)
+                (void) fs_read_file(path, XML_MAX, &text, NULL);
+        return text;
+}
+
+static bool status_has(const Core *c, const Migration *m, const char *words)
+{
+        AUTO(freep) char *status = read_xml(c, "run", m);
+
+        return status && strstr(status, words);
+}
+
+static bool has_note(const Core *c, const Migration *m, const char *name)
+{
+        AUTO(freep) char *path = relay_get_path(c, m, name);
+
+        return path && fs_exists(path) > 0;
+}
+
+static int write_note(const Core *c, const Migration *m, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *path = relay_get_path(c, m, name);
+        AUTO(closep) int fd = path ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -EBADF;
+
+        if (!path)
+                return error_oom(err);
+        return fd < 0 && errno != ENOENT ? error_set(err, -errno, "can't write %s: %m", path) : 0;
+}
+
+int traces_note_departure(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        return write_note(c, m, "/departed", err);
+}
+
+int traces_note_arrival(const Core *c, const Migration *m, struct storaged_error *err)
+{
+        return write_note(c, m, "/arriving", err);
+}
+
+bool traces_show_arrival(const Core *c, const Migration *m)
+{
+        return has_note(c, m, "/arriving");
+}
+
+void traces_forget_arrival(const Core *c, const Migration *m)
+{
+        AUTO(freep) char *path = relay_get_path(c, m, "/arriving");
+
+        if (path)
+                (void) fs_unlink(path); /* it also goes with the relay */
+}
+
+static int on_change(sd_event_source *source, int fd, uint32_t revents, void *timer)
+{
+        char events[4096];
+
+        (void) source, (void) revents;
+        if (read(fd, events, sizeof(events)) > 0)
+                job_rouse(*(sd_event_source **) timer);
+        return 0;
+}
+
+/*
+ * libvirt replaces or removes the status file; the end of QEMU closes the PID file. Not with sd_event_add_inotify():
+ * others watch this directory for fewer events, and sd-event spins forever on one that only a removed watch wanted.
+ */
+sd_event_source *traces_watch(const Core *c, sd_event_source **timer)
+{
+        AUTO(closep) int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+        AUTO(freep) char *dir = NULL;
+        sd_event_source *watch = NULL;
+
+        if (fd < 0 || str_printf(&dir, "%s/run/libvirt/qemu", c->paths.root) < 0 ||
+            inotify_add_watch(fd, dir, IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE) < 0 ||
+            sd_event_add_io(c->event, &watch, fd, EPOLLIN, on_change, timer) < 0)
+                return NULL;
+        (void) sd_event_source_set_io_fd_own(watch, true);
+        (void) TAKE_FD(fd);
+        return watch;
+}
+
+bool traces_show_departure(const Core *c, const Migration *m)
+{
+        pid_t pid = 0;
+
+        if (domain_read_pid(c, m->name, &pid, NULL) < 0 || pid != 0)
+                return false;
+        return status_has(c, m, " async='migration out' phase='confirm3'") || has_note(c, m, "/departed");
+}
+
+bool traces_show_pause(const Core *c, const Migration *m)
+{
+        return status_has(c, m, "<domstatus state='paused' reason='migration'");
+}
+
+void traces_read_definition(const Core *c, Migration *m)
+{
+        AUTO(freep) char *xml = read_xml(c, "etc", m), *link = NULL;
+
+        if (!xml || str_printf(&link, "%s/etc/libvirt/qemu/autostart/%s.xml", c->paths.root, m->name) < 0)
+                return;
+        free(m->xml);
+        m->xml = TAKE(xml);
+        m->has_autostart = lstat(link, &(struct stat) { 0 }) == 0;
+}

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Short forms of the calls that every step of a move makes, and its progress. */
+#include "modules/move/parts.h"
+
+#include <sys/param.h>
+
+#include "wire/volname.h"
+
+int move_check_memory(int r, struct storaged_error *err)
+{
+        return r < 0 ? error_oom(err) : 0;
+}
+
+int move_check_fault(int r, struct storaged_error *err)
+{
+        return r < 0 ? error_set(err, r, "the move failed at a fault point: %s", strerror(-r)) : 0;
+}
+
+int move_set_text(char **text, const char *value, struct storaged_error *err)
+{
+        return move_check_memory(str_set(text, value), err);
+}
+
+int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
+              struct storaged_error *err)
+{
+        return job_volume_by_id(j, (VolumeCall) { op, .is_move = true }, volid, args, ret, err);
+}
+
+int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
+{
+        return move_call(j, op, volid, json_object_new_object(), NULL, err);
+}
+
+int move_read_path(Job *j, const char *volid, char **path, struct storaged_error *err)
+{
+        AUTO_JSON *answer = NULL;
+        int r = path_is_local(volid) ? 0 : move_call(j, VOLUME_PATH, volid, json_object_new_object(), &answer, err);
+
+        return r < 0 ? r : move_set_text(path, path_is_local(volid) ? volid : json_get_string(answer, "path"), err);
+}
+
+const StorageConfig *move_find_storage(const Job *j, const char *volid, struct storaged_error *err)
+{
+        char id[STORAGE_ID_MAX];
+
+        (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(volid, ":"), volid);
+        return core_find_usable(job_get_core(j), id, err);
+}
+
+/* --- progress */
+
+static const char *const steps[] = { "prepare", "copy", "verify", "switch", "clean up", NULL };
+static const char *const phases[] = { "preparing", "copying", "verifying", "switching", "finishing" };
+
+void move_show_steps(const Job *j)
+{
+        job_plan(j, steps);
+}
+
+void move_reach(const Job *j, const Move *m, enum move_phase phase, uint64_t length)
+{
+        MoveMeter *meter = m->meter;
+
+        assert(meter->finished + length <= meter->total);
+        meter->length = length;
+        meter->done = 0;
+        job_reach(j, steps[phase]);
+        task_set_phase(job_get_task(j), phases[phase]);
+        if (meter->is_shown) /* a task has no progress until its data moves */
+                job_progress(j, meter->finished, meter->total);
+}
+
+/* A copy drops holes from its total, and a mirror adds what the guest writes: neither may take the bar back. */
+void move_report(const Job *j, const Move *m, uint64_t done, uint64_t total)
+{
+        MoveMeter *meter = m->meter;
+
+        if (total > 0)
+                done = (uint64_t) ((double) MIN(done, total) / (double) total * (double) meter->length);
+        meter->done = MAX(meter->done, MIN(done, meter->length));
+        meter->is_shown = true;
+        job_progress(j, meter->finished + meter->done, meter->total);
+}
+
+void move_finish_pass(const Move *m)
+{
+        m->meter->finished += m->meter->length;
+        m->meter->length = m->meter->done = 0;
+}

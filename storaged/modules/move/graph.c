@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A disk is a stack of nodes: filters, the format, and the file or device, with a backing chain beside it. A mirror
+ * copies what the guest sees at the top. So every node counts, not just that one: any of them may decrypt, and the
+ * cache mode is that of the lowest.
+ */
+#include "modules/move/graph.h"
+
+#include "modules/move/parts.h"
+#include "wire/image/image.h"
+#include "wire/image/layer-link.h"
+#include "wire/traits.h"
+
+#define IDLE_NS UINT64_C(2000000000)
+
+static bool is_one_of(const char *driver, const char *const *drivers)
+{
+        while (*drivers && !str_eq(*drivers, driver))
+                drivers++;
+        return *drivers != NULL;
+}
+
+/* These pass all data on unchanged. */
+static bool is_filter(const char *driver)
+{
+        return is_one_of(driver, (const char *const[]) { "throttle", "copy-on-read", "preallocate", "compress",
+                                                         "blkdebug", NULL });
+}
+
+/* The other filters have state that belongs to the old image. */
+static bool can_stay(const char *driver)
+{
+        return str_eq(driver, "throttle") || str_eq(driver, "copy-on-read");
+}
+
+static bool is_plain(const MoveDisk *d, const char *protocol, const char *driver)
+{
+        return driver && (str_eq(driver, d->source.stat.format) || str_eq(driver, protocol) ||
+                          is_one_of(driver, (const char *const[]) { "raw", "file", "host_device", NULL }));
+}
+
+int graph_list_nodes(json_object *stats, StrList *names)
+{
+        int r = 0;
+
+        for (; r >= 0 && stats; stats = json_get(stats, "backing"))
+                for (json_object *node = stats; r >= 0 && node; node = json_get(node, "parent"))
+                        if (json_get_string(node, "node-name"))
+                                r = strlist_adds(names, json_get_string(node, "node-name"));
+        return r;
+}
+
+bool graph_is_idle(json_object *devices)
+{
+        JSON_EACH (device, devices)
+                if (json_get_uint(json_get(device, "stats"), "idle_time_ns", IDLE_NS) < IDLE_NS)
+                        return false;
+        return true;
+}
+
+static json_object *find_node(json_object *nodes, json_object *stats)
+{
+        const char *name = json_get_string(stats, "node-name");
+
+        return name ? json_find_row(nodes, "node-name", name) : NULL;
+}
+
+static bool is_encrypted(json_object *stats, json_object *nodes)
+{
+        for (; stats; stats = json_get(stats, "backing"))
+                for (json_object *below = stats; below; below = json_get(below, "parent"))
+                        if (json_get_bool(find_node(nodes, below), "encrypted", false))
+                                return true;
+        return false;
+}
+
+/* QEMU reports a node by its options instead of its path if it was given another backing file than its header names. */
+static bool is_on_snapshot(json_object *node)
+{
+        const char *backing = json_get_string(node, "backing_file") ?: "", *slash = strrchr(backing, '/');
+
+        if (strstr(backing, LAYER_LINKS "/")) /* after a live snapshot */
+                return true;
+        return str_eq(json_get_string(node, "drv"), "qcow2") && path_is_local(json_get_string(node, "file")) &&
+               str_skip(slash ? slash + 1 : backing, "snap");
+}
+
+int graph_read(const MoveDisk *d, const char *protocol, json_object *stats, json_object *nodes, DiskGraph *ret,
+               struct storaged_error *err)
+{
+        DiskGraph g = { 0 };
+
+        if (is_encrypted(stats, nodes))
+                return error_set(err, -EOPNOTSUPP, "a mirror would decrypt volume '%s': stop the guest to move it",
+                                 d->from);
+        for (json_object *node; (node = find_node(nodes, stats)); stats = json_get(stats, "parent")) {
+                const char *driver = json_get_string(node, "drv");
+
+                if (!is_filter(driver) && !is_plain(d, protocol, driver))
+                        return error_set(
+                                err, -EOPNOTSUPP,
+                                "the guest uses volume '%s' through QEMU's driver '%s': stop the guest to move "
+                                "it",
+                                d->from, driver ?: "?");
+                if (!g.replaced && !can_stay(driver)) {
+                        g.replaced = json_get_string(node, "node-name");
+                        g.is_chain = is_on_snapshot(node);
+                }
+                if (g.replaced && is_filter(driver))
+                        g.dropped = driver;
+                g.cache = json_get(node, "cache");
+        }
+        if (stats || !g.replaced)
+                return error_set(err, -EBUSY, "the guest has changed how it uses volume '%s': repeat the move",
+                                 d->from);
+        *ret = g;
+        return 0;
+}
+
+static json_object *describe_cache(const DiskGraph *source)
+{
+        AUTO_JSON *cache = json_object_new_object();
+        int r = json_copy_members(cache, source->cache, (const char *const[]) { "direct", "no-flush", NULL });
+
+        return r < 0 ? NULL : TAKE(cache);
+}
+
+/*
+ * Without discard, the mirror would allocate all of a thin target when it clears it. Without zero detection, it would
+ * allocate all that the source calls data: the whole of a logical volume, or of a qcow2 file with preallocated
+ * metadata. The lower nodes inherit the cache mode.
+ */
+json_object *graph_describe_target(const MoveDisk *d, const char *driver, const DiskGraph *source)
+{
+        json_object *node = move_with(TEXTS("driver", d->plan.format, "discard", "unmap"), "file",
+                                      TEXTS("driver", driver, "filename", d->to_path));
+
+        if (str_eq(d->plan.format, "qcow2"))
+                node = move_with(node, "l2-cache-size", json_object_new_uint64(IMAGE_L2_CACHE_MAX));
+        if (d->to_size != d->plan.size) {
+                if (!str_eq(d->plan.format, "raw"))
+                        node = move_with(TEXTS("driver", "raw", "discard", "unmap"), "file", node);
+                node = move_with(node, "size", json_object_new_uint64(d->plan.size));
+        }
+        return move_with(move_with(node, "detect-zeroes", json_object_new_string("unmap")), "cache",
+                         describe_cache(source));
+}

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The journal of a move is on the node, not in the cluster directory: a guest must get its disk back without quorum. */
+#include "modules/move/journal.h"
+
+#include <sys/random.h>
+
+#include "base/log.h"
+#include "core/job/record.h"
+#include "wire/json-struct.h"
+#include "wire/volname.h"
+
+static const char *const states[] = { "copying", "switching", "settled" };
+static const char *const sides[] = { NULL, "from", "to" };
+static const char *const fates[] = { "none", "moved", "lost" };
+static const char *const clones[] = { NULL, "kept", "flattened" };
+const char *const move_methods[] = { "copy", "mirror" };
+
+static const char *const obstacles[] = {
+        [OBSTACLE_CHANGED] = "changed",       [OBSTACLE_MOVED] = "moved",
+        [OBSTACLE_MOVING] = "moving",         [OBSTACLE_LINK] = "link",
+        [OBSTACLE_BACKING] = "backing",       [OBSTACLE_SAME_STORAGE] = "same-storage",
+        [OBSTACLE_SAME_PLACE] = "same-place", [OBSTACLE_UNUSABLE] = "unusable",
+        [OBSTACLE_CONTENT] = "content",       [OBSTACLE_UNSUPPORTED] = "unsupported",
+        [OBSTACLE_FORBIDDEN] = "forbidden",   [OBSTACLE_FORMAT] = "format",
+        [OBSTACLE_ELSEWHERE] = "elsewhere",   [OBSTACLE_IN_USE] = "in-use",
+        [OBSTACLE_SPACE] = "space",           [OBSTACLE_SNAPSHOTS] = "snapshots",
+        [OBSTACLE_EXISTS] = "exists",
+};
+
+static const JsonField snapshot_fields[] = {
+        JSON_ENUM(SnapshotPlan, fate, "fate", fates),
+        JSON_STRING(SnapshotPlan, loss, "reason"),
+        JSON_BOOL(SnapshotPlan, is_referenced, "referenced"),
+        JSON_STRINGS(SnapshotPlan, names, "names", JSON_ALWAYS),
+        { 0 },
+};
+
+/* A stored disk is its row of the plan, with the members of disk_fields. */
+const JsonField plan_fields[] = {
+        JSON_STRING(MovePlan, storage, "storage", JSON_REQUIRED),
+        JSON_STRING(MovePlan, type, "type"),
+        JSON_BOOL(MovePlan, is_possible, "possible", JSON_ALWAYS),
+        JSON_ENUM(MovePlan, obstacle, "code", obstacles),
+        JSON_STRING(MovePlan, reason, "reason"),
+        JSON_STRING(MovePlan, remedy, "remedy"),
+        JSON_STRING(MovePlan, node, "node"),
+        JSON_STRING(MovePlan, format, "format"),
+        JSON_ENUM(MovePlan, method, "method", move_methods),
+        JSON_STRING(MovePlan, stream, "stream"),
+        JSON_ENUM(MovePlan, clone, "linked", clones),
+        JSON_UINT(MovePlan, size, "size", JSON_ALWAYS),
+        JSON_UINT(MovePlan, needed, "needed", JSON_ALWAYS),
+        JSON_UINT(MovePlan, avail, "avail", JSON_ALWAYS),
+        JSON_STRUCT(MovePlan, snapshots, "snapshots", snapshot_fields),
+        JSON_BOOL(MovePlan, loses_backups, "loses_backups"),
+        JSON_BOOL(MovePlan, ends_bitmaps, "ends_bitmaps"),
+        { 0 },
+};
+
+static const JsonField source_fields[] = {
+        JSON_STRING(Source, volid, "volid"),
+        JSON_TREE(Source, name.json, "name"),
+        JSON_TREE(Source, stat.json, "row"),
+        JSON_STRINGS(Source, snapshots, "snapshots", JSON_ALWAYS),
+        JSON_BOOL(Source, has_vmstate, "has_vmstate"),
+        JSON_STRING(Source, holder, "holder"),
+        JSON_BOOL(Source, is_in_guest_snapshot, "is_in_guest_snapshot"),
+        JSON_UINT(Source, base_used, "base_used", JSON_IF(Source, has_base_used)),
+        JSON_STRING(Source, base, "base"),
+        { 0 },
+};
+
+static const JsonField note_fields[] = {
+        JSON_STRINGS(DriverNotes, nodes, "nodes"),
+        JSON_BOOL(DriverNotes, is_added, "added"),
+        JSON_UINT(DriverNotes, done, "done", JSON_IF(DriverNotes, is_polled)),
+        JSON_UINT(DriverNotes, first_pass, "first", JSON_IF(DriverNotes, is_polled)),
+        JSON_UINT(DriverNotes, close_usec, "close", JSON_IF(DriverNotes, is_polled)),
+        JSON_BOOL(DriverNotes, is_paused, "paused", JSON_IF(DriverNotes, was_paused)),
+        JSON_BOOL(DriverNotes, is_committed, "committed"),
+        JSON_BOOL(DriverNotes, is_spoiled, "spoiled"),
+        JSON_BOOL(DriverNotes, is_switched, "switched", JSON_IF(DriverNotes, has_switched)),
+        JSON_UINT(DriverNotes, speed, "speed", JSON_IF(DriverNotes, has_speed)),
+        JSON_STRINGS(DriverNotes, before, "before", JSON_IF(DriverNotes, has_before)),
+        JSON_BOOL(DriverNotes, is_ended, "ended"),
+        JSON_STRING(DriverNotes, live, "live"),
+        JSON_STRING(DriverNotes, to, "to"),
+        { 0 },
+};
+
+static const JsonField disk_fields[] = {
+        JSON_STRING(MoveDisk, from, "from", JSON_REQUIRED),
+        JSON_TREE(MoveDisk, source.use.json, "use"),
+        JSON_BOOL(MoveDisk, was_active, "was_active", JSON_ALWAYS),
+        JSON_STRUCT(MoveDisk, notes, "notes", note_fields, JSON_ALWAYS),
+        JSON_STRUCT(MoveDisk, source, "source", source_fields),
+        JSON_STRING(MoveDisk, id, "id", JSON_REQUIRED),
+        JSON_STRING(MoveDisk, from_path, "from_path"),
+        JSON_STRING(MoveDisk, temporary, "temporary"),
+        JSON_UINT(MoveDisk, clone_vmid, "clone_vmid"),
+        JSON_STRING(MoveDisk, to, "to"),
+        JSON_STRING(MoveDisk, to_path, "to_path"),
+        JSON_BOOL(MoveDisk, is_marked, "is_marked"),
+        JSON_UINT(MoveDisk, to_size, "to_size"),
+        JSON_INT(MoveDisk, to_identity, "to_identity"),
+        JSON_ENUM(MoveDisk, live, "side", sides),
+        { 0 },
+};
+
+static const JsonField move_fields[] = {
+        JSON_STRING(Move, id, "id", JSON_REQUIRED),
+        JSON_STRING(Move, storage, "storage"),
+        JSON_ENUM(Move, method, "method", move_methods, JSON_REQUIRED),
+        JSON_ENUM(Move, state, "state", states, JSON_REQUIRED),
+        JSON_BOOL(Move, was_announced, "was_announced"),
+        JSON_BOOL(Move, is_started, "is_started"),
+        JSON_BOOL(Move, deletes, "delete"),
+        { 0 },
+};
+
+static LIST_HEAD(, Move) moves;
+
+MoveDisk *move_disk_new(void)
+{
+        MoveDisk *d = calloc(1, sizeof(*d));
+
+        if (d)
+                d->n_refs = 1;
+        return d;
+}
+
+MoveDisk *move_disk_unref(MoveDisk *d)
+{
+        if (!d || --d->n_refs > 0)
+                return NULL;
+        source_deinit(&d->source);
+        plan_deinit(&d->plan);
+        json_struct_deinit(disk_fields, d);
+        free(d);
+        return NULL;
+}
+
+static Move *move_alloc(void)
+{
+        Move *m = calloc(1, sizeof(*m));
+
+        if (m)
+                LIST_INSERT_HEAD(&moves, m, entry);
+        return m;
+}
+
+Move *move_free(Move *m)
+{
+        if (!m)
+                return NULL;
+        LIST_REMOVE(m, entry);
+        (void) limit_free(m->limit);
+        MOVE_EACH_DISK (d, m)
+                (void) move_disk_unref(d);
+        json_struct_deinit(move_fields, m);
+        free(m);
+        return NULL;
+}
+
+int move_new(const MoveSpec *spec, enum move_method method, Move **ret, struct storaged_error *err)
+{
+        AUTO(move_freep) Move *m = move_alloc();
+        unsigned long long number = 0;
+
+        if (getrandom(&number, sizeof(number), 0) < 0)
+                return error_set(err, -errno, "can't get a random number: %m");
+        if (!m || str_printf(&m->id, "%012llx", number >> 16) < 0 || str_set(&m->storage, spec->storage) < 0)
+                return error_oom(err);
+        m->method = method;
+        m->deletes = spec->delete_source;
+        m->spec = spec;
+        *ret = TAKE(m);
+        return 0;
+}
+
+int move_add_disk(Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        assert(m->n_disks < (m->method == METHOD_MIRROR ? MOVE_DISKS_MAX : 1));
+        assert(!d->id && d->plan.is_possible && d->plan.method == m->method);
+        if (str_printf(&d->id, "%s%02zx", m->id, m->n_disks) < 0)
+                return error_oom(err);
+        d->n_refs++;
+        m->disks[m->n_disks++] = d;
+        return 0;
+}
+
+const Move *move_find(const char *volid)
+{
+        const Move *m;
+
+        LIST_FOREACH (m, &moves, entry)
+                MOVE_EACH_DISK (d, m)
+                        if (volid_is_same(d->from, volid) || volid_is_same(d->to, volid))
+                                return m;
+        return NULL;
+}
+
+bool move_is_running(const char *volid)
+{
+        const Move *m = move_find(volid);
+
+        return m && m->spec;
+}
+
+/* --- JSON */
+
+static int disk_from_json(json_object *o, MoveDisk *d)
+{
+        int r = json_struct_read(plan_fields, o, &d->plan, NULL) ?: json_struct_read(disk_fields, o, d, NULL);
+
+        if (r < 0)
+                return r;
+        volume_name_read(d->source.name.json, &d->source.name);
+        volume_stat_read(d->source.stat.json, &d->source.stat);
+        return guest_use_read(d->source.use.json, &d->source.use);
+}
+
+int move_from_json(json_object *o, Move **ret)
+{
+        AUTO(move_freep) Move *m = move_alloc();
+        json_object *disks = json_get(o, "disks");
+        size_t n = json_count_rows(disks);
+        int r = m ? json_struct_read(move_fields, o, m, NULL) : -ENOMEM;
+
+        if (r >= 0 && (n == 0 || n > (m->method == METHOD_MIRROR ? MOVE_DISKS_MAX : 1)))
+                return -EBADMSG;
+        for (size_t i = 0; r >= 0 && i < n; i++) {
+                MoveDisk *d = move_disk_new();
+
+                if (!d)
+                        return -ENOMEM;
+                m->disks[m->n_disks++] = d;
+                r = disk_from_json(json_get_row(disks, i), d);
+                if (r >= 0 && m->state == MOVE_SETTLED && d->live == SIDE_UNKNOWN)
+                        return -EBADMSG;
+        }
+        if (r >= 0)
+                *ret = TAKE(m);
+        return r;
+}
+
+json_object *move_to_json(const Move *m)
+{
+        AUTO_JSON *o = json_struct_new(move_fields, m);
+        json_object *disks = json_ensure(o, "disks", json_object_new_array);
+
+        MOVE_EACH_DISK (d, m) {
+                json_object *row = json_push_object(disks);
+
+                assert(d->source.mark.state == MARK_NONE); /* or the plan would have refused it */
+                if (json_struct_write(plan_fields, &d->plan, row) < 0 || json_struct_write(disk_fields, d, row) < 0 ||
+                    json_add(json_get(row, "source"), "mark", NULL) < 0)
+                        return NULL;
+        }
+        return TAKE(o);
+}
+
+/* --- the file */
+
+int move_save(Job *j, Move *m, struct storaged_error *err)
+{
+        AUTO_JSON *journal = move_to_json(m);
+
+        assert(m->n_disks > 0);
+        return job_record_write(j, RECORD_MOVE, m->id, journal, NULL, err);
+}
+
+int move_remove_journal(Job *j, Move *m, struct storaged_error *err)
+{
+        return job_record_remove(j, RECORD_MOVE, m->id, NULL, err);
+}
+
+static int load(const Paths *p, const char *name, Move **ret, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+        int r = record_load(p, RECORD_MOVE, name, &journal, err);
+
+        if (r < 0 || !journal)
+                return r;
+        r = str_eq(json_get_string(journal, "id"), name) ? move_from_json(journal, ret) : -EBADMSG;
+        return r == -EBADMSG ? record_damaged(p, RECORD_MOVE, name, err) : r < 0 ? error_oom(err) : 0;
+}
+
+void moves_load(Core *c, void (*fn)(Core *c, Move *m))
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (record_list_names(&c->paths, RECORD_MOVE, &names, &err) < 0)
+                log_error("can't find the unfinished moves: %s", err.text);
+        for (size_t i = 0; i < names.n; i++) {
+                Move *m = NULL;
+
+                if (load(&c->paths, names.items[i], &m, &err) < 0)
+                        log_error("%s", err.text);
+                else if (m)
+                        fn(c, m);
+        }
+}

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Moving volumes to another storage. */
+#include <errno.h>
+
+#include "access/access.h"
+#include "api/routes/volume-api.h"
+#include "api/visible.h"
+#include "modules/move/move.h"
+#include "wire/json-rows.h"
+#include "wire/json.h"
+#include "wire/volname.h"
+
+#define MOVE_PATH "/nodes/{node}/storage/{storage}/content/{volume}/move"
+#define PRIV_TARGET (PRIV_DATASTORE_ALLOCATE_SPACE | PRIV_DATASTORE_ALLOCATE_TEMPLATE | PRIV_DATASTORE_ALLOCATE)
+
+static int permit_volume(const Request *r, const char *volid, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+        int n = volid_split(volid, storage, &volname, err);
+
+        if (n >= 0 && volume_is_lease_only(r->core, volid) && !str_eq(r->user, ROOT_USER))
+                return error_set(err, -EACCES, "'%s' is not a volume, so only root may move it", volid);
+        return n < 0 ? n : access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
+}
+
+static int read_file(const Request *r, StrList *ret, struct storaged_error *err)
+{
+        const char *file = request_get(r, "file");
+
+        if (!!file + !!request_get(r, "guest") + params_get_bool(&r->params, "all", false) != 1 ||
+            (file && file[0] != '/'))
+                return error_set_param(err, -EINVAL, "file",
+                                       "name either the absolute path of a file, a guest, or all guests");
+        if (!file && !request_get(r, "target-storage"))
+                return error_set_param(err, -EINVAL, "target-storage", "property is missing and it is not optional");
+        return file && strlist_adds(ret, file) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+static int read_volumes(const Request *r, StrList *ret, struct storaged_error *err)
+{
+        const char *volname, *more = request_get(r, "with");
+        AUTO(freep) char *volid = NULL;
+
+        if (!request_get(r, "volume"))
+                return read_file(r, ret, err);
+        volname = request_get_volname(r, err);
+        if (!volname)
+                return -EINVAL;
+        if (str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) < 0 || strlist_adds(ret, volid) < 0 ||
+            (more && strlist_split(ret, more, ",") < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+/* The plan checks this again, and so do the moves of a drain. Here it is refused before a task begins. */
+static int permit_target(const Request *r, const char *volid, const char *target, struct storaged_error *err)
+{
+        AUTO_JSON *name = NULL;
+        int n = access_require(r->core, r->user, PRIV_TARGET, "/storage", target, err);
+
+        if (n < 0 || str_eq(r->route->method, "GET") || volume_is_lease_only(r->core, volid))
+                return n;
+        n = volume_info(r->core, volid, &name, err);
+        return n < 0 ? n : move_require_target(r->core, r->user, name, target, err);
+}
+
+static int permit_move(const Request *r, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        const char *target = request_get(r, "target-storage");
+        int n = read_volumes(r, &volumes, err);
+
+        for (size_t i = 0; n >= 0 && i < volumes.n; i++)
+                n = permit_volume(r, volumes.items[i], err);
+        for (size_t i = 0; n >= 0 && target && i < volumes.n; i++)
+                n = permit_target(r, volumes.items[i], target, err);
+        return n;
+}
+
+static int permit_unmark(const Request *r, struct storaged_error *err)
+{
+        return permit_volume(r, request_get(r, "volume"), err);
+}
+
+static void on_plan(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        Request *r = userdata;
+
+        for (size_t i = err ? 0 : json_count_rows(reply->data); i > 0; i--)
+                if (!access_may(r->core, r->user, PRIV_TARGET, "/storage",
+                                json_get_string(json_get_row(reply->data, i - 1), "storage")))
+                        (void) json_object_array_del_idx(reply->data, i - 1, 1);
+        request_on_reply(r, reply, err);
+}
+
+static void move(Request *r)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int n = read_volumes(r, &volumes, &err);
+        MoveSpec spec = {
+                .volumes = (const char *const *) volumes.items,
+                .storage = request_get(r, "target-storage"),
+                .format = request_get(r, "format"),
+                .user = r->user,
+                .round = request_get(r, "round"),
+                .guest = request_get(r, "guest"),
+                .has_bwlimit = request_get(r, "bwlimit") != NULL,
+                .bwlimit = (uint64_t) params_get_int(&r->params, "bwlimit", 0),
+                .vmid = (uint32_t) params_get_int(&r->params, "vmid", 0),
+                .delete_source = params_get_bool(&r->params, "delete", false),
+                .drop_snapshots = params_get_bool(&r->params, "drop-snapshots", false),
+                .skip_verify = !params_get_bool(&r->params, "verify", true),
+        };
+
+        if (n < 0)
+                request_fail(r, n, &err);
+        else if (str_eq(r->route->method, "GET"))
+                move_plan(r->core, &spec, on_plan, r);
+        else
+                move_begin(r->core, &spec, request_on_reply, r);
+}
+
+static bool shows_mark(const Request *r, json_object *mark)
+{
+        if (!volid_is_visible(r, json_get_string(mark, "to")))
+                json_object_object_del(mark, "to");
+        return volid_is_visible(r, json_get_string(mark, "volume")) &&
+               volid_is_visible(r, json_get_string(mark, "from"));
+}
+
+static void on_marks(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        if (err)
+                request_on_reply(request, NULL, err);
+        else
+                request_reply_filtered(request, reply, shows_mark);
+}
+
+static void list(Request *r)
+{
+        move_list(r->core, on_marks, r);
+}
+
+static void unmark(Request *r)
+{
+        move_unmark(r->core, request_get(r, "volume"), request_on_reply, r);
+}
+
+static const char *const formats[] = { "raw", "qcow2", "vmdk", NULL };
+
+#define FORMAT_PARAM          \
+        { .name = "format",   \
+          .type = PARAM_ENUM, \
+          .values = formats,  \
+          .description = "Default: the present format if the target has it, or one that keeps the snapshots." }
+#define OWNER_PARAM           \
+        { .name = "vmid",     \
+          .type = PARAM_VMID, \
+          .description = "VMID for the new name of a file, an upload or a whole LUN." }
+#define DROP_PARAM                  \
+        { .name = "drop-snapshots", \
+          .type = PARAM_BOOLEAN,    \
+          .description = "Move the volume even if its snapshots can't go along." }
+
+static const ParamSpec plan_params[] = {
+        { .name = "target-storage",
+          .type = PARAM_NAME,
+          .max_length = STORAGE_ID_MAX - 1,
+          .description = "Only this storage." },
+        FORMAT_PARAM,
+        DROP_PARAM,
+        OWNER_PARAM,
+        { .name = "round",
+          .max_length = 128,
+          .description =
+                  "For planning many volumes of a storage: for up to a minute, requests with the same text share "
+                  "one look at the guests." },
+        { 0 },
+};
+
+#define MOVE_PARAMS                                                                                \
+        { .name = "target-storage",                                                                \
+          .type = PARAM_NAME,                                                                      \
+          .flags = PARAM_REQUIRED,                                                                 \
+          .max_length = STORAGE_ID_MAX - 1,                                                        \
+          .description = "Storage to move to." },                                                  \
+                FORMAT_PARAM, DROP_PARAM, OWNER_PARAM, BWLIMIT_PARAM,                              \
+                { .name = "delete",                                                                \
+                  .type = PARAM_BOOLEAN,                                                           \
+                  .description = "Delete the old volume afterwards; default: keep and mark it." }, \
+                { .name = "verify",                                                                \
+                  .type = PARAM_BOOLEAN,                                                           \
+                  .description = "Read the copy of a stopped volume back and compare checksums; default: 1." }
+#define SOURCE_PARAMS                                                                                       \
+        { .name = "file",                                                                                   \
+          .max_length = 4095,                                                                               \
+          .description = "The path of an image, a device or an OVA on that node." },                        \
+                { .name = "guest", .max_length = 255, .description = "Instead: all disks of this guest." }, \
+                { .name = "all",                                                                            \
+                  .type = PARAM_BOOLEAN,                                                                    \
+                  .description = "Instead: all disks of all guests of that node." }
+
+static const ParamSpec source_plan_params[] = {
+        SOURCE_PARAMS,
+        { .name = "target-storage",
+          .type = PARAM_NAME,
+          .max_length = STORAGE_ID_MAX - 1,
+          .description = "Optional for a file." },
+        FORMAT_PARAM,
+        DROP_PARAM,
+        OWNER_PARAM,
+        { 0 },
+};
+
+static const ParamSpec source_move_params[] = { SOURCE_PARAMS, MOVE_PARAMS, { 0 } };
+
+static const ParamSpec move_params[] = {
+        MOVE_PARAMS,
+        { .name = "with",
+          .flags = PARAM_LIST,
+          .description = "Ids of more volumes. The disks of a running guest switch together." },
+        { 0 },
+};
+
+static const ParamSpec unmark_params[] = {
+        { .name = "volume", .flags = PARAM_REQUIRED, .description = "Volume id." },
+        { 0 },
+};
+
+#define MOVE                                                                   \
+        PERMIT_AND("/storage/{storage}", PRIV_DATASTORE_ALLOCATE, permit_move, \
+                   "the same for each further volume; on the target, what creating such content takes")
+
+const Route move_routes[] = {
+        { "GET", MOVE_PATH, plan_params, .permission = MOVE,
+          .description = "Whether and how the volume could move to each storage.", .handler = move },
+        { "POST", MOVE_PATH, move_params, .permission = MOVE,
+          .description = "Moves a volume to another storage, also while its guest runs.", .handler = move },
+        { "GET", "/nodes/{node}/move", source_plan_params, .permission = PERMIT_ROOT,
+          .description = "Whether and how a file, or the disks of guests, could move to a storage.", .handler = move },
+        { "POST", "/nodes/{node}/move", source_move_params, .permission = PERMIT_ROOT,
+          .description = "Moves a file, or the disks of guests, to a storage.", .handler = move },
+        { "GET", "/nodes/{node}/moves", .permission = PERMIT_FILTERED,
+          .description = "Volumes of unfinished moves, and old volumes that moves have kept.", .handler = list },
+        { "DELETE", "/nodes/{node}/moves", unmark_params,
+          .permission = PERMIT_IF(permit_unmark, "/storage/{storage}: Datastore.Allocate for the volume"),
+          .description = "Removes the mark of a move from a volume, so that it can be used again.", .handler = unmark },
+        { 0 },
+};

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Start scripts name disks, so a disk keeps its name wherever it can, and never gets that of another one. */
+#include "modules/move/name.h"
+
+#include <errno.h>
+
+#include "wire/guest.h"
+
+#define LABEL_SIZE 64 /* leaves room for the names of snapshots on LVM */
+#define LABEL_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
+
+/* A disk must be able to become a template, so the prefix makes no difference. */
+static const char *skip_prefix(const char *name)
+{
+        return str_skip(name, "vm-") ?: str_skip(name, "base-") ?: str_skip(name, "subvol-") ?: str_skip(name, "basevol-") ?: name;
+}
+
+static int length_of_stem(const char *name)
+{
+        const char *dot = strrchr(name, '.');
+
+        return (int) (dot && format_from_string(dot + 1) ? (size_t) (dot - name) : strlen(name));
+}
+
+static bool has_name(const StrList *volids, const char *name, bool in_any_format)
+{
+        name = skip_prefix(name);
+        for (size_t i = 0; i < volids->n; i++) {
+                const char *other = skip_prefix(volid_get_file_name(volids->items[i]));
+                int n = length_of_stem(other);
+
+                if (in_any_format ? n == length_of_stem(name) && strncmp(name, other, (size_t) n) == 0
+                                  : str_eq(name, other))
+                        return true;
+        }
+        return false;
+}
+
+void name_make(const NameSpec *s, const char *label, char ret[static DISK_NAME_SIZE])
+{
+        bool has_extension =
+                s->naming == STORAGED_NAMING_FILE || (!str_eq(s->format, "raw") && !str_eq(s->format, "subvol"));
+
+        (void) snprintf(ret, DISK_NAME_SIZE, "%s-%u-%.*s%s%s", str_eq(s->format, "subvol") ? "subvol" : "vm", s->vmid,
+                        LABEL_SIZE, label, has_extension ? "." : "", has_extension ? s->format : "");
+}
+
+/* "disk-0.old" of vm-100-disk-0.old.raw, and "windows" of windows.raw; "" if not every storage would accept it. */
+static void get_label(const char *name, char ret[static LABEL_SIZE])
+{
+        const char *rest = skip_prefix(name);
+        size_t digits = strspn(rest, "0123456789");
+        const char *label = rest != name && digits > 0 && rest[digits] == '-' ? rest + digits + 1 : name;
+        int n = length_of_stem(label);
+
+        (void) snprintf(ret, LABEL_SIZE, "%.*s", n < LABEL_SIZE && (int) strspn(label, LABEL_CHARACTERS) >= n ? n : 0,
+                        label);
+}
+
+/* The name as close to its own as the target allows; false if there is none. */
+static bool translate(const NameSpec *s, const char *own, const char *label, char ret[static DISK_NAME_SIZE])
+{
+        const char *colon = strchr(s->from, ':');
+        bool is_file = colon && colon[1] >= '0' && colon[1] <= '9' && strchr(colon, '/');
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        struct storaged_volname parsed;
+
+        if (s->naming == STORAGED_NAMING_FILE && is_file && !s->is_template)
+                return snprintf(ret, DISK_NAME_SIZE, "%.*s.%s", length_of_stem(own), own, s->format) < DISK_NAME_SIZE;
+        name_make(s, label, ret);
+        return label[0] && (s->naming == STORAGED_NAMING_FILE ||
+                            (volname_parse(s->naming, ret, &parsed, &why) >= 0 && str_eq(parsed.format, s->format)));
+}
+
+int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
+{
+        const char *own = volid_get_file_name(s->from);
+        char label[LABEL_SIZE];
+
+        get_label(own, label);
+        if (translate(s, own, label, ret)) {
+                bool is_own = str_eq(ret, own), is_cloudinit = str_eq(label, "cloudinit");
+                bool is_exact = is_own && s->naming == STORAGED_NAMING_FILE && !is_cloudinit;
+                /* A name that differs in more than its extension yields to a volume that has it in any format. */
+                bool is_new =
+                        strncmp(skip_prefix(ret), skip_prefix(own), (size_t) length_of_stem(skip_prefix(own))) != 0;
+
+                if (!has_name(s->taken, ret, !is_exact) &&
+                    (is_own || is_cloudinit || !has_name(s->awaited, ret, is_new)))
+                        return 0;
+                if (is_cloudinit) /* Proxmox VE recognizes it by its name */
+                        return -EEXIST;
+        }
+        for (unsigned n = 0;; n++) {
+                (void) snprintf(label, sizeof(label), "disk-%u", n);
+                name_make(s, label, ret);
+                if (!has_name(s->taken, ret, true) && !has_name(s->awaited, ret, true))
+                        return 0;
+        }
+}

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* No side is chosen by default: each needs evidence that the other one has no newer data. */
+#include "modules/move/outcome.h"
+
+#include "modules/guest/switch.h"
+#include "wire/volname.h"
+
+static enum move_side names_neither(const MoveDisk *d, struct storaged_error *err)
+{
+        (void) error_set(err, -ESTALE, "the guest's configuration names neither '%s' nor '%s': add the one to keep",
+                         d->from, d->to);
+        return SIDE_UNKNOWN;
+}
+
+static enum move_side runs_on_outdated(const MoveDisk *d, const char *to, struct storaged_error *err)
+{
+        (void) error_set(err, -EBUSY, "guest %s was switched to '%s', but runs on the outdated '%s': shut it down",
+                         d->source.use.guest.id ?: "", to, d->from);
+        return SIDE_UNKNOWN;
+}
+
+enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct storaged_error *err)
+{
+        assert(m->method == METHOD_COPY);
+        if (m->state != MOVE_SWITCHING)
+                return SIDE_FROM;
+        /* The guest may have been switched, and have written to the target, while storaged was down. */
+        if (names == GUEST_NAMES_NEITHER && !m->spec && guest_has_config(&m->disks[0]->source.use.guest))
+                return names_neither(m->disks[0], err);
+        return names == GUEST_NAMES_TO ? SIDE_TO : SIDE_FROM;
+}
+
+enum move_side outcome_without_journal(enum mark_state source, enum guest_owner of_source, enum guest_owner of_target)
+{
+        /* qm switches its guest before it writes the configuration, which then keeps the source as an unused disk. */
+        bool names_source = of_source != GUEST_NONE && of_source != GUEST_PVE, names_target = of_target != GUEST_NONE;
+
+        if (source == MARK_MOVING)
+                return SIDE_FROM;
+        if (source != MARK_SWITCHING || names_source == names_target)
+                return SIDE_UNKNOWN;
+        return names_target ? SIDE_TO : SIDE_FROM;
+}
+
+bool outcome_is_in_config(const Move *m, const MoveDisk *d)
+{
+        return m->state == MOVE_SWITCHING && guest_has_config(&d->source.use.guest);
+}
+
+enum guest_names outcome_in_notes(const Move *m, const MoveDisk *d)
+{
+        bool is_switched = d->notes.has_switched ? d->notes.is_switched : m->disks[0]->notes.is_committed;
+
+        assert(!outcome_is_in_config(m, d));
+        return m->state == MOVE_SWITCHING && is_switched ? GUEST_NAMES_TO : GUEST_NAMES_FROM;
+}
+
+/* Without its job, the target's node exists only if the guest uses it. */
+enum move_side outcome_of_qemu(enum guest_names commit, bool has_target_node, bool has_source_device)
+{
+        return has_target_node || (commit == GUEST_NAMES_TO && !has_source_device) ? SIDE_TO : SIDE_FROM;
+}
+
+enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, bool is_source_in_use,
+                                    struct storaged_error *err)
+{
+        if (commit == GUEST_NAMES_NEITHER)
+                return names_neither(d, err);
+        if (commit == GUEST_NAMES_FROM)
+                return SIDE_FROM;
+        if (!is_source_in_use)
+                return SIDE_TO;
+        (void) error_set(err, -EBUSY, "a guest was started on '%s' after the switch to '%s': both may have new data",
+                         d->from, d->to);
+        return SIDE_UNKNOWN;
+}
+
+enum move_side outcome_of_libvirt(const MoveDisk *d, const Need *from, const Need *to, struct storaged_error *err)
+{
+        if (!d->notes.is_switched && !to)
+                return SIDE_FROM;
+        return from && from->is_attached ? runs_on_outdated(d, d->to, err) : SIDE_TO;
+}
+
+bool outcome_was_there_before(const MoveDisk *d, const char *volid)
+{
+        for (size_t i = 0; i < d->notes.before.n; i++)
+                if (volid_is_same(d->notes.before.items[i], volid))
+                        return true;
+        return false;
+}
+
+QmOutcome outcome_of_qm(const MoveDisk *d, const char *live, const char *configured, struct storaged_error *err)
+{
+        const GuestUse *use = &d->source.use;
+        QmOutcome o = { .volid = live ?: d->notes.live ?: configured ?: d->from };
+
+        if (!volid_is_same(o.volid, d->from)) {
+                o.is_foreign =
+                        (str_skip(o.volid, d->plan.storage) ?: "")[0] != ':' || outcome_was_there_before(d, o.volid);
+                /* Either way, nothing is deleted that the guest has used. */
+                o.side = !o.is_foreign || d->notes.live ? SIDE_TO : SIDE_FROM;
+        } else if (d->notes.live) {
+                o.side = runs_on_outdated(d, d->notes.live, err);
+        } else if (configured && !volid_is_same(configured, d->from)) {
+                (void) error_set(err, -EBUSY, "guest %s runs on '%s', but its configuration has '%s' as %s: correct it",
+                                 use->guest.id ?: "", d->from, configured, use->disk.slot ?: "");
+        } else {
+                o.side = SIDE_FROM;
+        }
+        return o;
+}
+
+enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d)
+{
+        if (d->was_active)
+                return LEASE_STAYS;
+        if (m->method == METHOD_COPY)
+                return LEASE_ENDS;
+        return d->source.use.guest.owner == GUEST_PVE ? LEASE_IF_MANAGED : LEASE_STAYS;
+}
+
+int outcome_check_mark(const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state, const Mark *found,
+                       struct storaged_error *err)
+{
+        /* A target is new, so any mark with its name is stale. */
+        if (side == SIDE_TO || str_eq(found->id, m->id))
+                return 0;
+        if (found->state != MARK_NONE)
+                return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from,
+                                 found->node);
+        if (state == MARK_SWITCHING)
+                return error_set(err, -ESTALE, "volume '%s' was unmarked during its move, and may have changed",
+                                 d->from);
+        return 0;
+}

@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Collects the facts about a volume that its plan is made from. */
+#include "modules/move/source.h"
+
+#include <sys/param.h>
+
+#include "modules/guest/guest.h"
+#include "modules/guest/overlays.h"
+#include "modules/guest/places.h"
+#include "modules/move/file.h"
+#include "modules/move/parts.h"
+#include "wire/volname.h"
+
+/* --- the answers of other rooms */
+
+void volume_name_read(json_object *o, VolumeName *ret)
+{
+        AUTO_JSON *old = ret->json;
+
+        *ret = (VolumeName) { .json = json_object_get(o),
+                              .storage = json_get_string(o, "storage"),
+                              .basename = json_get_string(o, "basename"),
+                              .content = content_from_string(json_get_string(o, "vtype") ?: ""),
+                              .vmid = (uint32_t) json_get_uint(o, "vmid", 0),
+                              .is_template = json_get_bool(o, "isBase", false) };
+}
+
+void volume_stat_read(json_object *o, VolumeStat *ret)
+{
+        AUTO_JSON *old = ret->json;
+
+        *ret = (VolumeStat) { .json = json_object_get(o),
+                              .format = json_get_string(o, "format"),
+                              .path = json_get_string(o, "path"),
+                              .parent = json_get_string(o, "parent"),
+                              .notes = json_get_string(o, "notes"),
+                              .size = json_get_uint(o, "size", json_get_uint(o, "approximate-size", 0)),
+                              .used = json_get_uint(o, "used", 0),
+                              .file_size = json_get_uint(o, "file-size", 0),
+                              .chain_used = json_get_uint(o, "chain-used", 0),
+                              .thin_used = json_get_uint(json_get(o, "space"), "used", 0),
+                              .is_thin = json_get(o, "space"),
+                              .ctime = json_get_int(o, "ctime", 0),
+                              .has_size = json_get(o, "size"),
+                              .has_used = json_get(o, "used"),
+                              .is_protected = json_get_bool(o, "protected", false),
+                              .is_encrypted = json_get(o, "image-encrypted"),
+                              .has_data_file = json_get(o, "data-file"),
+                              .has_bitmaps = json_get(o, "bitmaps"),
+                              .has_inner_snapshots = json_get(o, "inner-snapshots") };
+}
+
+int guest_use_read(json_object *o, GuestUse *ret)
+{
+        json_object *formats = json_get(o, "formats"), *followers = json_get(o, "followers");
+        AUTO(guest_use_deinit) GuestUse old = *ret;
+        int r;
+
+        *ret = (GuestUse) { .json = json_object_get(o),
+                            .guest.owner = GUEST_NONE, /* also if a later release has more owners */
+                            .has_disk = json_get(o, "disk"),
+                            .needs_file = json_get(o, "needs_file"),
+                            .rules_out_chains = json_get(o, "no_chains"),
+                            .is_in_snapshot = json_get(o, "is_in_snapshot"),
+                            .has_formats = formats };
+        for (size_t i = 0; i < json_count_rows(formats); i++)
+                ret->formats |= format_from_string(json_object_get_string(json_get_row(formats, i)) ?: "");
+        r = guest_from_json(o, &ret->guest);
+        if (r >= 0 && ret->has_disk)
+                r = need_from_json(json_get(o, "disk"), &ret->disk);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(followers); i++)
+                r = VEC_PUSH(&ret->followers, (GuestUse) { 0 })
+                            ?: guest_use_read(json_get_row(followers, i), &ret->followers.items[i]);
+        return r;
+}
+
+void volume_stat_deinit(VolumeStat *s)
+{
+        volume_stat_read(NULL, s);
+}
+
+void guest_use_deinit(GuestUse *u)
+{
+        for (size_t i = 0; i < u->followers.n; i++)
+                guest_use_deinit(&u->followers.items[i]);
+        VEC_DEINIT(&u->followers);
+        need_deinit(&u->disk);
+        guest_deinit(&u->guest);
+        json_object_put(TAKE(u->json));
+}
+
+int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error *err)
+{
+        AUTO_JSON *row = NULL;
+        int r;
+
+        if (path_is_local(volid))
+                return move_file_stat(j, volid, ret, err);
+        r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+        volume_stat_read(row, ret);
+        return r;
+}
+
+int move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_error *err)
+{
+        AUTO_JSON *use = NULL;
+        int r;
+
+        if (path_is_local(volid))
+                return move_file_find_use(j, volid, ret, err);
+        r = job_guest_find(j, volid, &use, err);
+        return r < 0 ? r : move_check_memory(guest_use_read(use, ret), err);
+}
+
+/* --- the source */
+
+void source_deinit(Source *s)
+{
+        free(s->volid);
+        json_object_put(s->name.json);
+        volume_stat_deinit(&s->stat);
+        mark_deinit(&s->mark);
+        guest_use_deinit(&s->use);
+        free(s->problem);
+        free(s->holder);
+        free(s->overlay);
+        strlist_deinit(&s->snapshots);
+        free(s->base);
+        *s = (Source) { 0 };
+}
+
+bool source_is_image(const Source *s)
+{
+        return s->name.content & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR);
+}
+
+bool source_needs_lease(const Source *s)
+{
+        return source_is_image(s) && !s->name.is_template && !path_is_local(s->volid);
+}
+
+static int read_snapshots(Job *j, Source *s, StrList *names, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        int r = source_is_image(s) ? move_call(j, VOLUME_LIST_SNAPSHOTS, s->volid, json_object_new_object(), &rows, err)
+                                   : 0;
+
+        if (r < 0)
+                return r == -EOPNOTSUPP ? 0 : r;
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                r = strlist_adds(names, json_get_string(json_get_row(rows, i), "name") ?: "");
+                s->has_vmstate |= json_get(json_get_row(rows, i), "vmstate") != NULL;
+                s->largest_snapshot = MAX(s->largest_snapshot, json_get_uint(json_get_row(rows, i), "size", 0));
+        }
+        return move_check_memory(r, err);
+}
+
+int source_read_holder(Job *j, Source *s, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        int r = move_call(j, VOLUME_HOLDERS, s->volid, json_object_new_object(), &rows, err);
+
+        free(TAKE(s->holder));
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+                json_object *row = json_get_row(rows, i);
+                const char *node = json_get_string(row, "node");
+
+                /* Of the two nodes of a migration, the other one counts. */
+                if (node && str_eq(json_get_string(row, "what"), "lease") &&
+                    (!s->holder || !str_eq(node, job_get_core(j)->node)))
+                        r = move_set_text(&s->holder, node, err);
+        }
+        return r;
+}
+
+static bool are_equal(const StrList *a, const StrList *b)
+{
+        for (size_t i = 0; a->n == b->n && i < a->n; i++)
+                if (!str_eq(a->items[i], b->items[i]))
+                        return false;
+        return a->n == b->n;
+}
+
+int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList snapshots = STRLIST_INIT;
+        AUTO(volume_stat_deinit) VolumeStat now = { 0 };
+        int r;
+
+        if (path_is_local(s->volid)) /* its snapshots stay behind, and the switch checks its time */
+                return 0;
+        r = read_snapshots(j, s, &snapshots, err);
+        if (r >= 0)
+                r = move_stat(j, s->volid, &now, err);
+        if (r < 0)
+                return r;
+        if (!are_equal(&snapshots, &s->snapshots) || now.has_inner_snapshots != s->stat.has_inner_snapshots ||
+            (s->stat.has_size && s->stat.size != (now.has_size ? now.size : 0)))
+                return error_set(err, -EBUSY, "volume '%s' has changed since its move was planned: repeat the move",
+                                 s->volid);
+        volume_stat_read(now.json, &s->stat);
+        return 0;
+}
+
+static int read_use(const Inventory *guests, Source *s, struct storaged_error *err)
+{
+        const Need *overlay = overlays_get(guests, s->volid);
+        AUTO_JSON *use = NULL;
+        int r = move_set_text(&s->overlay, overlay ? overlay->slot : NULL, err);
+
+        if (r >= 0)
+                r = guest_find_use(guests, s->volid, &use, err);
+        if (r == -EBUSY)
+                return move_set_text(&s->problem, err->text, err);
+        if (r >= 0)
+                r = move_check_memory(guest_use_read(use, &s->use), err);
+        s->is_in_guest_snapshot = s->use.is_in_snapshot && s->snapshots.n > 0;
+        return r;
+}
+
+static int read_base(Job *j, Source *s, struct storaged_error *err)
+{
+        const char *name = s->name.basename, *at = name ? strstr(strchr(s->volid, ':'), name) : NULL;
+        AUTO(freep) char *base = at ? strndup(s->volid, (size_t) (at - s->volid) + strlen(name)) : NULL;
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        AUTO(mark_deinit) Mark mark = { 0 };
+        int r = base ? marks_read(j, base, &mark, err) : 0;
+
+        s->has_base_used = r >= 0 && base && move_stat(j, base, &stat, err) >= 0;
+        s->base_used = stat.used;
+        if (r < 0 || !mark.to || mark.state != MARK_MOVED || move_do(j, VOLUME_STAT, mark.to, err) < 0)
+                return r;
+        return move_set_text(&s->base, mark.to, err);
+}
+
+/* A storage lists a link to an ISO image or the like as a file that takes no space. */
+static int read_link(Job *j, Source *s, struct storaged_error *err)
+{
+        int r = source_is_image(s) || s->stat.used > 0 ? 0 : job_is_link(j, s->volid, err);
+
+        s->is_link = r > 0;
+        return r < 0 ? r : 0;
+}
+
+static int read_name(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+
+        if (!volume_is_lease_only(job_get_core(j), volid))
+                return volume_info(job_get_core(j), volid, ret, err);
+        return storage && (*ret = TEXTS("storage", storage, "vtype", "images")) ? 0 : error_oom(err);
+}
+
+/* Without a guest it may be another application's image, whose writes we would not see. */
+static int complete_named_by_hand(Job *j, const Inventory *guests, Source *s, struct storaged_error *err)
+{
+        if (s->use.guest.owner == GUEST_NONE && !s->problem)
+                return move_set_text(&s->problem, "no guest has it: give it a volume's name with `rbd rename`", err);
+        return source_give_vmid(s, move_find_vmid(job_get_core(j), guests, s->volid), err);
+}
+
+int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory own = { 0 };
+        AUTO_JSON *name = NULL;
+        int r;
+
+        if (path_is_local(volid))
+                return move_file_read(j, volid, ret, err);
+        r = read_name(j, volid, &name, err);
+        *ret = (Source) { .use.guest.owner = GUEST_NONE };
+        volume_name_read(name, &ret->name);
+        if (r >= 0)
+                r = move_set_text(&ret->volid, volid, err);
+        if (r >= 0)
+                r = move_stat(j, volid, &ret->stat, err);
+        if (r >= 0)
+                r = marks_read(j, volid, &ret->mark, err);
+        if (r >= 0)
+                r = read_snapshots(j, ret, &ret->snapshots, err);
+        if (r >= 0 && source_needs_lease(ret))
+                r = source_read_holder(j, ret, err);
+        if (r >= 0 && ret->mark.state == MARK_NONE && !guests)
+                r = job_guests_for_moves(j, NULL, volid, &own, err);
+        if (r >= 0 && ret->mark.state == MARK_NONE)
+                r = read_use(guests ?: &own, ret, err);
+        if (r >= 0 && volume_is_lease_only(job_get_core(j), volid))
+                r = complete_named_by_hand(j, guests ?: &own, ret, err);
+        return r < 0 ? r : read_base(j, ret, err) ?: read_link(j, ret, err);
+}
+
+int source_give_vmid(Source *s, uint32_t vmid, struct storaged_error *err)
+{
+        if (vmid == 0 || !source_is_image(s) || s->name.vmid > 0 || s->use.guest.vmid > 0)
+                return 0;
+        s->name.vmid = vmid;
+        return move_check_memory(json_add_uint(s->name.json, "vmid", vmid), err); /* for the journal, and the rights */
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Proxmox VE activates a stopped guest's disk to create, resize, clone or back it up, and does not deactivate it.
+ * Another node gets such a lease by asking. But a node that is off can't be asked, and nothing shows that it is not
+ * merely cut off. So the holder releases these leases by itself, while it still can; claim_idle_may_end() says when.
+ */
+#include "modules/proxmox/claim-idle.h"
+
+#include "base/guard.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/storage/storage.h"
+#include "core/volume/held.h"
+#include "core/volume/managed.h"
+#include "core/volume/state.h"
+#include "modules/guest/claim/claim-parts.h"
+#include "wire/volname.h"
+
+#define PERIOD_USEC (60 * USEC_PER_SEC)
+#define STOP_WAIT_USEC (25 * USEC_PER_SEC) /* storaged.service allows 30 s beyond the wait for tasks */
+#define HANG_USEC (3 * USEC_PER_SEC)       /* a cluster file system that hangs must not delay the stop */
+#define RECHECK_USEC (100 * USEC_PER_MSEC)
+
+static bool is_node_shutting_down;
+
+typedef struct Sweep {
+        enum idle_occasion occasion;
+        StrList managed;    /* the ids of these storages */
+        StrList candidates; /* the volumes whose leases may end, unless they are in use */
+} Sweep;
+
+static void sweep_deinit(Sweep *s)
+{
+        strlist_deinit(&s->managed);
+        strlist_deinit(&s->candidates);
+}
+
+static bool is_in_pve_cluster(const Core *c)
+{
+        return schema_is_beside_pve(c->schema) && membership_is_cluster(c->members);
+}
+
+static bool can_release(const Core *c)
+{
+        return membership_is_quorate(c->members) && guard_get_silence_usec() < HANG_USEC;
+}
+
+static int read_managed(Core *c, void *storages, struct storaged_error *err)
+{
+        return managed_list(&c->paths, storages, err);
+}
+
+static bool is_on_active_managed_storage(Core *c, const Sweep *s, const char *volid)
+{
+        char storage[STORAGE_ID_MAX];
+        const StorageConfig *config;
+        const char *volname;
+
+        if (volid_split(volid, storage, &volname, NULL) < 0 || !strlist_has(&s->managed, storage))
+                return false;
+        config = core_find_usable(c, storage, NULL);
+        return config && storage_get_status(c, config)->state != STORAGE_UNRESPONSIVE;
+}
+
+static bool is_candidate(Job *j, const Sweep *s, const Inventory *configs, const char *volid)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(freep) VolumeRecords *records = NULL;
+        const char *here = job_get_core(j)->node;
+        IdleFacts facts = { .has_guest_left = !inventory_find_configured(configs, volid, here) &&
+                                              inventory_find_configured(configs, volid, NULL),
+                            .was_taken_by_task = true };
+
+        if (!claim_idle_may_end(&facts, s->occasion)) /* whatever its lease says */
+                return false;
+        if (job_read_lease(j, volid, &records, &ignored) < 0 || volume_get_place(records, here) != HELD_HERE)
+                return false;
+        facts.was_taken_by_task = volume_get_activator(records) > 0;
+        return claim_idle_may_end(&facts, s->occasion);
+}
+
+static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList held = STRLIST_INIT;
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        Core *c = job_get_core(j);
+        int r = job_aside(j, read_managed, &s->managed, err);
+
+        if (r < 0 || s->managed.n == 0)
+                return r;
+        r = job_held_volumes(j, c->node, &held, err);
+        if (r < 0 || held.n == 0)
+                return r;
+        r = job_inventory_of_configs(j, NULL, &configs, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (volid, &held)
+                if (is_on_active_managed_storage(c, s, *volid) && is_candidate(j, s, &configs, *volid) &&
+                    strlist_adds(&s->candidates, *volid) < 0)
+                        return error_oom(err);
+        return job_check_stop(j, err);
+}
+
+/* It checks again, under the volume's lock, that no guest, process or task needs the volume. */
+static int release(Job *j, const Sweep *s, const char *volid, struct storaged_error *err)
+{
+        const ClaimOptions options = { .kind = CLAIM_RELEASE, .even_if_configured = s->occasion != IDLE_ROUTINE };
+
+        return job_claim_deactivate(j, volid, &options, err);
+}
+
+static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err)
+{
+        AUTO(sweep_deinit) Sweep s = { .occasion = occasion };
+        AUTO(inventory_deinit) Inventory running = { 0 };
+        int r = find_candidates(j, &s, err);
+
+        if (r < 0 || s.candidates.n == 0)
+                return r;
+        /* At a restart most of them belong to running guests, which one look finds for all. */
+        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES }, &running, err);
+        for (size_t i = 0; r >= 0 && i < s.candidates.n; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const char *volid = s.candidates.items[i];
+
+                if (!inventory_find_user(&running, volid, NULL) && release(j, &s, volid, &why) < 0)
+                        log_info("volume '%s' keeps its lease: %s", volid, why.text);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+static int run_routine(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        (void) data;
+        if (!is_in_pve_cluster(c))
+                return 0;
+        duty_want(c, &claim_idle_duty, PERIOD_USEC);
+        return can_release(c) ? sweep(j, IDLE_ROUTINE, err) : 0;
+}
+
+const Duty claim_idle_duty = {
+        .name = "release",
+        .id = "idle-leases",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .run = run_routine,
+        .failure = "can't release the unused leases",
+};
+
+/* --- when storaged stops */
+
+static int run_at_stop(Job *j, void *data, struct storaged_error *err)
+{
+        (void) data;
+        return sweep(j, is_node_shutting_down ? IDLE_SHUTDOWN : IDLE_STOP, err);
+}
+
+static const Duty stop_duty = {
+        .name = "release",
+        .id = "last-leases",
+        .run = run_at_stop,
+        .failure = "can't release the unused leases",
+};
+
+void claim_idle_note_shutdown(void)
+{
+        is_node_shutting_down = true;
+}
+
+void claim_idle_release_at_stop(Core *c)
+{
+        const uint64_t end_usec = now_usec() + STOP_WAIT_USEC;
+
+        if (!is_in_pve_cluster(c) || !can_release(c) || sd_event_get_state(c->event) == SD_EVENT_FINISHED)
+                return;
+        duty_begin(c, &stop_duty);
+        while (duty_is_running(c, &stop_duty) && can_release(c) && now_usec() < end_usec &&
+               sd_event_get_state(c->event) != SD_EVENT_FINISHED)
+                if (sd_event_run(c->event, RECHECK_USEC) < 0)
+                        return;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Proxmox VE's HA chooses a node without looking at the disks. Each node checks its own guests. */
+#include "base/macro.h"
+#include "cluster/membership.h"
+#include "core/config/cluster-file.h"
+#include "core/config/config.h"
+#include "core/problem/doctor.h"
+#include "modules/guest/inventory.h"
+#include "modules/ha-state/rules/policy.h"
+#include "modules/proxmox/host.h"
+#include "wire/config/section-edit.h"
+#include "wire/volname.h"
+
+typedef struct PveHa {
+        StrList nodes;
+        HaConfig config;
+        HaPolicy policy;
+        char *replication_text;
+        SectionEdit replication;
+        Inventory inventory;
+} PveHa;
+
+static void pve_ha_deinit(PveHa *h)
+{
+        inventory_deinit(&h->inventory);
+        section_edit_deinit(&h->replication);
+        free(h->replication_text);
+        ha_policy_deinit(&h->policy);
+        ha_config_deinit(&h->config);
+        strlist_deinit(&h->nodes);
+}
+
+/* Our parser knows no containers. They share their ids with the virtual machines, so it may take them for those. */
+static int read_ha_file(Job *j, enum ha_file file, HaConfig *config, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        size_t len = 0;
+        int r = job_read_file(j, &(ClusterFileType) { ha_file_names[file] }, &text, &len, err);
+
+        if (r < 0)
+                return r;
+        for (char *s = text; (s = strstr(s, "ct:")); s++)
+                if (s == text || strchr("\n\t ,;", s[-1]))
+                        s[0] = 'v', s[1] = 'm';
+        return ha_config_parse(config, file, text, len) < 0 ? error_oom(err) : 0;
+}
+
+static int load(Job *j, PveHa *h, struct storaged_error *err)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < n; i++)
+                r = strlist_adds(&h->nodes, members[i].name) < 0 ? error_oom(err) : 0;
+        for (enum ha_file i = 0; r >= 0 && i < HA_FILE_MAX; i++)
+                r = read_ha_file(j, i, &h->config, err);
+        if (r < 0 || h->config.files[HA_FILE_RESOURCES].n == 0)
+                return r;
+        r = job_read_file(j, &(ClusterFileType) { "replication.cfg" }, &h->replication_text, &n, err);
+        if (r >= 0 && section_edit_begin(&h->replication, h->replication_text, n, 0) < 0)
+                return error_oom(err);
+        return r ?: ha_policy_init(&h->policy, &h->config, (const char *const *) h->nodes.items, h->nodes.n, err)
+                ?: job_inventory_of_configs(j, NULL, &h->inventory, err);
+}
+
+/* A job is `local: VMID-N` with a `target`. */
+static bool is_replicated(const PveHa *h, const Guest *g, const char *node)
+{
+        for (size_t i = 0; i < h->replication.file.n_sections; i++) {
+                const Section *s = &h->replication.file.sections[i];
+                const char *rest = str_skip(s->id, g->id);
+
+                for (size_t k = 0; rest && *rest == '-' && k < s->n_pairs; k++)
+                        if (str_eq(s->pairs[k].key, "target") && str_eq(s->pairs[k].value, node))
+                                return true;
+        }
+        return false;
+}
+
+/* NULL, or why the guest would not find it on that node. */
+static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, const Need *n, const char *node)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+        const StorageConfig *s;
+
+        if (!n->volid)
+                return n->path && n->path[0] == '/' && !n->is_everywhere ? "is on no storage" : NULL;
+        s = volid_split(n->volid, id, &volname, &ignored) < 0 ? NULL : config_find(c->config, id);
+        if (!s) /* check_guests() reports it */
+                return NULL;
+        if (!storage_config_is_enabled_on(s, node))
+                return "is on a storage that is not enabled there";
+        /* Proxmox VE makes a cloud-init drive anew. */
+        return s->is_shared || n->role == NEED_CLOUDINIT || is_replicated(h, g, node) ? NULL : "is local";
+}
+
+/* Returns whether it has added a row. */
+static bool check_guest(Doctor *d, const PveHa *h, const Guest *g, const HaNodeRule *rule)
+{
+        GUEST_EACH_NEED (n, g)
+                for (int i = 0; n->is_drive && need_is_current(n) && i < h->policy.n_nodes; i++) {
+                        const char *node = h->policy.nodes[i], *why = why_missing(d->core, h, g, n, node);
+
+                        if (!why || str_eq(node, g->node) || (rule && rule->ranks[i] == 0))
+                                continue;
+                        doctor_row(d, "warning", "HA_DISK_UNAVAILABLE", g->id,
+                                   "move it to a storage that these nodes share, or change the guest's HA rule",
+                                   "HA guest %s can't start on node '%s': '%s' (%s) %s", g->id, node,
+                                   n->volid ?: n->path, n->slot, why);
+                        return true;
+                }
+        return false;
+}
+
+void check_pve_ha(Doctor *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(pve_ha_deinit) PveHa h = { 0 };
+        unsigned n_rows = 0;
+
+        if (!pve_is_host(d->core))
+                return;
+        if (load(d->job, &h, &err) < 0) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
+                return;
+        }
+        INVENTORY_EACH (g, &h.inventory) {
+                char sid[32];
+                int i;
+
+                (void) snprintf(sid, sizeof(sid), "vm:%s", g->id);
+                i = str_eq(g->node, d->core->node) ? ha_policy_find_resource(&h.policy, sid) : HA_NONE;
+                if (i != HA_NONE && h.policy.resources[i].section->request < HA_REQUEST_DISABLED &&
+                    n_rows < DOCTOR_ROWS_MAX)
+                        n_rows += check_guest(d, &h, g, h.policy.resources[i].bundle->rule);
+        }
+}

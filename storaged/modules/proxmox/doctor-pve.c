@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Checks of a node of Proxmox VE: the plugin, storages with locks, and the order of the units. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "core/job/thread.h"
+#include "core/problem/doctor.h"
+#include "core/storage/sharing.h"
+#include "core/storage/storage.h"
+#include "core/volume/managed.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/plugin-watch.h"
+#include "wire/json-rows.h"
+
+#define SYSTEMCTL_TIMEOUT_S 10
+#define REINSTALL(package) "reinstall the package " package ", check for overrides with `systemctl cat`"
+
+static int list_managed(Core *c, void *ids, struct storaged_error *err)
+{
+        return managed_list(&c->paths, ids, err);
+}
+
+static const char *get_severity_of_failure(const Core *c, const char *dependent)
+{
+        if (dependent)
+                return "error";
+        return pve_has_package(c) ? "warning" : "info";
+}
+
+static void check_plugin(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *dependent = NULL;
+        AUTO_JSON *state = NULL;
+
+        if (job_pve_find_dependent(d->job, &dependent, &why) < 0) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                return;
+        }
+        if (job_pve_probe(d->job, &state, &why) < 0 || pve_judge(state, d->node, NULL, &why) < 0) {
+                doctor_row(d, get_severity_of_failure(d->core, dependent), "PVE_PLUGIN_MISSING", dependent,
+                           PVE_REPAIR_ADVICE,
+                           "Proxmox VE ignores leases here, and deletes from storage.cfg what it doesn't know; %s",
+                           why.text);
+                return;
+        }
+        doctor_row(d, "ok", "PVE_PLUGIN", NULL, NULL, "Proxmox VE loads storaged's plugin %s",
+                   json_get_string(state, "plugin"));
+        JSON_EACH (limit, json_get(state, "limits"))
+                doctor_row(d, "warning", "PVE_PLUGIN_LIMITED", NULL, PVE_UPGRADE_ADVICE,
+                           "Proxmox VE on node '%s' has changed: %s", d->node, json_object_get_string(limit));
+}
+
+/* True if it has locks. */
+static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        char id[256], action[320];
+        const char *locking, *problem;
+        bool is_shared = s->is_shared;
+
+        if (is_managed)
+                doctor_row(d, "ok", "MANAGED", s->id, NULL, "Proxmox VE asks storaged for its volumes");
+        /* The check of the storage itself says why it is not active. */
+        if (!sharing_can_be_asked(s) || storage_get_status(d->core, s)->state != STORAGE_ACTIVE)
+                return false;
+        (void) snprintf(id, sizeof(id), "%s", s->id);
+        (void) snprintf(action, sizeof(action), "run `pvesm manage %s`", id);
+        if (job_act_on_nodes_of(d->job, s, d->node, "sharing", &answers, &why) < 0 || answers.n == 0)
+                return false;
+        if (!answers.items[0].data)
+                doctor_row(d, "warning", "CHECK_FAILED", id, NULL, "%s", answers.items[0].err.text);
+        locking = json_get_string(answers.items[0].data, "locking");
+        problem = json_get_string(answers.items[0].data, "host-problem");
+        is_shared |= json_get_bool(answers.items[0].data, "shared", false);
+        is_shared |= json_get_bool(answers.items[0].data, "san", false);
+        if (locking && !is_managed)
+                doctor_row(d, "error", "NOT_MANAGED", id, action,
+                           "it has %s locks and is not managed, so guests of Proxmox VE can't migrate", locking);
+        else if (!is_managed && is_shared)
+                doctor_row(d, "warning", "NOT_MANAGED", id, action,
+                           "it is not managed, so nothing keeps two nodes from using the same volume");
+        if (problem)
+                doctor_row(d, "error", "HOST_NOT_SET_UP", id, action, "Proxmox VE's own code can't use it: %s",
+                           problem);
+        return locking != NULL;
+}
+
+/* --- units */
+
+typedef struct UnitRule {
+        const char *unit, *property, *words; /* the property must have one of these words */
+        bool is_for_locks;
+        const char *problem, *action;
+} UnitRule;
+
+static const UnitRule unit_rules[] = {
+        { "pve-storage.target", "After", "storaged.service", false,
+          "guests may start before storaged, and stop after it", REINSTALL("storaged") },
+        { "storaged.service", "UnitFileState", "enabled", false, "storaged does not start at boot",
+          "systemctl enable storaged" },
+        { "pve-storage.target", "Wants", "storaged-lockspaces.service", true,
+          "at boot, guests may start before the locks of their volume groups", REINSTALL("storaged-lvm") },
+        { "lvmlockd.service", "UnitFileState", "enabled", true, "lvmlockd does not start at boot",
+          "systemctl enable lvmlockd" },
+        { "lvmlocks.service", "UnitFileState", "enabled", true, "the lockspaces are not stopped at shutdown",
+          "systemctl enable --now lvmlocks" },
+        { "lvmlocks.service", "ActiveState", "active activating", true,
+          "the lockspaces are not stopped at the next shutdown", "systemctl start lvmlocks" },
+};
+
+/* 1 if the rule holds. */
+static int check_rule(Doctor *d, const char *systemctl, const UnitRule *rule, struct storaged_error *err)
+{
+        const char *const argv[] = { systemctl, "show", "--value", "--property", rule->property, rule->unit, NULL };
+        AUTO(strlist_deinit) StrList found = STRLIST_INIT, wanted = STRLIST_INIT;
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        int r = job_run(d->job, argv, SYSTEMCTL_TIMEOUT_S, &result, err);
+
+        if (r < 0)
+                return r;
+        if (result.status != 0)
+                return error_set(err, -EIO, "systemctl can't show %s: %s", rule->unit, result.last_error);
+        if (strlist_split(&found, result.out, " \n") < 0 || strlist_split(&wanted, rule->words, " ") < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < wanted.n; i++)
+                if (strlist_has(&found, wanted.items[i]))
+                        return 1;
+        return 0;
+}
+
+static void check_units(Doctor *d, bool has_locks)
+{
+        AUTO(freep) char *booted = NULL, *systemctl = NULL;
+        bool is_right = true;
+
+        if (str_printf(&booted, "%s/run/systemd/system", d->core->paths.root) < 0 || access(booted, F_OK) < 0 ||
+            str_printf(&systemctl, "%s/bin/systemctl", d->core->paths.root) < 0)
+                return;
+        for (size_t i = 0; i < sizeof(unit_rules) / sizeof(unit_rules[0]); i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const UnitRule *rule = &unit_rules[i];
+                int r = rule->is_for_locks && !has_locks ? 1 : check_rule(d, systemctl, rule, &why);
+
+                if (r < 0) {
+                        doctor_row(d, "warning", "CHECK_FAILED", rule->unit, NULL, "%s", why.text);
+                        return;
+                }
+                if (r == 0)
+                        doctor_row(d, "warning", "BOOT_ORDER_WRONG", rule->unit, rule->action, "%s", rule->problem);
+                is_right &= r > 0;
+        }
+        if (is_right)
+                doctor_row(d, "ok", "BOOT_ORDER", NULL, NULL, "storages start before guests, and stop after them");
+}
+
+void check_pve(Doctor *d)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList managed = STRLIST_INIT;
+        const Core *c = d->core;
+        bool has_locks = false;
+
+        if (!pve_is_host(c))
+                return;
+        if (job_aside(d->job, list_managed, &managed, &why) < 0) {
+                doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
+                return;
+        }
+        check_plugin(d);
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (storage_config_is_enabled_on(s, c->node))
+                        has_locks |= check_storage(d, s, strlist_has(&managed, s->id));
+        }
+        check_units(d, has_locks);
+}

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The plugin for Proxmox VE creates unleased/STORAGE when it activates a disk of that storage without a lease. This
+ * duty then does on this node what `manage` does, and removes the file. storaged may only have hung, so the duty also
+ * runs periodically. pve/Storaged/Emergency.pm is the other side.
+ */
+#include "modules/proxmox/emergency.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include "base/fs.h"
+#include "base/log.h"
+#include "core/volume/managed.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/manage.h"
+#include "wire/json-rows.h"
+
+#define FOLDER "%s/run/storaged-pve"
+#define PERIOD_USEC (15 * USEC_PER_SEC)
+
+static int list_folder(const Core *c, const char *name, StrList *ret)
+{
+        AUTO(freep) char *path = NULL;
+        int r = str_printf(&path, FOLDER "/%s", c->paths.root, name);
+
+        if (r < 0)
+                return r;
+        r = fs_list_dir(path, ret);
+        return r == -ENOENT ? 0 : r;
+}
+
+/* The command locks a file with the guest's id until the guest runs. If that can't be read, the command may be running.
+ */
+static bool is_start_under_way(const Core *c)
+{
+        AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
+
+        if (list_folder(c, "emergency", &guests) < 0)
+                return true;
+        for (size_t i = 0; i < guests.n; i++) {
+                AUTO(freep) char *path = NULL;
+                AUTO(closep) int fd = -EBADF;
+
+                if (str_printf(&path, FOLDER "/emergency/%s", c->paths.root, guests.items[i]) < 0)
+                        return true;
+                fd = open(path, O_RDONLY | O_CLOEXEC);
+                if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0)
+                        return true;
+        }
+        return false;
+}
+
+static int job_take_leases(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO_JSON *result = NULL;
+        const char *failure;
+        JobCall *call;
+        int r = job_managed_get(j, storage, err);
+
+        if (r <= 0)
+                return r;
+        call = job_call_new(j, err, "taking the leases on '%s'", storage);
+        if (!call)
+                return err->code;
+        manage_settle_here(job_get_core(j), storage, true, job_call_on_reply, call);
+        r = job_call_wait(call, job_stop_at_end, NULL, &result, err);
+        if (r < 0)
+                return r;
+        JSON_EACH (line, json_get(result, "done"))
+                log_info("after an emergency start: %s", json_object_get_string(line));
+        failure = json_object_get_string(json_get_row(json_get(result, "failed"), 0));
+        return failure ? error_set(err, -EIO, "%s", failure) : 0;
+}
+
+static int job_settle_storage(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        const Core *c = job_get_core(j);
+        int r = job_take_leases(j, storage, err);
+
+        if (r < 0 || is_start_under_way(c))
+                return r;
+        if (str_printf(&path, FOLDER "/unleased/%s", c->paths.root, storage) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = fs_unlink(path);
+        return r < 0 ? error_set(err, r, "can't remove %s: %s", path, strerror(-r)) : 0;
+}
+
+static int settle_storages(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int result = list_folder(c, "unleased", &storages);
+
+        (void) data;
+        if (result < 0)
+                return error_set(err, result, "can't read " FOLDER ": %s", c->paths.root, strerror(-result));
+
+        /* The disks of a guest that is about to start would be taken for unused, and deactivated. */
+        if (storages.n > 0 && is_start_under_way(c))
+                return DUTY_E_AGAIN;
+        for (size_t i = 0; i < storages.n; i++) {
+                int r = job_settle_storage(j, storages.items[i], err);
+
+                if (r < 0)
+                        result = r;
+        }
+        return result;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (pve_is_host(c))
+                duty_want(c, &pve_emergency_duty, 0);
+}
+
+const Duty pve_emergency_duty = {
+        .name = "lease",
+        .id = "emergency",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .on_event = on_event,
+        .period_usec = PERIOD_USEC,
+        .run = settle_storages,
+        .retry_first_usec = 2 * USEC_PER_SEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+        .failure = "can't take the leases of a guest after its emergency start",
+};

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The plugin takes the place of built-in classes, which Proxmox VE does not document. So an installed package proves
+ * nothing: pve-check loads Proxmox VE's library and looks. That takes a second, so a good answer is kept until that
+ * library or a plugin changes, for some minutes at most. A bad one is never kept, so that a repair counts at once.
+ */
+#include "modules/proxmox/host.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/thread.h"
+#include "core/nodes/everywhere.h"
+#include "modules/guest/inventory.h"
+#include "wire/json-rows.h"
+
+#define PVE_CHECK "/usr/share/storaged/pve-check"
+#define CHECK_TIMEOUT_S 20
+#define KEEP_USEC (600 * USEC_PER_SEC)
+
+static bool exists(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+}
+
+bool pve_is_host(const Core *c)
+{
+        return exists(c, GUEST_QM) || exists(c, "/usr/bin/pveversion");
+}
+
+bool pve_has_package(const Core *c)
+{
+        return exists(c, PVE_CHECK);
+}
+
+/* --- this node */
+
+/* Changes when the answer of pve-check may change. The caller frees it; NULL: out of memory. */
+static char *make_stamp(const Core *c)
+{
+        static const char *const names[] = { PVE_CHECK,
+                                             "/usr/share/perl5/PVE/Storage/Plugin.pm",
+                                             "/usr/share/perl5/PVE/QemuServer.pm",
+                                             "/usr/share/perl5/PVE/SectionConfig.pm",
+                                             "/usr/share/perl5/PVE/Storage.pm",
+                                             "/usr/share/perl5/PVE/Storage/Custom",
+                                             "/usr/share/perl5/PVE/Storage/Custom/StoragedPlugin.pm" };
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+
+        strbuf_addf(&b, "%" PRIu64, (uint64_t) (now_usec() / KEEP_USEC));
+        for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+                AUTO(freep) char *path = NULL;
+                FsSeen seen = { 0 };
+
+                if (str_printf(&path, "%s%s", c->paths.root, names[i]) < 0 || fs_look(path, &seen) == -ENOMEM)
+                        return NULL;
+                strbuf_addf(&b, " %" PRIu64 ":%" PRIu64 ":%" PRIu64, seen.inode, seen.bytes, seen.mtime_ns);
+        }
+        return strbuf_take(&b);
+}
+
+static int run_check(Job *j, json_object *state, struct storaged_error *err)
+{
+        static const char *const members[] = { "api", "plugin", "types", "problems", "limits", NULL };
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        AUTO(freep) char *program = NULL;
+        AUTO_JSON *said = NULL;
+        int r;
+
+        if (str_printf(&program, "%s" PVE_CHECK, job_get_core(j)->paths.root) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_run(j, (const char *const[]) { program, NULL }, CHECK_TIMEOUT_S, &result, err);
+        if (r < 0)
+                return r;
+        if (result.status != 0 || json_parse(result.out, result.out_len, &said) < 0 || !json_get(said, "types"))
+                return error_set(err, -EPROTO, PVE_CHECK " gave no valid answer (exit status %d): %s", result.status,
+                                 result.last_error);
+        return json_copy_members(state, said, members) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        bool is_host = pve_is_host(c), is_installed = is_host && pve_has_package(c);
+        AUTO_JSON *state = json_object_new_object();
+        AUTO(freep) char *stamp = make_stamp(c);
+        int r;
+
+        if (!stamp || json_add_bool01(state, "pve", is_host) < 0 ||
+            json_add_bool01(state, "installed", is_installed) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (is_installed && json_get(c->pve_state, stamp)) {
+                *ret = json_object_get(json_get(c->pve_state, stamp));
+                return 0;
+        }
+        r = is_installed ? run_check(j, state, err) : 0;
+        if (r < 0)
+                return r;
+        json_object_put(TAKE(c->pve_state));
+        if (is_installed && pve_judge(state, c->node, NULL, &why) >= 0) {
+                c->pve_state = json_object_new_object();
+                (void) json_add(c->pve_state, stamp, json_object_get(state)); /* else it is checked again */
+        }
+        *ret = TAKE(state);
+        return 0;
+}
+
+static int probe_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        (void) data;
+        return job_pve_probe(j, ret, err);
+}
+
+void pve_probe(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "pve-check", .id = c->node, .run = probe_run }, fn, userdata);
+}
+
+int pve_judge(json_object *state, const char *node, const char *type, struct storaged_error *err)
+{
+        const char *problem = json_object_get_string(json_get_row(json_get(state, "problems"), 0));
+        json_object *types = json_get(state, "types");
+
+        if (!json_get_bool(state, "pve", true))
+                return 0;
+        if (!json_get_bool(state, "installed", false))
+                return error_set(err, -EOPNOTSUPP,
+                                 "node '%s' lacks storaged's plugin for Proxmox VE: " PVE_INSTALL_ADVICE, node);
+        if (problem || !json_get_string(state, "plugin"))
+                return error_set(err, -EOPNOTSUPP,
+                                 "storaged's plugin for Proxmox VE does not work on node '%s': %.400s", node,
+                                 problem ? problem : "it is not loaded; reinstall the package storaged-pve");
+        if (type && !json_get_bool(types, type, false))
+                return error_set(err, -EOPNOTSUPP,
+                                 "storaged's plugin for Proxmox VE does not serve type '%s' on node '%s'", type, node);
+        return 0;
+}
+
+/* --- all nodes */
+
+static int judge_answer(const NodeAnswer *a, const char *type, const char *too_old, struct storaged_error *err)
+{
+        if (too_old && str_eq(json_get_string(a->data, "plugin"), too_old))
+                return error_set(err, -EOPNOTSUPP, "node '%s' has storaged-pve %s: upgrade it", a->node, too_old);
+        if (a->data)
+                return pve_judge(a->data, a->node, type, err);
+        if (a->err.code == -ENOENT && !a->is_local)
+                return error_set(err, -EOPNOTSUPP,
+                                 "node '%s' runs an older storaged: upgrade it, and " PVE_INSTALL_ADVICE, a->node);
+        return error_set(err, -EHOSTUNREACH, "can't check storaged's plugin for Proxmox VE on node '%s': %.400s",
+                         a->node, a->err.text);
+}
+
+int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err)
+{
+        EverywhereCall call = { .method = "GET", .path = "/pve" };
+        AUTO(strlist_deinit) StrList online = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        size_t n = 0;
+        const Member *members = membership_get_members(job_get_core(j)->members, &n);
+        int r;
+
+        for (const Member *m = members; m < members + n; m++) {
+                if (!m->is_online && !offline)
+                        return error_set(err, -EHOSTDOWN,
+                                         "node '%s' is offline, so storaged's plugin for Proxmox VE can't be checked "
+                                         "there: start that node",
+                                         m->name);
+                if (strlist_adds(m->is_online ? &online : offline, m->name) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        call.nodes = (const char *const *) online.items;
+        r = job_ask(j, &call, &answers, err);
+        for (size_t i = 0; r != -ECANCELED && i < answers.n; i++)
+                if (judge_answer(&answers.items[i], type, too_old, err) < 0)
+                        return err->code;
+        return r;
+}
+
+int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r;
+
+        if (str_eq(locking, "none") || !pve_is_host(job_get_core(j)))
+                return 0;
+        r = job_pve_require(j, VOLUME_GROUP_PLUGIN, NULL, NULL, &why);
+        return r >= 0 ? 0
+                      : error_set(err, r,
+                                  "volume group \"%s\": Proxmox VE's own code can't migrate guests on a group with %s "
+                                  "locks, and %.600s. A group with --locking none needs no plugin",
+                                  vg, locking, why.text);
+}

@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One node's part of manage and unmanage. Proxmox VE's own code takes no leases, and leaves volumes active: such a
+ * volume keeps its lock, and can't be reclaimed, since no lease names the node. A volume that fails does not stop the
+ * others.
+ */
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/volume/held.h"
+#include "core/volume/lock.h"
+#include "core/volume/volume.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/guest/inventory.h"
+#include "modules/proxmox/manage.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+typedef struct Settle {
+        char storage[STORAGE_ID_MAX];
+        bool is_managed, is_shared, is_check;
+        const char *node;
+        Inventory guests;
+        StrList leased; /* volume ids */
+        json_object *result;
+} Settle;
+
+static void settle_free(void *data)
+{
+        Settle *s = data;
+
+        inventory_deinit(&s->guests);
+        strlist_deinit(&s->leased);
+        json_object_put(s->result);
+        free(s);
+}
+
+static void note(const Settle *s, const char *list, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+static void note(const Settle *s, const char *list, const char *fmt, ...)
+{
+        char text[STORAGED_ERROR_TEXT];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        (void) json_push_unique(json_get(s->result, list), text);
+}
+
+/* The volume's name if it is on this storage, else NULL. */
+static const char *name_of(const Settle *s, const char *volid)
+{
+        const char *rest = volid ? str_skip(volid, s->storage) : NULL;
+
+        return rest && *rest == ':' ? rest + 1 : NULL;
+}
+
+/* `flag`: a boolean argument, or NULL. */
+static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        if (!args || (flag && json_add_bool01(args, flag, true) < 0))
+                return error_set(err, -ENOMEM, "out of memory");
+        c.storage = s->storage;
+        c.args = args;
+        return job_volume(j, &c, ret, err);
+}
+
+/* --- the check before manage */
+
+bool manage_covers(const Guest *g, const Need *n)
+{
+        static const char *const others[] = { "iso/", "vztmpl/", "backup/", "snippets/", "import/", VOLNAME_LOOSE };
+        const char *colon = n->volid ? strchr(n->volid, ':') : NULL;
+
+        for (size_t i = 0; colon && i < sizeof(others) / sizeof(others[0]); i++)
+                if (str_skip(colon + 1, others[i]))
+                        return false;
+        return colon && g->vmid > 0 && n->is_configured;
+}
+
+const char *manage_get_remedy(int code)
+{
+        if (code == -ELOOP)
+                return "replace the link by what it points to or by a bind mount, or move the disk to another storage";
+        return code == -EINVAL ? "rename the volume, or move the disk to another storage"
+                               : "make the volume available on that node";
+}
+
+/* A missing volume is no obstacle: its guest does not start either way. */
+static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
+{
+        struct storaged_error refusal = STORAGED_ERROR_INIT;
+        AUTO_JSON *listed = json_object_new_object();
+        AUTO_JSON *rows = NULL;
+
+        /* The list saves calls, and shows whether the plugin can start with this definition. */
+        if (call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &rows, &refusal) < 0 &&
+            (refusal.code == -EINVAL || refusal.code == -EAGAIN))
+                note(s, "failed", "%s", refusal.text);
+        for (size_t i = 0; i < json_count_rows(rows); i++)
+                (void) json_add_bool01(listed, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
+        INVENTORY_EACH (g, &s->guests)
+                GUEST_EACH_NEED (n, g) {
+                        VolumeCall stat = { .op = VOLUME_STAT, .volname = name_of(s, n->volid) };
+                        struct storaged_error why = STORAGED_ERROR_INIT;
+                        int r;
+
+                        if (!stat.volname || !manage_covers(g, n) || json_get(listed, n->volid))
+                                continue;
+                        r = call(j, s, stat, NULL, NULL, &why);
+                        if (r < 0 && r != -ENOENT)
+                                note(s, "failed", "guest %s has '%s' as %s, which storaged can't activate (%.400s): %s",
+                                     g->id, n->volid, n->slot, why.text, manage_get_remedy(r));
+                }
+        return job_check_stop(j, err);
+}
+
+/* --- manage */
+
+/* As the plugin does when a guest starts. */
+static int activate(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        VolumeCall c = { .op = VOLUME_ACTIVATE, .storage = s->storage, .volname = volname, .args = args };
+        JobCall *wait;
+
+        if (!args)
+                return error_set(err, -ENOMEM, "out of memory");
+        wait = job_call_new(j, err, "activating %s", volname);
+        if (!wait)
+                return err->code;
+        claim_call(job_get_core(j), &c, &(ClaimOptions) { .reclaim = true }, job_call_on_reply, wait);
+        return job_call_wait(wait, job_stop_at_end, NULL, NULL, err);
+}
+
+static void take_leases(Job *j, const Settle *s, const Guest *g)
+{
+        GUEST_EACH_NEED (n, g) {
+                const char *volname = name_of(s, n->volid);
+                struct storaged_error why = STORAGED_ERROR_INIT;
+
+                if (!volname || !n->is_configured || !need_is_in_use(g, n) ||
+                    !(need_is_exclusive(n) || n->role == NEED_CLOUDINIT))
+                        continue;
+                if (activate(j, s, volname, &why) < 0)
+                        note(s, "failed", "guest %s has no lease for %s: %s", g->id, n->slot, why.text);
+                else
+                        note(s, "done", "activated %s for guest %s", n->volid, g->id);
+                (void) fault_point("manage.leased");
+        }
+}
+
+/* 1 if the volume is active on this node without a lease. */
+static int is_left_active(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+{
+        AUTO_JSON *holders = NULL;
+        bool is_active = false;
+        json_object *row;
+        int r = call(j, s, (VolumeCall) { .op = VOLUME_HOLDERS, .volname = volname }, NULL, &holders, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(holders, i)); i++) {
+                if (!str_eq(json_get_string(row, "node"), job_get_core(j)->node))
+                        continue;
+                if (str_eq(json_get_string(row, "what"), "lease"))
+                        return 0;
+                is_active = true;
+        }
+        return r == -ENOENT ? 0 : r < 0 ? r : is_active;
+}
+
+/* 1 if it was deactivated. It is checked again under the lock, since a guest may be starting. */
+static int deactivate_leftover(Job *j, const Settle *s, const char *volid, struct storaged_error *err)
+{
+        const char *volname = name_of(s, volid);
+        ClusterLock *lock = NULL;
+        int r = is_left_active(j, s, volname, err);
+
+        if (r <= 0)
+                return r;
+        r = job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = is_left_active(j, s, volname, err);
+        if (r > 0 && call(j, s, (VolumeCall) { .op = VOLUME_DEACTIVATE, .volname = volname, .lock = &lock }, NULL, NULL,
+                          err) < 0)
+                r = err->code;
+        if (lock)
+                (void) cluster_lock_release(lock);
+        return r;
+}
+
+static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *err)
+{
+        AUTO_JSON *volumes = NULL;
+        json_object *row;
+        int r = call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &volumes, err);
+
+        for (size_t i = 0; r >= 0 && (row = json_get_row(volumes, i)); i++) {
+                const char *volid = json_get_string(row, "volid");
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int n;
+
+                if (!name_of(s, volid) || inventory_find_user(&s->guests, volid, NULL))
+                        continue;
+                n = deactivate_leftover(j, s, volid, &why);
+                if (n > 0)
+                        note(s, "done", "deactivated %s, which nobody uses", volid);
+                else if (n < 0)
+                        note(s, n == -EBUSY ? "kept" : "failed", "%s stays active without a lease: %s", volid,
+                             why.text);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+/* --- unmanage */
+
+static int note_lease(void *settle, const char *node, const char *volid)
+{
+        Settle *s = settle;
+
+        return str_eq(node, s->node) && name_of(s, volid) && !strlist_has(&s->leased, volid)
+                       ? strlist_adds(&s->leased, volid)
+                       : 0;
+}
+
+/* From the records, so that it works while the storage is down. A damaged lease has to be removed by hand anyway. */
+static int read_leases(Core *c, void *data, struct storaged_error *err)
+{
+        Settle *s = data;
+        int r;
+
+        s->node = c->node;
+        r = held_each_on(&c->paths, s->storage, !s->is_shared, note_lease, s, err);
+        return r == -EBADMSG ? 0 : r;
+}
+
+/* A guest of another owner keeps its lease: that owner still asks storaged. */
+static void drop_lease(Job *j, const Settle *s, const char *volid)
+{
+        VolumeCall deactivate = { .op = VOLUME_DEACTIVATE, .volname = name_of(s, volid) };
+        const Guest *user = inventory_find_user(&s->guests, volid, NULL);
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (user && user->owner != GUEST_PVE)
+                note(s, "kept", "%s keeps its lease for guest %s", volid, user->id);
+        else if ((!user && call(j, s, deactivate, NULL, NULL, &why) >= 0) ||
+                 call(j, s, deactivate, "only_lease", NULL, &why) >= 0)
+                note(s, "done", "dropped the lease of %s", volid);
+        else
+                note(s, "failed", "%s", why.text);
+}
+
+/* --- both */
+
+static int settle_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Settle *s = data;
+        Core *c = job_get_core(j);
+        int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err); /* it may be new */
+        const StorageConfig *config = config_find(c->config, s->storage);
+        bool activates;
+
+        *ret = json_object_get(s->result);
+        if (r < 0 || (config && !storage_config_is_enabled_on(config, c->node)))
+                return r;
+        if (!core_find_usable(c, s->storage, err))
+                return err->code;
+        activates = type_has_op(config->type, SCHEMA_OP_ACTIVATE_VOLUME);
+        s->is_shared = config->is_shared;
+        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_ALL }, &s->guests, err);
+        if (r >= 0 && s->is_check)
+                return check_volumes(j, s, err);
+        if (r >= 0 && !s->is_managed)
+                r = job_aside(j, read_leases, s, err);
+        for (size_t i = 0; r >= 0 && i < s->leased.n; i++)
+                drop_lease(j, s, s->leased.items[i]);
+        for (size_t i = 0; r >= 0 && s->is_managed && i < s->guests.guests.n; i++)
+                take_leases(j, s, &s->guests.guests.items[i]);
+        return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
+}
+
+static void begin(Core *c, const char *storage, Settle what, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Settle *s = calloc(1, sizeof(*s));
+        JobSpec spec = { .name = "settle", .id = storage, .run = settle_run, .data = s, .free_data = settle_free };
+
+        if (s) {
+                *s = what;
+                s->result = json_object_new_object();
+                (void) snprintf(s->storage, sizeof(s->storage), "%s", storage);
+                if (json_ensure(s->result, "done", json_object_new_array) &&
+                    json_ensure(s->result, "kept", json_object_new_array) &&
+                    json_ensure(s->result, "failed", json_object_new_array)) {
+                        job_begin(c, &spec, fn, userdata);
+                        return;
+                }
+                settle_free(s);
+        }
+        (void) error_set(&err, -ENOMEM, "out of memory");
+        fn(userdata, NULL, &err);
+}
+
+void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
+{
+        begin(c, storage, (Settle) { .is_managed = is_managed }, fn, userdata);
+}
+
+void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        begin(c, storage, (Settle) { .is_check = true }, fn, userdata);
+}

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ *   manage:    check all nodes → prepare their LVM → check their guests' volumes → set the switch → each node takes
+ *              leases and deactivates
+ *   unmanage:  clear LVM's activation-skip flags → clear the switch → each node drops its leases
+ *
+ * The switch comes first, so that no guest starts in the old way while the nodes work. Each step does only what is
+ * missing, so the command finishes what an interrupted one has left.
+ */
+#include "modules/proxmox/manage.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "core/storage/sharing.h"
+#include "core/volume/managed.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/thin-nodes.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+#define LOCK_NAME "storaged-managed"
+
+typedef struct Manage {
+        char storage[STORAGE_ID_MAX];
+        bool is_managed, is_forced;
+        const ManageHooks *hooks;
+} Manage;
+
+static const StorageConfig *find(const Core *c, const char *storage, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(c->config, storage);
+
+        if (!s)
+                (void) error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", storage);
+        return s;
+}
+
+int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = type_find_action(s->type, "host-setup") ? job_act_on_nodes_of(j, s, NULL, "host-setup", &answers, err)
+                                                        : 0;
+
+        for (size_t i = 0; r >= 0 && i < answers.n; i++)
+                if (answers.items[i].err.code < 0)
+                        return error_set(err, answers.items[i].err.code, "can't prepare node '%s': %.800s",
+                                         answers.items[i].node, answers.items[i].err.text);
+        return r;
+}
+
+/* --- the nodes' parts */
+
+static void log_rows(const Job *j, const NodeAnswer *a, const char *key, const char *prefix)
+{
+        json_object *row;
+
+        for (size_t i = 0; (row = json_get_row(json_get(a->data, key), i)); i++)
+                job_log(j, "%snode %s: %s", prefix, a->node, json_object_get_string(row));
+}
+
+static const char *get_failure(const NodeAnswer *a)
+{
+        return a->data ? json_object_get_string(json_get_row(json_get(a->data, "failed"), 0)) : a->err.text;
+}
+
+static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret, struct storaged_error *err)
+{
+        EverywhereCall call = { .method = "POST", .form = form };
+        const StorageConfig *s = find(job_get_core(j), storage, err);
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        AUTO(freep) char *path = NULL;
+
+        if (!s)
+                return err->code;
+        if (sharing_list_nodes(job_get_core(j), s, &nodes) < 0 || str_printf(&path, "/storage/%s/managed", storage) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        call.nodes = (const char *const *) nodes.items;
+        call.path = path;
+        return nodes.n > 0 ? job_ask(j, &call, ret, err) : 0;
+}
+
+/* No guest that starts today may stop doing so. Once the switch is set, the leases matter more. */
+static int check_guests(Job *j, Manage *m, struct storaged_error *err)
+{
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_managed_get(j, m->storage, err);
+
+        if (r != 0)
+                return r < 0 ? r : 0;
+        r = ask_nodes(j, m->storage, "managed=1&check=1", &answers, err);
+        for (size_t i = answers.n; i-- > 0;) {
+                const NodeAnswer *a = &answers.items[i];
+
+                log_rows(j, a, "failed", "error: ");
+                if (get_failure(a))
+                        r = error_set(err, a->data ? -EBUSY : a->err.code,
+                                      "can't manage storage '%s': node '%s': %.800s", m->storage, a->node,
+                                      get_failure(a));
+        }
+        return r;
+}
+
+int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
+{
+        char id[STORAGE_ID_MAX]; /* `storage` may point into the configuration */
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r;
+
+        (void) snprintf(id, sizeof(id), "%s", storage);
+        r = ask_nodes(j, id, is_managed ? "managed=1" : "managed=0", &answers, err);
+        for (size_t i = answers.n; i-- > 0;) { /* backwards, so that the error is the first node's */
+                const NodeAnswer *a = &answers.items[i];
+                const char *failed = get_failure(a);
+
+                log_rows(j, a, "done", "");
+                log_rows(j, a, "kept", "warning: ");
+                log_rows(j, a, "failed", "error: ");
+                if (failed)
+                        r = error_set(err, a->data ? -EBUSY : a->err.code,
+                                      "storage '%s' is %s now, but node '%s' has not finished: %.500s. Remove the "
+                                      "cause, then repeat `pvesm %s %s`",
+                                      id, is_managed ? "managed" : "not managed", a->node, failed,
+                                      is_managed ? "manage" : "unmanage", id);
+        }
+        return r;
+}
+
+/* --- the task */
+
+static int check_nodes(Job *j, const Manage *m, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const StorageConfig *s = find(job_get_core(j), m->storage, err);
+        AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
+        int r;
+
+        if (!s)
+                return err->code;
+        if (!s->type || !s->type->has_plugin)
+                return error_set(err, -EOPNOTSUPP, "can't manage storage '%s': storaged has no plugin for type '%s'",
+                                 s->id, s->type_name);
+        r = job_pve_require(j, s->type->name, NULL, m->is_forced ? &offline : NULL, &why);
+        if (r < 0)
+                return error_set(err, r, "can't manage storage '%s': %.700s%s", m->storage, why.text,
+                                 r == -EHOSTDOWN ? ", or pass over it with --force" : "");
+        for (size_t i = 0; i < offline.n; i++)
+                job_log(j, "warning: node %s is offline: repeat this command when it is back", offline.items[i]);
+        return 0;
+}
+
+static int prepare(Job *j, const Manage *m, struct storaged_error *err)
+{
+        const StorageConfig *s = find(job_get_core(j), m->storage, err);
+        Sharing sharing;
+        int r = s ? job_ask_sharing(j, s, &sharing, err) : err->code;
+
+        if (r < 0 || !sharing.locking[0])
+                return r;
+        s = find(job_get_core(j), m->storage, err);
+        if (!s)
+                return err->code;
+        if (!s->is_shared)
+                return error_set(err, -EINVAL,
+                                 "storage '%s' has %s locks, but is not shared: run `pvesm set %s --shared 1` first",
+                                 s->id, sharing.locking, s->id);
+        return job_manage_prepare_hosts(j, s, err);
+}
+
+static int warn_of_locks(Job *j, const Manage *m, struct storaged_error *err)
+{
+        const StorageConfig *s = find(job_get_core(j), m->storage, err);
+        Sharing sharing;
+        int r = s ? job_ask_sharing(j, s, &sharing, err) : err->code;
+
+        if (r >= 0 && sharing.locking[0])
+                job_log(j, "warning: storage '%s' has %s locks: its guests can no longer migrate", m->storage,
+                        sharing.locking);
+        return r;
+}
+
+static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
+{
+        const StorageConfig *s = find(job_get_core(j), m->storage, err);
+        int r = s ? job_thin_is_used(j, s, NULL, err) : err->code;
+
+        if (r > 0 && !m->is_forced)
+                return error_set(err, -EBUSY,
+                                 "storage '%s' is thin or has thin disks, on which Proxmox VE's own code can't start "
+                                 "guests: set --thin 0 and convert the disks with `pvesm move`, or use --force",
+                                 m->storage);
+        if (r > 0)
+                job_log(j, "warning: guests with thin disks on storage '%s' can no longer start", m->storage);
+        return r < 0 ? r : 0;
+}
+
+static int manage_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Manage *m = data;
+        int r = m->is_managed ? check_nodes(j, m, err) : check_thin(j, m, err);
+
+        (void) ret;
+        if (r >= 0 && m->is_managed)
+                r = prepare(j, m, err);
+        if (r >= 0 && m->is_managed)
+                r = check_guests(j, m, err);
+        if (r >= 0 && !m->is_managed)
+                r = m->hooks->before_unmanage(j, m->storage, m->is_forced, err);
+        if (r >= 0)
+                r = job_check_stop(j, err);
+        if (r < 0)
+                return r;
+        job_undo(j);
+        r = job_managed_set(j, m->storage, m->is_managed, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("manage.switched");
+        job_log(j, "storage '%s' is %s", m->storage, m->is_managed ? "managed" : "not managed");
+        if (m->is_managed)
+                m->hooks->after_manage(j, config_find(job_get_core(j)->config, m->storage));
+        r = m->is_managed ? 0 : warn_of_locks(j, m, err);
+        return r < 0 ? r : job_manage_settle(j, m->storage, m->is_managed, err);
+}
+
+void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        JobSpec spec = { .name = call->is_managed ? "manage" : "unmanage",
+                         .id = call->storage,
+                         .storage = call->storage,
+                         .has_task = true,
+                         .user = call->user,
+                         .lock = LOCK_NAME,
+                         .lock_wait_usec = LOCK_WAIT_LONG_USEC,
+                         .run = manage_run,
+                         .free_data = free };
+        Manage *m = NULL;
+
+        if (!pve_is_host(c))
+                (void) error_set(&err, -EOPNOTSUPP, "node '%s' does not run Proxmox VE: only its storages are managed",
+                                 c->node);
+        else if (find(c, call->storage, &err) && membership_check_quorum(c->members, &err) >= 0 &&
+                 !(m = calloc(1, sizeof(*m))))
+                (void) error_set(&err, -ENOMEM, "out of memory");
+        if (!m) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *m = (Manage) { .is_managed = call->is_managed, .is_forced = call->is_forced, .hooks = call->hooks };
+        (void) snprintf(m->storage, sizeof(m->storage), "%s", call->storage);
+        spec.data = m;
+        job_begin(c, &spec, fn, userdata);
+}
+
+static int query_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)
+{
+        int r;
+
+        if (!storage)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = find(job_get_core(j), storage, err) ? job_managed_get(j, storage, err) : err->code;
+        if (r < 0)
+                return r;
+        *ret = json_object_new_object();
+        return json_add_bool01(*ret, "managed", r > 0) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata)
+{
+        job_begin(c,
+                  &(JobSpec) { .name = "managed",
+                               .id = storage,
+                               .run = query_run,
+                               .data = strdup(storage),
+                               .free_data = free },
+                  fn, userdata);
+}

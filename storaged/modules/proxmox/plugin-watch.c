@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The check is repeated every minute. That is cheap: host.c runs pve-check only if a file has changed, if its last
+ * answer is some minutes old, or if that answer was bad. Core.pve_findings has the result: {"failure", "limit"}, each
+ * only if there is one, and only if a storage relies on the plugin.
+ */
+#include "modules/proxmox/plugin-watch.h"
+
+#include <errno.h>
+
+#include "core/config/foreign.h"
+#include "core/job/thread.h"
+#include "core/volume/managed.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/settings-rules.h"
+#include "wire/json-rows.h"
+
+#define PERIOD_USEC (60 * USEC_PER_SEC)
+
+static int list_managed(Core *c, void *ids, struct storaged_error *err)
+{
+        return managed_list(&c->paths, ids, err);
+}
+
+static bool has_added_setting(const StorageConfig *s)
+{
+        for (size_t i = 0; i < s->n_pairs; i++)
+                if (pve_is_added_property(s, s->pairs[i].key))
+                        return true;
+        return storage_is_added_type(s);
+}
+
+int job_pve_find_dependent(Job *j, char **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList managed = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = job_aside(j, list_managed, &managed, err);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (strlist_has(&managed, s->id) || has_added_setting(s))
+                        return str_printf(ret, "%s", s->id) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        }
+        *ret = NULL;
+        return 0;
+}
+
+static int job_add_findings(Job *j, json_object *findings, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *state = NULL;
+        int r = job_pve_probe(j, &state, &why);
+
+        if (r == -ECANCELED)
+                return error_set(err, r, "%s", why.text);
+        if (r < 0 || pve_judge(state, job_get_core(j)->node, NULL, &why) < 0)
+                r = json_add_string(findings, "failure", why.text);
+        else
+                r = json_add_text(findings, "limit",
+                                  json_object_get_string(json_get_row(json_get(state, "limits"), 0)));
+        return r < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+static int check_plugin(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *findings = json_object_new_object();
+        AUTO(freep) char *dependent = NULL;
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        if (!findings)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_pve_find_dependent(j, &dependent, err);
+        if (r >= 0 && dependent)
+                r = job_add_findings(j, findings, err);
+        if (r < 0)
+                return r;
+        json_object_put(c->pve_findings);
+        c->pve_findings = TAKE(findings);
+        return 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (pve_is_host(c))
+                duty_want(c, &pve_plugin_duty, 0);
+}
+
+const Duty pve_plugin_duty = {
+        .name = "watch",
+        .id = "plugin",
+        .wake_on = DUTY_ON_READY,
+        .on_event = on_event,
+        .period_usec = PERIOD_USEC,
+        .run = check_plugin,
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = PERIOD_USEC,
+        .failure = "can't check storaged's plugin for Proxmox VE",
+};
+
+void problems_of_pve_plugin(Problems *list)
+{
+        const Problem failed = { "PVE_PLUGIN_MISSING", SEVERITY_ERROR, .is_cached = true, .remedy = PVE_REPAIR_ADVICE,
+                                 .alarm.name = "pve-plugin" };
+        const Problem limited = { "PVE_PLUGIN_LIMITED", SEVERITY_WARNING, .is_cached = true,
+                                  .remedy = PVE_UPGRADE_ADVICE, .alarm.name = "pve-plugin" };
+        const Core *c = list->core;
+        const char *failure = json_get_string(c->pve_findings, "failure");
+        const char *limit = json_get_string(c->pve_findings, "limit");
+
+        if (!c->pve_findings && pve_is_host(c))
+                problem_undecided(list, failed.alarm.name, NULL);
+        if (failure)
+                problem_add(list, &failed, "%s", failure);
+        if (limit)
+                problem_add(list, &limited, "Proxmox VE on node '%s' has changed: %s", c->node, limit);
+}

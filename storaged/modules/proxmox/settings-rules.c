@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/proxmox/settings-rules.h"
+
+#include <errno.h>
+
+#include "base/shell.h"
+#include "core/config/foreign.h"
+#include "core/config/traits.h"
+#include "wire/json-rows.h"
+
+bool pve_is_added_property(const StorageConfig *s, const char *key)
+{
+        if (storage_config_get(s, "subsysnqn")) /* the type nvmeof, whose `portals` is Proxmox VE's own */
+                return false;
+        if (storage_has_sessions(s))
+                return str_eq(key, "portals") || str_ends_with(key, "username");
+        return str_eq(key, "auto-repair") || str_eq(key, "thin") || str_skip(key, "thin-");
+}
+
+static bool is_in_file(const StorageConfig *s, const char *key)
+{
+        for (size_t i = 0; i < s->n_pairs; i++)
+                if (str_eq(s->pairs[i].key, key))
+                        return !s->pairs[i].is_default;
+        return false;
+}
+
+static bool is_copy_of(json_object *copy, const StorageConfig *s)
+{
+        return str_eq(json_get_string(copy, "type"), s->type_name) &&
+               str_eq(json_get_string(copy, "source"), storage_get_source(s));
+}
+
+static int add_present_settings(const StorageConfig *s, json_object *settings)
+{
+        for (const ConfigPair *p = s->pairs; p < s->pairs + s->n_pairs; p++) {
+                bool is_at_risk = storage_is_added_type(s) || pve_is_added_property(s, p->key);
+
+                if (is_at_risk && !p->is_default && !p->is_unknown && json_add_string(settings, p->key, p->value) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int add_vanished_settings(const StorageConfig *s, json_object *old, json_object *settings)
+{
+        json_object_object_foreach (json_get(old, "settings"), key, value)
+                if (!is_in_file(s, key) && json_add(settings, key, json_object_get(value)) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int settings_copy_update(const StorageConfig *s, json_object *old, json_object **ret)
+{
+        AUTO_JSON *copy = NULL;
+        json_object *settings;
+        bool is_whole;
+
+        /* Proxmox VE keeps the sections of its own types, so a missing one was removed on purpose. */
+        if (!s) {
+                *ret = json_get_bool(old, "is-whole", false) ? json_object_get(old) : NULL;
+                return 0;
+        }
+        is_whole = storage_is_added_type(s);
+        copy = json_object_new_object();
+        settings = copy ? json_ensure(copy, "settings", json_object_new_object) : NULL;
+        if (!settings || add_present_settings(s, settings) < 0)
+                return -ENOMEM;
+
+        /* Proxmox VE deletes all of a section that it does not know, and never single lines of it. */
+        if (old && !is_whole && is_copy_of(old, s) && add_vanished_settings(s, old, settings) < 0)
+                return -ENOMEM;
+        if (json_add_string(copy, "type", s->type_name) < 0 ||
+            json_add_string(copy, "source", storage_get_source(s)) < 0 ||
+            json_add_bool01(copy, "is-whole", is_whole) < 0)
+                return -ENOMEM;
+        *ret = is_whole || json_object_object_length(settings) > 0 ? TAKE(copy) : NULL;
+        return 0;
+}
+
+bool settings_copy_format_restore(const char *id, const StorageConfig *s, json_object *copy, StrBuf *command)
+{
+        bool is_lost = !s;
+
+        if (!s) {
+                shell_add_word(command, "pvesm add ", json_get_string(copy, "type"));
+                shell_add_word(command, " ", id);
+        }
+        json_object_object_foreach (json_get(copy, "settings"), key, value) {
+                if (s && is_in_file(s, key))
+                        continue;
+                if (!is_lost)
+                        shell_add_word(command, "pvesm set ", id);
+                is_lost = true;
+                shell_add_word(command, " --", key);
+                shell_add_word(command, " ", json_object_get_string(value));
+        }
+        return is_lost;
+}

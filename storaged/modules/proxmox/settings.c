@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A setting that has vanished is not put back automatically, because an administrator may have deleted its line with an
+ * editor. It stays in the copy, and is reported until it is restored or the copy is deleted. Both `pvesm` programs take
+ * a setting out of the copy when they delete it. They do so under the lock of storage.cfg, and so does this file when
+ * it writes a copy (decision 0081).
+ */
+#include "modules/proxmox/settings.h"
+
+#include <errno.h>
+
+#include "base/shell.h"
+#include "core/config/config-file.h"
+#include "core/job/record.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/settings-rules.h"
+
+#define CONFIG_LOCK "file-storage_cfg"
+#define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
+/* pmxcfs does not report that a copy was deleted, so the copies are read again now and then. */
+#define REREAD_USEC (60 * USEC_PER_SEC)
+
+/* The result of comparing all storages with their copies. */
+typedef struct Comparison {
+        json_object *outdated; /* by storage: its new copy, or null if the copy is to be removed */
+        json_object *lost;     /* by storage: the command that restores its settings */
+} Comparison;
+
+static void comparison_deinit(Comparison *comparison)
+{
+        json_object_put(TAKE(comparison->outdated));
+        json_object_put(TAKE(comparison->lost));
+}
+
+static int compare_storage(const char *id, const StorageConfig *s, json_object *old, Comparison *comparison)
+{
+        AUTO(strbuf_deinit) StrBuf command = STRBUF_INIT;
+        AUTO_JSON *copy = NULL;
+
+        if (settings_copy_update(s, old, &copy) < 0)
+                return -ENOMEM;
+        if (copy && settings_copy_format_restore(id, s, copy, &command)) {
+                if (strbuf_error(&command) < 0 || json_add_string(comparison->lost, id, command.data) < 0)
+                        return -ENOMEM;
+        }
+        if (json_object_equal(copy, old))
+                return 0;
+        return json_object_object_add(comparison->outdated, id, TAKE(copy)) < 0 ? -ENOMEM : 0;
+}
+
+static int compare_config(const Config *config, const RecordList *copies, Comparison *comparison)
+{
+        AUTO_JSON *seen = json_object_new_object();
+
+        for (size_t i = 0; i < copies->n; i++) {
+                const RecordEntry *copy = &copies->items[i];
+
+                if (json_add_bool01(seen, copy->name, true) < 0 ||
+                    compare_storage(copy->name, config_find(config, copy->name), copy->data, comparison) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+
+                if (!json_get(seen, s->id) && compare_storage(s->id, s, NULL, comparison) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int job_compare(Job *j, Comparison *comparison, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList copies = { 0 };
+        const Config *config;
+        int r = job_record_list(j, RECORD_PVE_SETTINGS, &copies, err);
+
+        if (r < 0)
+                return r;
+        r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+
+        /* A file that is no storage.cfg says nothing about the storages. */
+        config = job_get_core(j)->config;
+        if (config->foreign)
+                return error_set(err, -EBADMSG, "%s", config->foreign);
+        comparison_deinit(comparison);
+        *comparison = (Comparison) { .outdated = json_object_new_object(), .lost = json_object_new_object() };
+        if (!comparison->outdated || !comparison->lost || compare_config(config, &copies, comparison) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return 0;
+}
+
+static int job_write_copies(Job *j, Comparison *comparison, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r = job_lock(j, CONFIG_LOCK, false, LOCK_WAIT_USEC, &lock, err);
+
+        if (r < 0)
+                return r;
+        r = job_compare(j, comparison, err); /* the holder of the lock may have changed both */
+        if (r < 0)
+                return r;
+        json_object_object_foreach (comparison->outdated, id, copy) {
+                if (copy)
+                        r = job_record_write(j, RECORD_PVE_SETTINGS, id, copy, lock, err);
+                else
+                        r = job_record_remove(j, RECORD_PVE_SETTINGS, id, lock, err);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static int update_copies(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(comparison_deinit) Comparison comparison = { 0 };
+        Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        r = job_compare(j, &comparison, err);
+        if (r >= 0 && json_object_object_length(comparison.outdated) > 0)
+                r = job_write_copies(j, &comparison, err);
+        if (r < 0)
+                return r;
+        json_object_put(c->pve_lost_settings);
+        c->pve_lost_settings = TAKE(comparison.lost);
+        return 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (pve_is_host(c))
+                duty_want(c, &pve_settings_duty, 0);
+}
+
+const Duty pve_settings_duty = {
+        .name = "copy",
+        .id = "settings",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
+        .files = DUTY_FILES("priv/storaged/settings/*"),
+        .on_event = on_event,
+        .period_usec = REREAD_USEC,
+        .run = update_copies,
+        .retry_first_usec = 2 * USEC_PER_SEC,
+        .retry_max_usec = REREAD_USEC,
+        .failure = "can't update the copy of the storages' settings",
+};
+
+int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, struct storaged_error *err)
+{
+        AUTO_JSON *copy = NULL;
+        int r;
+
+        duty_want(job_get_core(j), &pve_settings_duty, USEC_PER_SEC); /* storage.cfg may not have changed */
+        if (!keys)
+                return job_record_remove(j, RECORD_PVE_SETTINGS, storage, NULL, err);
+        r = job_record_read(j, RECORD_PVE_SETTINGS, storage, &copy, err);
+        if (r < 0 || !copy)
+                return r;
+        for (size_t i = 0; i < keys->n; i++)
+                json_object_object_del(json_get(copy, "settings"), keys->items[i]);
+        return job_record_write(j, RECORD_PVE_SETTINGS, storage, copy, NULL, err);
+}
+
+static void add_problem(Problems *list, const char *id, const char *command)
+{
+        AUTO(freep) char *path = NULL, *quoted = NULL;
+        Problem p = { "SETTINGS_LOST", SEVERITY_ERROR, .storage = id, .alarm = { "settings-lost", .is_shared = true } };
+
+        if (record_path(&list->core->paths, RECORD_PVE_SETTINGS, id, &path) >= 0)
+                quoted = shell_quote(path);
+        if (!quoted) {
+                list->has_failed = true;
+                return;
+        }
+        p.remedy = problem_text(list, "run `%s`; if they were deleted on purpose, run `rm %s`", command, quoted);
+        problem_add(list, &p,
+                    "settings of storage '%s' have vanished from storage.cfg, as they do when Proxmox VE rewrites that "
+                    "file without storaged's plugin",
+                    id);
+}
+
+void problems_of_pve_settings(Problems *list)
+{
+        if (!pve_is_host(list->core))
+                return;
+        if (!list->core->pve_lost_settings) {
+                problem_undecided(list, "settings-lost", NULL);
+                return;
+        }
+        json_object_object_foreach (list->core->pve_lost_settings, id, command)
+                add_problem(list, id, json_object_get_string(command));
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A guest's node resolves its links in /dev. Paths are also compared by name, since that node may be offline. */
+#include "modules/san/lun-guests.h"
+
+#include "modules/guest/inventory.h"
+#include "modules/san/lun.h"
+#include "wire/json-rows.h"
+#include "wire/wwid.h"
+
+/* `view`: the LUN on the guest's node. */
+static bool is_by_map_name(json_object *view, const char *path)
+{
+        const char *own = str_skip(json_get_string(view, "device") ?: "", "/dev/mapper/");
+
+        return own && str_eq(own, str_skip(path, "/dev/mapper/") ?: str_skip(path, "/dev/disk/by-id/dm-name-"));
+}
+
+static bool is_by_kernel_name(json_object *view, const char *name)
+{
+        return name &&
+               (str_eq(name, json_get_string(view, "dm")) || json_find_row(json_get(view, "paths"), "dev", name));
+}
+
+static bool is_by_device(json_object *view, const char *path)
+{
+        return str_eq(path, json_get_string(view, "device")) || str_eq(path, json_get_string(view, "by_id")) ||
+               is_by_kernel_name(view, str_skip(path, "/dev/"));
+}
+
+static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lun_change change)
+{
+        json_object *view = json_get(json_get(lun, "nodes"), g->node);
+        const char *wwid = json_get_string(lun, "wwid") ?: "";
+        char path[2 * WWID_SIZE], *partition;
+
+        if (change != LUN_RENAMED && luns_is_volume(lun, n->volid))
+                return true;
+        if (!n->path || !str_skip(n->path, "/dev/"))
+                return false;
+        (void) snprintf(path, sizeof(path), "%s", n->path);
+        partition = strrchr(path, '-');
+        if (partition && str_skip(partition, "-part") && !is_by_map_name(view, path))
+                *partition = '\0';
+        if (change == LUN_RENAMED)
+                return n->is_configured && is_by_map_name(view, path);
+        return is_by_map_name(view, path) || is_by_device(view, path) || is_by_kernel_name(view, n->host_disk) ||
+               wwid_is_same(path, wwid);
+}
+
+int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err)
+{
+        const InventoryQuery query = { INVENTORY_ALL, .trusts_configs = change != LUN_TAKEN };
+        AUTO(inventory_deinit) Inventory v = { 0 };
+        int r = lun ? job_inventory(j, &query, &v, err) : 0;
+
+        INVENTORY_EACH (g, &v)
+                GUEST_EACH_NEED (n, g)
+                        if (r >= 0 && is_affected(g, n, lun, change))
+                                r = error_set(err, -EBUSY,
+                                              "LUN %s is %s of guest %s on node %s: remove it from the guest first",
+                                              json_get_string(lun, "wwid"), n->slot, g->id, g->node);
+        return r;
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the jobs on LUNs share. What each of them does is in lun-scan.c, lun-resize.c and lun-remove.c. */
+#include "modules/san/lun-job.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "modules/san/lun-cluster.h"
+#include "modules/san/lun.h"
+#include "wire/json.h"
+
+static void lun_job_free(void *data)
+{
+        LunJob *l = data;
+
+        json_object_put(l->journal);
+        free(l->wwid);
+        free(l->target);
+        free(l->lun);
+        free(l->node);
+        free(l->user);
+        free(l);
+}
+
+static int copy(char **ret, const char *from)
+{
+        *ret = from ? strdup(from) : NULL;
+        return from && !*ret ? -ENOMEM : 0;
+}
+
+static int lun_job_new(const LunRequest *rq, lun_job_fn run, LunJob **ret)
+{
+        LunJob *l = calloc(1, sizeof(*l));
+
+        if (!l)
+                return -ENOMEM;
+        *l = (LunJob) { .force = rq->force, .run = run };
+        if (copy(&l->wwid, rq->wwid) < 0 || copy(&l->target, rq->target) < 0 || copy(&l->lun, rq->lun) < 0 ||
+            copy(&l->node, rq->node) < 0 || copy(&l->user, rq->user ? rq->user : "root@pam") < 0) {
+                lun_job_free(l);
+                return -ENOMEM;
+        }
+        *ret = l;
+        return 0;
+}
+
+static int lun_job_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        LunJob *l = data;
+        int r = l->run(j, l, ret, err);
+
+        luns_touch(job_get_core(j), "all");
+        return r;
+}
+
+void lun_job_begin(Core *c, const char *type, const LunRequest *rq, bool is_locked, lun_job_fn run, reply_fn fn,
+                   void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        LunRequest named = *rq;
+        char wwid[WWID_SIZE];
+        LunJob *l = NULL;
+        int r = rq->wwid ? luns_resolve(c, rq->wwid, wwid, &err) : 0;
+
+        named.wwid = rq->wwid ? wwid : NULL;
+        if (r >= 0 && lun_job_new(&named, run, &l) < 0)
+                r = error_set(&err, -ENOMEM, "out of memory");
+        if (r < 0) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        job_begin(c,
+                  &(JobSpec) { .name = type,
+                               .id = l->wwid ? l->wwid : "",
+                               .has_task = true,
+                               .user = l->user,
+                               .lock = is_locked ? LUN_LOCK_NAME : NULL,
+                               .lock_wait_usec = LOCK_WAIT_USEC,
+                               .run = lun_job_run,
+                               .data = l,
+                               .free_data = lun_job_free },
+                  fn, userdata);
+}
+
+int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, struct storaged_error *err)
+{
+        AUTO_JSON *matrix = NULL;
+        const char *wwid;
+        int r = job_luns(j, l->wwid, LUNS_FRESH, &matrix, err);
+
+        if (r < 0)
+                return r;
+        *ret_lun = luns_find_in(matrix, l->wwid);
+        wwid = json_get_string(*ret_lun, "wwid");
+        if (wwid && !str_eq(wwid, l->wwid)) { /* the request had another of its names, which only other nodes know */
+                free(l->wwid);
+                if (copy(&l->wwid, wwid) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        }
+        *ret = TAKE(matrix);
+        return 0;
+}
+
+int lun_job_act(Job *j, const LunJob *l, JobAction *a, Answers *ret, struct storaged_error *err)
+{
+        bool is_told = false;
+        int r;
+
+        a->type = "multipath";
+        a->user = l->user;
+        r = job_act(j, a, ret, err);
+        for (size_t i = 0; i < ret->n; i++) {
+                NodeAnswer *answer = &ret->items[i];
+
+                if (!answer->data && answer->err.code >= 0) /* nothing may be concluded from it */
+                        (void) error_set(&answer->err, -EPROTO, "node '%s': no answer to %s", answer->node, a->action);
+                if (answer->err.code >= 0)
+                        continue;
+                if (is_told)
+                        job_log(j, "%s", answer->err.text);
+                else
+                        *err = answer->err;
+                r = err->code;
+                is_told = true;
+        }
+        return r;
+}

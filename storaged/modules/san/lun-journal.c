@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads the journals; only lun-remove.c writes them. */
+#include "modules/san/lun-journal.h"
+
+#include <errno.h>
+
+#include "core/job/record.h"
+#include "wire/wwid.h"
+
+int lun_journal_read(const Core *c, const char *wwid, json_object **ret, struct storaged_error *err)
+{
+        int r = record_load(&c->paths, RECORD_LUN_REMOVAL, wwid, ret, err);
+
+        return r >= 0 && !*ret ? error_set_param(err, -ENOENT, "wwid", "LUN %s is not being removed", wwid) : r;
+}
+
+void lun_journal_each(const Core *c, void (*fn)(void *userdata, const char *wwid), void *userdata)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (record_list_names(&c->paths, RECORD_LUN_REMOVAL, &names, NULL) < 0)
+                return;
+        for (size_t i = 0; i < names.n; i++)
+                if (wwid_is_valid(names.items[i]))
+                        fn(userdata, names.items[i]);
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/san/lun-parked.h"
+
+#include <unistd.h>
+
+#include "base/str.h"
+#include "core/storage/action.h"
+#include "wire/parked-paths.h"
+
+#define POLL_USEC (5 * USEC_PER_SEC) /* as often as multipathd checks a failed path */
+
+static bool has_parked_paths(const Core *c)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s" PARKED_PATHS_DIR, c->paths.root) >= 0 && access(path, F_OK) == 0;
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        int r = job_act_here(j, &(ActionCall) { .type = "multipath", .action = "restore-paths" }, NULL, err);
+
+        (void) data;
+        if (r < 0)
+                return r;
+        return has_parked_paths(job_get_core(j)) ? DUTY_E_AGAIN : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (has_parked_paths(c))
+                duty_want(c, &lun_parked_duty, POLL_USEC);
+}
+
+const Duty lun_parked_duty = {
+        .name = "restore",
+        .id = "paths",
+        .wake_on = DUTY_ON_START | DUTY_ON_LUNS,
+        .on_event = on_event,
+        .run = run,
+        .retry_first_usec = POLL_USEC,
+        .retry_max_usec = POLL_USEC,
+        .failure = "can't return the %s of a resized LUN to its map",
+};

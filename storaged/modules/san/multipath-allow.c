@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Adds one LUN to multipath.cfg, or removes it. The plugin checks the result before it is written: a file with a
+ * mistake has to be corrected first. Afterwards each node is asked how it applied the file and whether it sees the LUN.
+ * What they report are only warnings, because the file has already been changed.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/log.h"
+#include "base/macro.h"
+#include "core/nodes/everywhere.h"
+#include "core/storage/action.h"
+#include "modules/san/lun-cluster.h"
+#include "modules/san/lun-guests.h"
+#include "modules/san/lun.h"
+#include "modules/san/multipath-config.h"
+#include "modules/san/multipath-pve.h"
+#include "modules/san/multipath-text.h"
+#include "wire/json-rows.h"
+
+#define FILE_WAIT_USEC (20 * USEC_PER_SEC)
+
+typedef struct Allow {
+        char wwid[WWID_SIZE], *alias, *path;
+        bool allow;
+        StrBuf text; /* what the file becomes */
+        bool is_pve; /* Proxmox VE reads the file on at least one node */
+        bool is_new; /* with is_pve: the LUN had no entry */
+        char *retry; /* no-path-retry of a new entry for Proxmox VE; or NULL */
+        json_object *warnings;
+} Allow;
+
+static void warn(Allow *a, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+static void warn(Allow *a, const char *fmt, ...)
+{
+        AUTO(freep) char *text = NULL;
+        va_list ap;
+        int r;
+
+        va_start(ap, fmt);
+        r = str_vprintf(&text, fmt, ap);
+        va_end(ap);
+        if (r < 0)
+                return;
+        log_warning("multipath: %s", text);
+        (void) json_object_array_add(a->warnings, json_object_new_string(text));
+}
+
+/* --- the change */
+
+/* Two maps can't have one name: multipathd would ignore one of the aliases. */
+static int check_alias_is_free(const Allow *a, const MultipathEntries *entries, struct storaged_error *err)
+{
+        VEC_EACH (entry, &entries->list)
+                if (a->alias && entry->wwid && str_eq(multipath_entry_get(entry, "alias"), a->alias) &&
+                    !wwid_is_same(entry->wwid, a->wwid))
+                        return error_set_param(err, -EEXIST, "alias",
+                                               "alias '%s' is already used by LUN %s: choose another one", a->alias,
+                                               entry->wwid);
+        return 0;
+}
+
+/* A new entry gets its no-path-retry in writing, because Proxmox VE would leave the array's default. */
+static int edit_for_pve(Allow *a, MultipathEntries *entries)
+{
+        bool is_new = !multipath_entries_find(entries, a->wwid);
+        MultipathEntry *entry = multipath_entries_ensure(entries, a->wwid);
+        AUTO(freep) char *text = NULL;
+
+        if (!entry || (a->alias && multipath_entry_set(entry, "alias", a->alias) < 0) ||
+            (is_new && a->retry && multipath_entry_set(entry, "no-path-retry", a->retry) < 0))
+                return -ENOMEM;
+        a->is_new = is_new;
+        text = multipath_entries_to_text(entries);
+        if (!text)
+                return -ENOMEM;
+        strbuf_adds(&a->text, text);
+        return strbuf_error(&a->text) < 0 ? -ENOMEM : is_new || a->alias;
+}
+
+/* 0: the file says so already. */
+static int edit(Job *j, Allow *a, struct storaged_error *err)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
+        AUTO(freep) char *bytes = NULL, *decoded = NULL;
+        size_t len = 0;
+        int r = job_multipath_read(j, MULTIPATH_FILE, &bytes, &len, err);
+
+        if (r >= 0 && a->allow)
+                r = multipath_text_read(MULTIPATH_FILE, bytes, len, &decoded, err);
+        if (r >= 0 && a->allow)
+                r = multipath_entries_parse(&entries, bytes, len, NULL) < 0 ? error_oom(err)
+                                                                            : check_alias_is_free(a, &entries, err);
+        if (r < 0)
+                return r;
+
+        strbuf_adds(&a->text, ""); /* the file may become empty */
+        if (!a->allow)
+                r = multipath_text_disallow(bytes, len, a->wwid, &a->text);
+        else if (a->is_pve)
+                r = edit_for_pve(a, &entries);
+        else
+                r = multipath_text_allow(bytes, len, a->wwid, a->alias, &a->text);
+        if (r == -ENOENT)
+                return error_set_param(err, r, "wwid", "LUN %s is not in multipath.cfg", a->wwid);
+        return r < 0 ? error_set(err, r, "can't change %s: %s", a->path, fs_strerror(r)) : r;
+}
+
+static int check(Job *j, const Allow *a, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(freep) char *text = NULL;
+        struct storaged_pair arg = { .key = "config" };
+        const ActionCall call = { .type = "multipath", .action = "config-check", .args = &arg, .n_args = 1 };
+        int r = multipath_text_read_cfg("multipath.cfg", a->text.data, a->text.len, &text, err);
+
+        if (r < 0)
+                return r;
+        arg.value = text;
+        r = job_act_here(j, &call, NULL, &why);
+        return r < 0 ? error_set(err, r, "%.800s; correct %s first, nothing was changed", why.text, a->path) : 0;
+}
+
+/* The new entry below the cluster's defaults, as the plugin parses it. The caller frees *ret. */
+static int describe_entry(Job *j, const Allow *a, char **ret, struct storaged_error *err)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
+        AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
+        int r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err);
+
+        if (r < 0)
+                return r;
+        multipath_entries_write_missing(&(MultipathEntries) { 0 }, &extras, &b);
+        strbuf_addf(&b, "wwid: %s\n", a->wwid);
+        if (a->alias)
+                strbuf_addf(&b, "\talias %s\n", a->alias);
+        *ret = strbuf_take(&b);
+        return *ret ? 0 : error_oom(err);
+}
+
+/* Checks only the new entry, since the rest of the file is Proxmox VE's business. Sets a->retry. */
+static int prepare_for_pve(Job *j, Allow *a, struct storaged_error *err)
+{
+        AUTO(freep) char *config = NULL, *bytes = NULL, *overrides = NULL;
+        AUTO_JSON *reply = NULL;
+        size_t len = 0;
+        int r;
+
+        if (!multipath_is_pve_wwid(a->wwid))
+                return error_set_param(err, -EINVAL, "wwid",
+                                       "Proxmox VE manages multipath, and does not accept the WWID '%s'", a->wwid);
+        r = describe_entry(j, a, &config, err);
+        if (r >= 0)
+                r = job_multipath_read(j, MULTIPATH_OVERRIDES_FILE, &bytes, &len, err);
+        if (r >= 0)
+                r = multipath_text_read(MULTIPATH_OVERRIDES_FILE, bytes, len, &overrides, err);
+        if (r >= 0) {
+                const struct storaged_pair args[] = { { "config", config }, { "overrides", overrides } };
+                const ActionCall call = {
+                        .type = "multipath", .action = "config-retry", .args = args, .n_args = len > 0 ? 2 : 1
+                };
+
+                r = job_act_here(j, &call, &reply, err);
+        }
+        if (r < 0 || !json_get_string(reply, "retry"))
+                return r;
+        a->retry = strdup(json_get_string(reply, "retry"));
+        return a->retry ? 0 : error_oom(err);
+}
+
+/* Gives the LUN a section in multipath-storaged.cfg, by which the nodes tell our entries from those of Proxmox VE. */
+static int mark_as_ours(Job *j, const Allow *a, const ClusterLock *lock, struct storaged_error *err)
+{
+        AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
+        AUTO(freep) char *text = NULL;
+        int r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err);
+
+        if (r < 0 || multipath_entries_find(&extras, a->wwid))
+                return r;
+        if (!multipath_entries_ensure(&extras, a->wwid))
+                return error_oom(err);
+        text = multipath_entries_to_text(&extras);
+        if (!text)
+                return error_oom(err);
+        return job_multipath_write(j, MULTIPATH_EXTRAS_FILE, text, strlen(text), lock, err);
+}
+
+/* Otherwise the LUN would get its old settings back if it is allowed again. */
+static void forget_extras(Job *j, Allow *a, const ClusterLock *lock)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
+        AUTO(freep) char *bytes = NULL;
+        size_t len = 0;
+        int r = job_multipath_read(j, MULTIPATH_EXTRAS_FILE, &bytes, &len, &why);
+
+        strbuf_adds(&text, "");
+        if (r >= 0 && multipath_text_disallow(bytes, len, a->wwid, &text) > 0)
+                r = job_multipath_write(j, MULTIPATH_EXTRAS_FILE, text.data, text.len, lock, &why);
+        if (r < 0)
+                warn(a, "%s", why.text);
+}
+
+static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
+{
+        AUTO_JSON *matrix = NULL;
+        int r = a->alias ? job_luns(j, a->wwid, 0, &matrix, err) : 0;
+        json_object *lun = matrix ? luns_find_in(matrix, a->wwid) : NULL;
+
+        return r < 0 || str_eq(json_get_string(lun, "name"), a->alias) ? r
+                                                                       : job_lun_check_guests(j, lun, LUN_RENAMED, err);
+}
+
+/* 1: the file was changed. */
+static int change(Job *j, Allow *a, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        int r = 0;
+
+        a->is_pve = multipath_pve_is_anywhere(job_get_core(j));
+        if (a->is_pve && a->allow)
+                r = prepare_for_pve(j, a, err);
+        if (r >= 0)
+                r = job_lock(j, MULTIPATH_LOCK_NAME, false, FILE_WAIT_USEC, &lock, err);
+        if (r >= 0)
+                r = edit(j, a, err);
+        if (r <= 0)
+                return r;
+
+        assert(a->text.data);
+        r = a->is_pve ? 0 : check(j, a, err);
+        if (r >= 0 && a->is_new) /* first, so that no node sees the entry without the mark */
+                r = mark_as_ours(j, a, lock, err);
+        if (r >= 0)
+                r = job_multipath_write(j, MULTIPATH_FILE, a->text.data, a->text.len, lock, err);
+        if (r < 0)
+                return r;
+        if (a->is_pve && !a->allow)
+                forget_extras(j, a, lock);
+        return 1;
+}
+
+/* --- what the nodes make of it */
+
+static void check_applied(Job *j, Allow *a)
+{
+        const EverywhereCall ask = { .method = "GET", .path = "/multipath" };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+
+        if (job_ask(j, &ask, &answers, &err) < 0 && answers.n == 0)
+                warn(a, "multipath.cfg is changed, but it is not known whether it is applied: %s", err.text);
+        for (size_t i = 0; i < answers.n; i++) {
+                const NodeAnswer *answer = &answers.items[i];
+                const char *error = answer->data ? json_get_string(answer->data, "error") : answer->err.text;
+
+                if (error)
+                        warn(a, "multipath.cfg is changed, but not applied on node %s: %s", answer->node, error);
+        }
+}
+
+/*
+ * A LUN may be allowed before the array maps it to any node. A mistyped WWID looks the same, so a LUN that no node sees
+ * is a warning.
+ */
+static json_object *find_seers(Job *j, Allow *a)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        json_object *seers = json_object_new_array(), *row = NULL;
+        AUTO_JSON *matrix = NULL;
+
+        if (job_luns(j, a->wwid, 0, &matrix, &err) < 0) {
+                warn(a, "can't find out which nodes see LUN %s: %s", a->wwid, err.text);
+                return seers;
+        }
+        row = luns_find_in(matrix, a->wwid);
+        if (!row) {
+                warn(a,
+                     "no node sees a LUN %s now; it is allowed for when it appears. Is the WWID right? See "
+                     "pvesm lun list; after mapping it on the array, pvesm lun scan",
+                     a->wwid);
+                return seers;
+        }
+        json_object_object_foreach (json_get(row, "nodes"), node, lun) {
+                (void) lun;
+                (void) json_object_array_add(seers, json_object_new_string(node));
+        }
+        return seers;
+}
+
+static int allow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Allow *a = data;
+        int r = check_alias(j, a, err);
+
+        if (r >= 0)
+                r = change(j, a, err);
+        if (r < 0)
+                return r;
+        check_applied(j, a);
+        if (a->allow) {
+                *ret = json_object_new_object();
+                (void) json_add_string(*ret, "wwid", a->wwid);
+                (void) json_add(*ret, "seen", find_seers(j, a));
+        }
+        if (json_object_array_length(a->warnings) > 0) {
+                if (!*ret)
+                        *ret = json_object_new_object();
+                (void) json_add(*ret, "warnings", json_object_get(a->warnings));
+        }
+        return 0;
+}
+
+static void allow_free(void *data)
+{
+        Allow *a = data;
+
+        json_object_put(a->warnings);
+        strbuf_deinit(&a->text);
+        free(a->retry);
+        free(a->alias);
+        free(a->path);
+        free(a);
+}
+
+/* NULL with `err`: the WWID is invalid, or out of memory. */
+static Allow *allow_new(const Core *c, const char *wwid, const char *alias, bool allow, struct storaged_error *err)
+{
+        Allow *a = calloc(1, sizeof(*a));
+        int r;
+
+        if (!a) {
+                (void) error_oom(err);
+                return NULL;
+        }
+        a->allow = allow;
+        a->warnings = json_object_new_array();
+        a->alias = alias ? strdup(alias) : NULL;
+        if (!a->warnings || (alias && !a->alias) || str_printf(&a->path, "%s/multipath.cfg", c->paths.cluster) < 0)
+                r = error_oom(err);
+        else
+                r = luns_resolve(c, wwid, a->wwid, err);
+        if (r >= 0)
+                return a;
+        allow_free(a);
+        return NULL;
+}
+
+int job_multipath_set_allowed(Job *j, const char *wwid, bool allow, struct storaged_error *err)
+{
+        Allow *a = allow_new(job_get_core(j), wwid, NULL, allow, err);
+        int r;
+
+        if (!a)
+                return err->code;
+        r = change(j, a, err);
+        if (r >= 0)
+                check_applied(j, a);
+        JSON_EACH (warning, a->warnings)
+                job_log(j, "warning: %s", json_object_get_string(warning));
+        allow_free(a);
+        return r;
+}
+
+void multipath_config_allow(Core *c, const char *wwid, const char *alias, bool allow, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        JobSpec spec = { .name = allow ? "allow" : "disallow", .run = allow_run, .free_data = allow_free };
+        Allow *a = allow_new(c, wwid, alias, allow, &err);
+
+        if (!a) {
+                fn(userdata, NULL, &err);
+                return;
+        }
+        spec.id = a->wwid;
+        spec.data = a;
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Without recheck_wwid, a path that comes back gets a storage's writes even if it now leads to another LUN. Each node
+ * decides for itself, so it does not matter who has added the storage, or when the node has joined. The setting applies
+ * to all maps, so a node whose storages are on none of them is left alone.
+ */
+#include "modules/san/multipath-recheck.h"
+
+#include <unistd.h>
+
+#include "base/macro.h"
+#include "core/config/config.h"
+#include "core/config/traits.h"
+#include "core/storage/action.h"
+#include "modules/san/lun-storages.h"
+#include "wire/json-rows.h"
+
+#define PLUGIN "multipath"
+#define DROP_IN "/etc/multipath/conf.d/storaged-recheck.conf"
+#define MULTIPATHD_PID_FILE "/run/multipathd.pid"
+
+static bool has_file(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+}
+
+static bool may_use_luns(const Core *c, const StorageConfig *s)
+{
+        return s && storage_config_is_enabled_on(s, c->node) &&
+               (storage_get_volume_group(s) || storage_has_whole_luns(s));
+}
+
+static bool has_storage_for_luns(const Core *c)
+{
+        for (size_t i = 0; c->config && i < c->config->n_storages; i++)
+                if (may_use_luns(c, c->config->storages[i]))
+                        return true;
+        return false;
+}
+
+/* `lun` has the marks of luns_mark_storages(). A storage of whole LUNs that names no target offers all of them. */
+static bool is_on_lun(const StorageConfig *s, json_object *lun)
+{
+        if (storage_has_whole_luns(s))
+                return !lun_get_target_of(s) || lun_is_on_target_of(lun, s);
+        JSON_EACH (id, json_get(lun, "storages"))
+                if (str_eq(json_object_get_string(id), s->id))
+                        return true;
+        return false;
+}
+
+/* 1 if a storage of this node is on a LUN that has a map, else 0; or an error. */
+static int has_storage_on_map(Job *j, struct storaged_error *err)
+{
+        AUTO_JSON *inventory = NULL;
+        const Core *c = job_get_core(j);
+        int r = job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "inventory" }, &inventory, err);
+
+        if (r < 0)
+                return r;
+        if (luns_mark_storages(c, json_get(inventory, "luns")) < 0)
+                return error_oom(err);
+        JSON_EACH (lun, json_get(inventory, "luns"))
+                for (size_t i = 0; json_get(lun, "dm") && i < c->config->n_storages; i++)
+                        if (may_use_luns(c, c->config->storages[i]) && is_on_lun(c->config->storages[i], lun))
+                                return 1;
+        return 0;
+}
+
+/* The plugin also removes the drop-in, if the administrator has made a setting since. */
+static int update_drop_in(Job *j, struct storaged_error *err)
+{
+        return job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "config-recheck" }, NULL, err);
+}
+
+/* DUTY_E_AGAIN: multipathd may start later, or a storage's LUN may get its map later. */
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r;
+
+        (void) data;
+        if (has_file(c, DROP_IN))
+                return update_drop_in(j, err);
+        if (!has_storage_for_luns(c))
+                return 0;
+        if (!has_file(c, MULTIPATHD_PID_FILE))
+                return DUTY_E_AGAIN;
+
+        r = has_storage_on_map(j, err);
+        if (r < 0)
+                return r;
+        return r > 0 ? update_drop_in(j, err) : DUTY_E_AGAIN;
+}
+
+void multipath_recheck_soon(Core *c)
+{
+        if (!has_storage_for_luns(c) && !has_file(c, DROP_IN))
+                return;
+        duty_reset_pause(c, &recheck_duty);
+        duty_want(c, &recheck_duty, 0);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        multipath_recheck_soon(c);
+}
+
+const Duty recheck_duty = {
+        .name = "recheck",
+        .id = "multipath",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
+        .on_event = on_event,
+        .run = run,
+        .retry_first_usec = 5 * USEC_PER_SEC,
+        .retry_max_usec = 600 * USEC_PER_SEC,
+        .failure = "can't turn on recheck_wwid for %s",
+};

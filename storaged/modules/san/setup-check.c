@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The checks of a setup without its changes, with an answer for each field and each node. */
+#include <errno.h>
+
+#include "core/config/config.h"
+#include "core/storage/action.h"
+#include "core/storage/dry-run-result.h"
+#include "core/storage/vg-nodes.h"
+#include "modules/proxmox/host.h"
+#include "modules/san/lun-cluster.h"
+#include "modules/san/lun-guests.h"
+#include "modules/san/lun.h"
+#include "modules/san/setup.h"
+#include "modules/san/vg.h"
+#include "wire/json-rows.h"
+
+int setup_get_pairs(json_object *plan, Pairs *ret)
+{
+        int r = pairs_add(ret, "vgname", json_get_string(plan, "vgname"));
+
+        json_object_object_foreach (json_get(plan, "properties"), key, value)
+                if (r >= 0 && value)
+                        r = pairs_add(ret, key, json_object_get_string(value));
+        return r < 0 ? r : pairs_add(ret, "shared", "1"); /* also on a single node, which others may join */
+}
+
+const char *setup_get_nodes(json_object *plan)
+{
+        return json_get_string(json_get(plan, "properties"), "nodes");
+}
+
+int setup_check_storage(const Core *c, json_object *plan, struct storaged_error *err)
+{
+        AUTO(pairs_deinit) Pairs pairs = { 0 };
+        AUTO(freep) char *text = NULL;
+
+        if (setup_get_pairs(plan, &pairs) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        return config_add(c->config, c->schema, "lvm", json_get_string(plan, "storage"), pairs.items, pairs.n, &text,
+                          err);
+}
+
+static int check_fields(Job *j, json_object *plan, json_object *verdict, struct storaged_error *err)
+{
+        const char *storage = json_get_string(plan, "storage");
+        AUTO(pairs_deinit) Pairs pairs = { 0 };
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (setup_get_pairs(plan, &pairs) < 0 ||
+            config_check_fields(c->config, schema_find(c->schema, "lvm"), storage, pairs.items, pairs.n,
+                                dry_run_result_refuse_field, verdict) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = job_check_no_setup(j, storage, err);
+        if (r != -EEXIST)
+                return r;
+        dry_run_result_refuse_field(verdict, err);
+        return 0;
+}
+
+/* Checks the matrix as if it listed only this node. */
+static int check_node(json_object *plan, const StrList *bystanders, json_object *matrix, json_object *node,
+                      json_object *verdict)
+{
+        static const char *const shown[] = { "n_paths", "n_active", "size", NULL };
+        const VgLunNeeds needs = { json_get_string(plan, "wipe"), (uint32_t) json_get_uint(plan, "paths", 0),
+                                   .will_allow = true, .bystanders = bystanders };
+        const char *name = json_get_string(node, "node"), *wwid = json_get_string(plan, "wwid");
+        json_object *row;
+        AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
+        AUTO_JSON *part = json_object_new_object();
+
+        if (json_add(part, "luns", json_object_get(json_get(matrix, "luns"))) < 0 ||
+            json_push(json_ensure(part, "nodes", json_object_new_array), json_object_get(node)) < 0 ||
+            vg_check_lun(part, wwid, &needs, NULL, &reasons) < 0)
+                return -ENOMEM;
+        if (reasons.len == 0 && strlist_has(bystanders, name))
+                return 0;
+        row = dry_run_result_get_node(verdict, name);
+        if (reasons.len > 0)
+                dry_run_result_refuse_node(row, reasons.data, NULL);
+        return json_copy_members(row, json_get(json_get(luns_find_in(matrix, wwid), "nodes"), name), shown);
+}
+
+static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,
+                     struct storaged_error *err)
+{
+        const char *wwid = json_get_string(plan, "wwid");
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strbuf_deinit) StrBuf unused = STRBUF_INIT;
+        AUTO_JSON *matrix = NULL;
+        json_object *node;
+        bool is_open = false;
+        int r = job_vg_read_lun(j, wwid, &matrix, err);
+
+        if (r >= 0 && vg_check_lun(matrix, wwid, &(VgLunNeeds) { 0 }, &is_open, &unused) >= 0 && is_open) {
+                json_object_put(TAKE(matrix)); /* LVM and udev open a disk for a moment to scan it */
+                r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+        }
+        /* Before any advice to erase it. A node that does not answer is refused below. */
+        if (r >= 0 && job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
+                dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
+        for (size_t i = 0; r >= 0 && (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
+                if (check_node(plan, bystanders, matrix, node, verdict) < 0)
+                        return error_set(err, -ENOMEM, "out of memory");
+        return r;
+}
+
+static int check_locking(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,
+                         struct storaged_error *err)
+{
+        const char *vg = json_get_string(plan, "vgname");
+        JobAction action = { .type = "lvm",
+                             .action = "lock-check",
+                             .is_question = true,
+                             .args = { { "locking", json_get_string(plan, "locking") }, { "vgname", vg } } };
+        struct storaged_error exists = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_act(j, &action, &answers, err);
+
+        (void) error_set_param(&exists, -EEXIST, "vgname", "volume group \"%s\" exists already", vg);
+        for (size_t i = 0; i < answers.n; i++) {
+                const NodeAnswer *a = &answers.items[i];
+
+                if (strlist_has(bystanders, a->node))
+                        continue;
+                if (a->err.code < 0)
+                        dry_run_result_refuse_node(dry_run_result_get_node(verdict, a->node), a->err.text, NULL);
+                if (json_get_bool(a->data, "exists", false))
+                        dry_run_result_refuse_field(verdict, &exists);
+        }
+        return answers.n > 0 ? 0 : r;
+}
+
+static int check_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
+        AUTO_JSON *verdict = dry_run_result_new();
+        int r;
+
+        if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        r = check_fields(j, plan, verdict, err);
+        if (r >= 0)
+                r = vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan),
+                                       &bystanders, err);
+        if (r >= 0 && !dry_run_result_has_errors(verdict))
+                r = check_lun(j, plan, &bystanders, verdict, err);
+        if (r >= 0 && !dry_run_result_has_errors(verdict))
+                r = check_locking(j, plan, &bystanders, verdict, err);
+        if (r < 0)
+                return r;
+        if (!dry_run_result_has_errors(verdict) &&
+            job_pve_require_for_locks(j, json_get_string(plan, "vgname"), json_get_string(plan, "locking"), &why) < 0)
+                dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
+        dry_run_result_finish(verdict);
+        *ret = TAKE(verdict);
+        return 0;
+}
+
+void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata)
+{
+        JobSpec spec = { .name = "check",
+                         .id = json_get_string(plan, "wwid"),
+                         .run = check_run,
+                         .data = json_object_get(plan),
+                         .free_data = json_release };
+
+        job_begin(c, &spec, fn, userdata);
+}

@@ -1,0 +1,444 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ *   check → vg → locks → storage
+ *
+ * The journal is the plan with "step", "vg_uuid"?, "node", "time", "upid" and "error"?. It exists from just before the
+ * first change until the setup is finished or undone. Two rules protect data:
+ *   - Undoing removes a group only if it has the UUID that was noted right after we created it. If storaged died in
+ *     between, the group is used when the setup is resumed, but never removed.
+ *   - The permission to erase the LUN is not in the journal. It was given for what was on the LUN at that time.
+ */
+#include "modules/san/setup.h"
+
+#include <errno.h>
+#include <time.h>
+
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/storage/action.h"
+#include "core/storage/definition.h"
+#include "core/storage/vg-nodes.h"
+#include "modules/san/lun-cluster.h"
+#include "modules/san/lun.h"
+#include "modules/san/vg.h"
+#include "wire/message-codes.h"
+
+typedef struct Setup {
+        json_object *plan;
+        Vg *vg; /* the group that this run creates; NULL: it was there, or is complete */
+} Setup;
+
+static const char *storage_of(json_object *plan)
+{
+        return json_get_string(plan, "storage");
+}
+
+static const char *vg_of(json_object *plan)
+{
+        return json_get_string(plan, "vgname");
+}
+
+/* --- the journal */
+
+static int read_journal(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
+{
+        int r = job_record_read(j, RECORD_SETUP, storage, ret, err);
+
+        return r >= 0 && !*ret
+                       ? error_set_param(err, -ENOENT, "storage", "storage '%s' has no unfinished setup", storage)
+                       : r;
+}
+
+static int write_journal(Job *j, json_object *plan, struct storaged_error *err)
+{
+        return job_record_write(j, RECORD_SETUP, storage_of(plan), plan, job_get_lock(j), err);
+}
+
+static int remove_journal(Job *j, json_object *plan, struct storaged_error *err)
+{
+        return job_record_remove(j, RECORD_SETUP, storage_of(plan), job_get_lock(j), err);
+}
+
+int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+        int r = job_record_read(j, RECORD_SETUP, storage, &journal, err);
+
+        if (r < 0 || !journal)
+                return r;
+        return error_set_param(err, -EEXIST, "storage", "storage '%s' has an unfinished setup: resume it or undo it",
+                               storage);
+}
+
+static int add_row(json_object *rows, json_object *journal)
+{
+        static const char *const keys[] = { "storage", "vgname", "wwid", "locking", "step", "user",
+                                            "node",    "time",   "upid", "error",   NULL };
+        json_object *row = json_push_object(rows), *made = json_ensure(row, "made", json_object_new_array);
+        int r = json_copy_members(row, journal, keys);
+
+        message_code_annotate(row, "error");
+        if (r < 0 || !json_get(journal, "vg_uuid"))
+                return r;
+        row = json_push_object(made);
+        return json_add_string(row, "type", "vg") < 0 ? -ENOMEM : json_add_string(row, "id", vg_of(journal));
+}
+
+/* A damaged journal is left out: the next setup of that name reports it. */
+static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList list = { 0 };
+        int r = job_record_list(j, RECORD_SETUP, &list, err);
+
+        (void) data;
+        *ret = json_object_new_array();
+        for (size_t i = 0; r >= 0 && i < list.n; i++)
+                if (list.items[i].data && add_row(*ret, list.items[i].data) < 0)
+                        r = error_oom(err);
+        return r >= 0 && !*ret ? error_oom(err) : r;
+}
+
+void setup_list(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "list", .id = "setups", .run = list_run }, fn, userdata);
+}
+
+/* --- the volume group */
+
+/* The nodes of the new storage. The first is asked about the group: this node, if it is one of them. */
+static int list_users(const Core *c, json_object *plan, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
+        int r = vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err);
+
+        if (r >= 0)
+                r = vg_list_other_members(c, &bystanders, ret, err);
+        if (r >= 0 && ret->n == 0 && strlist_adds(ret, c->node) < 0) /* they have left the cluster */
+                return error_oom(err);
+        return r;
+}
+
+static int read_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        JobAction a = {
+                .type = "lvm", .action = "vg-info", .is_question = true, .args = { { "vgname", vg_of(plan) } }
+        };
+        AUTO(strlist_deinit) StrList users = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = list_users(job_get_core(j), plan, &users, err);
+
+        if (r < 0)
+                return r;
+        a.node = users.items[0];
+        r = job_act(j, &a, &answers, err);
+        if (r >= 0)
+                *ret = json_object_get(answers.items[0].data);
+        return r;
+}
+
+/* *ret: the group of that name if it is on the LUN; else it stays NULL. Fails if the first node can't tell. */
+static int find_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
+{
+        const char *wwid = json_get_string(plan, "wwid"), *node;
+        AUTO(strlist_deinit) StrList users = STRLIST_INIT;
+        AUTO_JSON *matrix = NULL;
+        json_object *lun;
+        int r = list_users(job_get_core(j), plan, &users, err);
+
+        if (r >= 0)
+                r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+        if (r < 0)
+                return r;
+        node = users.items[0];
+        lun = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
+        if (!lun || str_eq(json_get_string(lun, "content"), "unknown"))
+                return error_set(err, -ENODEV, "node %s can't read LUN %s: check its paths", node, wwid);
+        return str_eq(json_get_string(lun, "vg"), vg_of(plan)) ? read_group(j, plan, ret, err) : 0;
+}
+
+static int check_own_group(json_object *plan, json_object *group, struct storaged_error *err)
+{
+        const char *uuid = json_get_string(plan, "vg_uuid");
+
+        if (uuid && str_eq(json_get_string(group, "uuid"), uuid))
+                return 0;
+        return error_set(err, -EBUSY,
+                         "volume group \"%s\" may not be the one that this setup created, so it is left alone; forget "
+                         "the setup with keep=1",
+                         vg_of(plan));
+}
+
+/* It comes before the steps: what fails here has changed nothing, and leaves no journal. */
+static int check_lun(Job *j, Setup *s, struct storaged_error *err)
+{
+        AUTO_JSON *wipe = json_object_get(json_get(s->plan, "wipe"));
+        VgCall call = { .work = VG_CREATE,
+                        .vg = vg_of(s->plan),
+                        .wwid = json_get_string(s->plan, "wwid"),
+                        .locking = json_get_string(s->plan, "locking"),
+                        .nodes = setup_get_nodes(s->plan),
+                        .wipe = json_object_get_string(wipe),
+                        .n_paths = (uint32_t) json_get_uint(s->plan, "paths", 0) };
+        int r = setup_check_storage(job_get_core(j), s->plan, err);
+
+        json_object_object_del(s->plan, "wipe");
+        if (r < 0)
+                return r;
+        s->vg = vg_new(job_get_core(j), &call);
+        r = s->vg ? job_vg_check_new(j, s->vg, err) : error_oom(err);
+        if (r >= 0)
+                r = job_check_stop(j, err); /* the last moment at which a stop counts */
+        if (r < 0)
+                return r;
+        job_undo(j);
+        json_object_object_del(s->plan, "vg_uuid");
+        return 0;
+}
+
+static int create_group(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *group = NULL;
+        Setup *s = data;
+        int r = job_vg_create(j, s->vg, err);
+
+        if (r >= 0)
+                r = read_group(j, s->plan, &group, err);
+        if (r >= 0 && json_add_string(s->plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
+                r = error_oom(err);
+        return r;
+}
+
+static void end_creation(Job *j, Setup *s)
+{
+        if (s->vg)
+                luns_touch(job_get_core(j), "");
+        vg_free(TAKE(s->vg));
+}
+
+static int start_locks(Job *j, void *data, struct storaged_error *err)
+{
+        Setup *s = data;
+        int r = s->vg ? job_vg_start_new(j, s->vg, err)
+                      : job_vg(j,
+                               &(VgCall) { .work = VG_START, .vg = vg_of(s->plan), .nodes = setup_get_nodes(s->plan) },
+                               err);
+
+        end_creation(j, s);
+        return r;
+}
+
+/* VG_DESTROY refuses a group that has volumes or a storage. */
+static int remove_group(Job *j, void *data, struct storaged_error *err)
+{
+        json_object *plan = ((Setup *) data)->plan;
+        AUTO_JSON *group = NULL;
+        int r = find_group(j, plan, &group, err);
+
+        if (r < 0 || !group)
+                return r;
+        r = check_own_group(plan, group, err);
+        if (r >= 0 && json_count_rows(json_get(group, "pvs")) != 1)
+                r = error_set(err, -EBUSY,
+                              "volume group \"%s\" was extended to other LUNs, so it is left alone; forget the setup "
+                              "with keep=1",
+                              vg_of(plan));
+        if (r >= 0)
+                r = job_read_config(j, err);
+        if (r < 0)
+                return r;
+        job_reach(j, "vg");
+        /* Removing a group takes its lock. This node starts first, so the removal may work even if another one fails.
+         */
+        if (!str_eq(json_get_string(plan, "step"), "storage") &&
+            job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan), .nodes = setup_get_nodes(plan) }, err) < 0)
+                job_log(j, "%s", err->text);
+        r = job_vg(j, &(VgCall) { .work = VG_DESTROY, .vg = vg_of(plan), .nodes = setup_get_nodes(plan) }, err);
+        luns_touch(job_get_core(j), "all");
+        return r;
+}
+
+/* --- the storage */
+
+static int define_storage(Job *j, void *data, struct storaged_error *err)
+{
+        json_object *plan = ((Setup *) data)->plan;
+        DefinitionChange change = { .id = storage_of(plan), .type = "lvm", .user = json_get_string(plan, "user") };
+        const StorageConfig *s = config_find(job_get_core(j)->config, change.id);
+        AUTO(pairs_deinit) Pairs pairs = { 0 };
+        JobCall *call;
+
+        if (s && str_eq(s->type_name, "lvm") && str_eq(storage_config_get(s, "vgname"), vg_of(plan)))
+                return 0;
+        if (setup_get_pairs(plan, &pairs) < 0)
+                return error_oom(err);
+        change.pairs = pairs.items;
+        change.n_pairs = pairs.n;
+        job_log(j, "defining storage '%s'", change.id);
+        call = job_call_new(j, err, "defining storage '%s'", change.id);
+        if (!call)
+                return err->code;
+        definition_add(job_get_core(j), &change, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* --- the steps */
+
+static const Step steps[] = {
+        { "vg", .run = create_group, .undo = remove_group },
+        { "locks", .run = start_locks },
+        { "storage", .run = define_storage },
+        { 0 },
+};
+
+static const char *const outline[] = { "check", "vg", "locks", "storage", NULL };
+
+static int save_step(Job *j, StepRun *run, struct storaged_error *err)
+{
+        json_object *plan = ((Setup *) run->data)->plan;
+
+        job_reach(j, run->step->name);
+        json_object_object_del(plan, "error");
+        if (json_add_string(plan, "step", run->step->name) < 0 || json_add_string(plan, "upid", job_get_upid(j)) < 0 ||
+            json_add_string(plan, "node", job_get_core(j)->node) < 0 || json_add_int(plan, "time", time(NULL)) < 0)
+                return error_oom(err);
+        return write_journal(j, plan, err);
+}
+
+const Procedure setup_procedure = { steps, .fault_before = "lun.setup.*", .save = save_step };
+
+static int run_all(Job *j, json_object *plan, struct storaged_error *err)
+{
+        Setup s = { plan };
+        int r = check_lun(j, &s, err);
+
+        if (r >= 0)
+                r = job_steps_run(j, &(StepRun) { &setup_procedure, &s }, err);
+        end_creation(j, &s);
+        return r;
+}
+
+/* The LUN says where to continue: the journal can't tell whether the group was created. */
+static int run_rest(Job *j, json_object *plan, struct storaged_error *err)
+{
+        StepRun run = { &setup_procedure, &(Setup) { plan }, steps_find(&setup_procedure, "locks") };
+        AUTO_JSON *group = NULL;
+        int r = find_group(j, plan, &group, err);
+
+        if (r < 0 || !group)
+                return r < 0 ? r : run_all(j, plan, err);
+        if (json_get(plan, "vg_uuid") || json_get_uint(group, "lvs", 0) > 0)
+                r = check_own_group(plan, group, err);
+        return r < 0 ? r : job_steps_run(j, &run, err);
+}
+
+/* --- the tasks */
+
+/* `r`: how the steps have ended. */
+static int finish(Job *j, json_object *plan, int r, json_object **ret, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (r >= 0) {
+                *ret = json_object_new_object();
+                (void) json_copy_members(*ret, plan, (const char *const[]) { "storage", "vgname", NULL });
+                return remove_journal(j, plan, err);
+        }
+        if (!json_get(plan, "step"))
+                return r;
+        if (json_get(plan, "vg_uuid"))
+                job_log(j, "volume group %s was created and stays until the setup is resumed or undone", vg_of(plan));
+        (void) json_add_string(plan, "error", err->text);
+        if (write_journal(j, plan, &why) < 0)
+                job_log(j, "%s", why.text);
+        return r;
+}
+
+static int begin_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
+{
+        int r;
+
+        job_plan(j, outline);
+        r = job_check_no_setup(j, storage_of(plan), err);
+        return r < 0 ? r : finish(j, plan, run_all(j, plan, err), ret, err);
+}
+
+static int resume_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = NULL;
+        int r;
+
+        job_plan(j, outline);
+        r = read_journal(j, storage_of(request), &plan, err);
+        if (r < 0)
+                return r;
+        (void) json_add_string(plan, "user", json_get_string(request, "user"));
+        return finish(j, plan, run_rest(j, plan, err), ret, err);
+}
+
+static int undo_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO_JSON *plan = NULL;
+        int r;
+
+        (void) ret;
+        job_plan(j, (const char *const[]) { "check", "vg", NULL });
+        r = read_journal(j, storage_of(request), &plan, err);
+        if (r >= 0 && !json_get_bool(request, "keep", false))
+                r = job_steps_undo(j, &(StepRun) { &setup_procedure, &(Setup) { plan } }, err);
+        return r < 0 ? r : remove_journal(j, plan, err);
+}
+
+/* Takes spec.data, which has "storage" and "user"; NULL: out of memory. */
+static void task_begin(Core *c, JobSpec spec, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        int r = spec.data ? membership_check_quorum(c->members, &err) : error_set(&err, -ENOMEM, "out of memory");
+
+        if (r < 0) {
+                json_release(spec.data);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        spec.id = storage_of(spec.data);
+        spec.user = json_get_string(spec.data, "user");
+        spec.has_task = true;
+        spec.lock = VG_LOCK_NAME;
+        spec.lock_wait_usec = LOCK_WAIT_LONG_USEC;
+        spec.free_data = json_release;
+        job_begin(c, &spec, fn, userdata);
+}
+
+static json_object *request_of(const char *storage, const char *user, bool is_kept)
+{
+        AUTO_JSON *o = json_object_new_object();
+
+        if (json_add_string(o, "storage", storage) < 0 || json_add_string(o, "user", user) < 0 ||
+            json_add_bool01(o, "keep", is_kept) < 0)
+                return NULL;
+        return TAKE(o);
+}
+
+void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (setup_check_storage(c, plan, &err) < 0)
+                fn(userdata, NULL, &err);
+        else
+                task_begin(c, (JobSpec) { .name = "lunsetup", .run = begin_run, .data = json_object_get(plan) }, fn,
+                           userdata);
+}
+
+void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata)
+{
+        task_begin(c, (JobSpec) { .name = "lunsetup", .run = resume_run, .data = request_of(storage, user, false) }, fn,
+                   userdata);
+}
+
+void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata)
+{
+        task_begin(c, (JobSpec) { .name = "lunsetupundo", .run = undo_run, .data = request_of(storage, user, is_kept) },
+                   fn, userdata);
+}

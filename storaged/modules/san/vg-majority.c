@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The marks of plugins/common-lvm/writer.c exclude only nodes that see the same cluster directory. With two_node and
+ * similar options, each side of a split has a quorum and a writable directory of its own. So a side without a majority
+ * needs proof that none of the missing nodes can write.
+ */
+#include "modules/san/vg-majority.h"
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
+#include "core/storage/vg-nodes.h"
+
+bool vg_majority_excludes(const MissingNode *node, const LoneSide *side)
+{
+        if (!node->uses_group || node->is_fenced || node->is_declared_off)
+                return true;
+        return node->has_stopped && !side->has_own_stop_record && !side->may_be_outvoted;
+}
+
+/* --- the check. It runs on the event loop, so it waits only briefly for a file, and an unread file proves nothing. */
+
+/* 1, 0 or -errno. */
+static int has_stop_record(const Core *c, const char *node)
+{
+        AUTO(freep) char *path = NULL;
+        int r = record_path(&c->paths, RECORD_STOPPED_NODE, node, &path);
+
+        if (r < 0)
+                return r;
+        return fs_glance_exists(path);
+}
+
+/* Returns a new reference to the fenced nodes, or NULL. */
+static json_object *read_fenced(const Core *c)
+{
+        AUTO(freep) char *path = NULL, *text = NULL;
+        AUTO_JSON *file = NULL;
+        size_t len = 0;
+
+        if (record_path(&c->paths, RECORD_FENCED, NULL, &path) < 0 ||
+            fs_glance_file(path, RECORD_SIZE_MAX, &text, &len) < 0 ||
+            record_parse(RECORD_FENCED, NULL, text, len, &file) < 0)
+                return NULL;
+        return json_object_get(json_get(file, "nodes"));
+}
+
+static MissingNode describe_node(const Core *c, const Member *m, const char *group, json_object *fenced)
+{
+        MissingNode node = { .uses_group = vg_is_used_on(c->config, group, m->name),
+                             .is_declared_off = m->is_confirmed_off || m->is_unexpected,
+                             .has_stopped = has_stop_record(c, m->name) > 0 };
+
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (str_eq(storage_get_volume_group(s), group) && fenced_is_proven(fenced, m->name, s->id))
+                        node.is_fenced = true;
+        }
+        return node;
+}
+
+static LoneSide describe_side(const Core *c)
+{
+        const uint64_t missing_votes =
+                membership_count_votes(c->members, false) + membership_get_device_votes(c->members);
+
+        return (LoneSide) {
+                .has_own_stop_record = duty_is_running(c, &vg_majority_duty) || has_stop_record(c, c->node) != 0,
+                .may_be_outvoted = missing_votes >= membership_get_majority(c->members),
+        };
+}
+
+static int check_missing_nodes(const Core *c, const char *group, struct storaged_error *err)
+{
+        AUTO_JSON *fenced = read_fenced(c);
+        const LoneSide side = describe_side(c);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (const Member *m = members; m < members + n; m++) {
+                MissingNode node;
+
+                if (m->is_online)
+                        continue;
+                node = describe_node(c, m, group, fenced);
+                /*
+                 * A node that was taken out of `nodes` still grows the disks of its running guests. The other nodes
+                 * need no proof about such a node, so one that has stopped may be writing again.
+                 */
+                if (!vg_is_used_on(c->config, group, c->node)) {
+                        node.uses_group = true;
+                        node.has_stopped = false;
+                }
+                if (!vg_majority_excludes(&node, &side))
+                        return error_set(err, -EROFS,
+                                         "this side of the cluster has no majority, and node '%s' may be changing "
+                                         "volume group %s, too: make sure that the missing nodes are off, then run "
+                                         "`pvecm expected %u`",
+                                         m->name, group, (unsigned) membership_count_votes(c->members, true));
+        }
+        return 0;
+}
+
+int vg_majority_check(void *core, const char *group, struct storaged_error *err)
+{
+        const Core *c = core;
+        int r = membership_check_quorum(c->members, err);
+
+        if (r < 0)
+                return r;
+        if (!membership_is_settled(c->members))
+                return error_set(err, -EROFS, "Corosync does not know the members yet: try again");
+        if (membership_is_majority(c->members))
+                return 0;
+        return check_missing_nodes(c, group, err);
+}
+
+/* --- the record of a clean stop */
+
+/* A node without a majority records nothing: no other side would see that, and the node may only be restarting. */
+void vg_majority_record_stop(Core *c)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (!c->members || !membership_get_split_option(c->members) || !membership_is_majority(c->members))
+                return;
+        if (record_store_text(&c->paths, RECORD_STOPPED_NODE, c->node, "", FENCE_NONE, &err) < 0)
+                log_warning("can't tell the other nodes that storaged stops: %s", err.text);
+}
+
+static int withdraw_stop_record(Job *j, void *data, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *record = NULL;
+        int r = job_record_read_text(j, RECORD_STOPPED_NODE, c->node, &record, err);
+
+        (void) data;
+        if (r < 0 || !record || !membership_is_majority(c->members))
+                return r;
+        r = job_record_remove(j, RECORD_STOPPED_NODE, c->node, NULL, err);
+        if (r < 0 || membership_is_majority(c->members))
+                return r;
+        /* The cluster has split meanwhile, so the other side may still have the record. */
+        return job_record_write_text(j, RECORD_STOPPED_NODE, c->node, "", NULL, err);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        if (membership_is_cluster(c->members) && membership_is_majority(c->members))
+                duty_want(c, &vg_majority_duty, 0);
+}
+
+const Duty vg_majority_duty = {
+        .name = "announce-start",
+        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/stopped*"),
+        .on_event = on_event,
+        .run = withdraw_stop_record,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 5 * USEC_PER_SEC,
+};

@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The plugin gives the flag to each new disk of a storage that has a RECORD_ACTIVATION_SKIP. The record is written
+ * before the first flag is set, and removed after the last one is cleared, so an interrupted command can be repeated.
+ */
+#include "modules/san/vg-protect.h"
+
+#include "base/log.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/nodes/releases.h"
+#include "core/storage/action.h"
+#include "core/storage/definition.h"
+#include "core/storage/vg-nodes.h"
+#include "core/volume/managed.h"
+#include "core/volume/unleased.h"
+#include "modules/guest/in-use.h"
+#include "modules/proxmox/host.h"
+#include "modules/san/vg.h"
+#include "wire/volname.h"
+
+/* Proxmox VE's own code can't activate a disk with the flag, and `unmanage` of 0.4.0 would not clear it. */
+static int check_pve(Job *j, const char *storage, struct storaged_error *err)
+{
+        const char *older;
+        int r;
+
+        if (!pve_is_host(job_get_core(j)))
+                return 0;
+        r = job_managed_get(j, storage, err);
+        if (r < 0)
+                return r;
+        if (r == 0)
+                return error_set(err, -EOPNOTSUPP, "storage '%s' is not managed: run `pvesm manage %s` first", storage,
+                                 storage);
+        older = releases_find_older(job_get_core(j));
+        if (older)
+                return error_set(err, -EOPNOTSUPP, "node '%s' does not run this release of storaged: upgrade it first",
+                                 older);
+        return 0;
+}
+
+int job_vg_check_protectable(Job *j, const char *vg, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        bool is_shared = false;
+        int r = vg_list_storages(c->config, vg, &storages, err);
+
+        VEC_EACH (id, &storages)
+                is_shared |= unleased_can_be_active(c, config_find(c->config, *id));
+        if (r >= 0 && !is_shared)
+                return error_set(
+                        err, -EOPNOTSUPP,
+                        "volume group \"%s\" needs no protection: it has a lock manager, or no shared storage uses it",
+                        vg);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = check_pve(j, storages.items[i], err);
+        return r;
+}
+
+static int record_for_new_disks(Job *j, const char *storage, const char *vg, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        AUTO(freep) char *record = NULL;
+        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
+
+        if (r >= 0)
+                r = check_pve(j, storage, err); /* Proxmox VE may not have written it to storage.cfg yet */
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = check_pve(j, storages.items[i], err);
+        if (r >= 0)
+                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storage, &record, err);
+        if (r < 0 || record)
+                return r;
+        return job_record_write_text(j, RECORD_ACTIVATION_SKIP, storage, "", NULL, err);
+}
+
+/*
+ * For a storage that was just added or has become managed: its future disks get the flag, if they may. A failure is
+ * only logged, because `doctor` reports the result. Uses `s` only before it waits.
+ */
+static void protect_new_disks(Job *j, const StorageConfig *s)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX], vg[128];
+
+        if (!unleased_can_be_active(job_get_core(j), s))
+                return;
+        (void) snprintf(storage, sizeof(storage), "%s", s->id);
+        (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
+        if (record_for_new_disks(j, storage, vg, &err) < 0)
+                log_info("the disks of storage '%s' get no activation-skip flag: %s", storage, err.text);
+}
+
+void vg_protect_on_defined(Job *j, const Defining *d)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const bool is_new_group = d->is_new && storage_get_volume_group(d->storage);
+
+        /* An earlier storage of this id may have been removed without storaged. */
+        if ((is_new_group || !d->storage) && job_record_remove(j, RECORD_ACTIVATION_SKIP, d->id, NULL, &err) < 0)
+                log_warning("%s", err.text);
+        if (is_new_group && !d->sharing->locking[0])
+                protect_new_disks(j, d->storage);
+}
+
+int job_vg_is_protected(Job *j, const char *vg, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
+
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                AUTO(freep) char *record = NULL;
+
+                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], &record, err);
+                if (record)
+                        return 1;
+        }
+        return r;
+}
+
+int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList *ret, struct storaged_error *err)
+{
+        const JobAction a = { VOLUME_GROUP_PLUGIN, "skip-list", job_get_core(j)->node, .is_question = true,
+                              .args = { { "vgname", vg } } };
+        AUTO(strlist_deinit) StrList of_hosts = STRLIST_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO(freep) char *record = NULL;
+        int r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storage, &record, err);
+
+        if (r >= 0)
+                r = job_act(j, &a, &answers, err);
+        if (r < 0)
+                return r;
+        if (record && strlist_split(&of_hosts, record, ",") < 0)
+                return error_oom(err);
+        JSON_EACH (row, answers.items[0].data) {
+                const char *name = json_object_get_string(row);
+
+                if (!strlist_has(&of_hosts, name) && strlist_adds(ret, name) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* Appends the volumes that an earlier run has found in use by a host. */
+static int add_recorded_volumes(Job *j, const char *vg, StrList *to, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, names = STRLIST_INIT;
+        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
+
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                AUTO(freep) char *record = NULL;
+
+                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], &record, err);
+                if (record && strlist_split(&names, record, ",") < 0)
+                        return error_oom(err);
+        }
+        VEC_EACH (name, &names)
+                if (!strlist_has(to, *name) && strlist_adds(to, *name) < 0)
+                        return error_oom(err);
+        return r;
+}
+
+/*
+ * Asks all members which volumes they mount: a node would not boot if a volume in its fstab got the flag. The group's
+ * nodes must answer, even fenced ones. Any other node may only vote, so its failure is a warning.
+ */
+static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storaged_error *err)
+{
+        const JobAction a = { VOLUME_GROUP_PLUGIN, "host-volumes", .is_question = true, .args = { { "vgname", vg } } };
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        int r = job_act(j, &a, &answers, &why);
+
+        if (r < 0 && answers.n == 0)
+                return error_set(err, r, "%s", why.text);
+        VEC_EACH (one, &answers) {
+                if (one->err.code < 0 && vg_is_used_on(job_get_core(j)->config, vg, one->node))
+                        return error_set(err, -EAGAIN,
+                                         "node %s can't tell which volumes of \"%s\" it mounts (%.600s): start or "
+                                         "upgrade that node first",
+                                         one->node, vg, one->err.text);
+                if (one->err.code < 0)
+                        job_log(j,
+                                "warning: node %s was not checked (%s): if it mounts a volume of \"%s\", repeat this "
+                                "command when it can answer",
+                                one->node, one->err.text, vg);
+                JSON_EACH (row, one->data) {
+                        const char *name = json_object_get_string(row) ?: "";
+
+                        job_log(j, "%s gets no flag: node %s mounts it, or has it in /etc/fstab", name, one->node);
+                        if (!strlist_has(ret, name) && strlist_adds(ret, name) < 0)
+                                return error_oom(err);
+                }
+        }
+        if (r < 0)
+                return add_recorded_volumes(j, vg, ret, err);
+        return 0;
+}
+
+/* `except` NULL: clears all flags. */
+static int change_flags(Job *j, const char *vg, const StrList *nodes, const char *except, struct storaged_error *err)
+{
+        JobAction a = { VOLUME_GROUP_PLUGIN, except ? "skip-set" : "skip-clear", nodes->items[0],
+                        .args = { { "vgname", vg }, { "except", except && *except ? except : NULL } } };
+        int r;
+
+        /* Each call changes only some disks, so that it ends in time. */
+        for (size_t n = 1; n > 0;) {
+                AUTO(answers_deinit) Answers answers = { 0 };
+
+                r = job_act(j, &a, &answers, err);
+                if (r < 0)
+                        return r;
+                n = json_count_rows(answers.items[0].data);
+                JSON_EACH (name, answers.items[0].data)
+                        job_log(j, "changed the activation-skip flag of %s", json_object_get_string(name));
+        }
+        return 0;
+}
+
+int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT, of_hosts = STRLIST_INIT;
+        AUTO(freep) char *except = NULL;
+        int r = job_vg_check_protectable(j, vg, err);
+
+        if (r >= 0)
+                r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = job_check_guests_activate(j, storages.items[i], err);
+        if (r >= 0)
+                r = list_host_volumes(j, vg, &of_hosts, err);
+        if (r < 0)
+                return r;
+        except = strlist_join(&of_hosts, ",");
+        if (!except)
+                return error_oom(err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = job_record_write_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], except, NULL, err);
+        if (r < 0)
+                return r;
+        return change_flags(j, vg, nodes, except, err);
+}
+
+int job_vg_unprotect(Job *j, const char *vg, const StrList *nodes, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
+
+        if (r >= 0)
+                r = change_flags(j, vg, nodes, NULL, err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = job_record_remove(j, RECORD_ACTIVATION_SKIP, storages.items[i], NULL, err);
+        return r;
+}
+
+/* Proxmox VE's own code can't activate a disk that has the flag. */
+static int clear_for_unmanage(Job *j, const char *storage, bool is_forced, struct storaged_error *err)
+{
+        const char *group = storage_get_volume_group(config_find(job_get_core(j)->config, storage));
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        char vg[128];
+        int r;
+
+        if (!group)
+                return 0;
+        (void) snprintf(vg, sizeof(vg), "%s", group);
+        r = job_vg_is_protected(j, vg, err);
+        if (r <= 0)
+                return r;
+        r = job_vg(j, &(VgCall) { VG_PROTECT, vg, .is_off = true }, &why);
+        if (r >= 0)
+                return 0;
+        if (!is_forced)
+                return error_set(err, r,
+                                 "storage '%s' stays managed, because its disks keep the activation-skip flag "
+                                 "(%.700s): remove the cause, or use --force",
+                                 storage, why.text);
+        job_log(j, "warning: its guests can't start until you run `pvesm vg protect %s --off 1`: %s", vg, why.text);
+        return job_record_remove(j, RECORD_ACTIVATION_SKIP, storage, NULL, err);
+}
+
+const ManageHooks vg_protect_hooks = { .after_manage = protect_new_disks, .before_unmanage = clear_for_unmanage };

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A mark is left over if its worker was killed, had no quorum at the end, or died with its node. It is named
+ * GROUP@NODE, so removing one never hits another node's.
+ */
+#include "modules/san/vg-writers.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/nodes/fenced.h"
+#include "core/nodes/nodes.h"
+#include "core/storage/storage.h"
+#include "core/volume/held.h"
+#include "modules/fencing/auto-fence.h"
+#include "modules/guest/claim/claim-parts.h"
+#include "modules/ha-state/survivor.h"
+#include "modules/proxmox/host.h"
+
+#define DELAY_USEC (2 * USEC_PER_SEC) /* most marks are gone by then */
+#define FENCE_PAUSE_USEC (15 * USEC_PER_SEC)
+
+typedef struct Writer {
+        char name[NAME_MAX + 1];
+        const char *node;
+        StrList storages;    /* on its group */
+        StrList held;        /* its node's volumes, before any failover has taken them */
+        uint64_t lost_usec;  /* the loss of its node to which `held` belongs */
+        uint64_t fence_usec; /* the next attempt is not before */
+        bool is_thin;        /* one of the storages is, so guests will pause */
+        bool was_left;       /* this node's own mark was left over, and has just been removed */
+        WriterFacts facts;
+} Writer;
+
+static void writer_free(void *data)
+{
+        Writer *m = data;
+
+        strlist_deinit(&m->storages);
+        strlist_deinit(&m->held);
+        free(m);
+}
+
+bool vg_writer_is_gone(const WriterFacts *f)
+{
+        return f->is_fenced || (!f->is_online && (f->is_removed || f->is_off || (f->was_reset && f->is_physical)));
+}
+
+static int list_marks(Core *c, void *names, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+}
+
+/* No worker can begin a change while we have the flock. */
+static int remove_own(Core *c, void *data, struct storaged_error *err)
+{
+        Writer *m = data;
+        AUTO(freep) char *dir = NULL, *path = NULL;
+        AUTO(closep) int fd = -EBADF;
+
+        if (record_directory(&c->paths, RECORD_LOCAL_VG_WRITER, &dir) < 0 ||
+            record_path(&c->paths, RECORD_LOCAL_VG_WRITER, m->name, &path) < 0)
+                return error_oom(err);
+        (void) mkdir(dir, 0700); /* if this fails, so does the rest */
+        fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
+                return errno == EWOULDBLOCK ? 0 : error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
+        m->was_left = record_exists(&c->paths, RECORD_VG_WRITER, m->name) != 0;
+        return record_remove(&c->paths, RECORD_VG_WRITER, m->name, FENCE_NONE, err);
+}
+
+static int read_proofs(Core *c, void *data, struct storaged_error *err)
+{
+        AUTO_JSON *fenced = NULL;
+        AUTO(freep) char *mark = NULL;
+        Writer *m = data;
+        struct stat st;
+        enum ha_end end = ha_read_end(&c->paths, m->node, &m->held);
+        int r = fenced_load(&c->paths, &fenced, err);
+
+        for (size_t i = 0; r >= 0 && i < m->storages.n; i++)
+                m->facts.is_fenced |= fenced_is_proven(fenced, m->node, m->storages.items[i]);
+        m->facts.is_off = end == HA_END_OFF;
+        m->facts.was_reset |= end == HA_END_RESET;
+        m->facts.is_physical = record_path(&c->paths, RECORD_VG_WRITER, m->name, &mark) >= 0 && stat(mark, &st) == 0 &&
+                               st.st_size == 0;
+        return r;
+}
+
+static int find_storages(const Config *config, Writer *m, struct storaged_error *err)
+{
+        strlist_deinit(&m->storages);
+        m->is_thin = false;
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+                const char *vg = storage_get_volume_group(s);
+
+                if (!vg || str_skip(m->name, vg) != m->node - 1)
+                        continue;
+                m->is_thin |= storage_is_thin(s);
+                if (strlist_adds(&m->storages, s->id) < 0)
+                        return error_oom(err);
+        }
+        return 0;
+}
+
+/* The writer may have died while LVM had a device suspended. Activating its storages again resumes that. */
+static int settle_own(Job *j, Writer *m, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        int r = job_aside(j, remove_own, m, err);
+
+        if (r < 0 || !m->was_left)
+                return r;
+        m->was_left = false;
+        r = find_storages(c->config, m, err);
+        for (size_t i = 0; r >= 0 && i < m->storages.n; i++)
+                storage_clean_up(c, m->storages.items[i]);
+        return r;
+}
+
+static int remember_held(Job *j, Writer *m, struct storaged_error *err)
+{
+        const Member *member = membership_find(job_get_core(j)->members, m->node);
+        uint64_t lost_usec = member ? member->gone_usec : 0;
+        int r;
+
+        if (lost_usec == m->lost_usec)
+                return 0;
+        strlist_deinit(&m->held);
+        r = lost_usec > 0 ? job_held_volumes(j, m->node, &m->held, err) : 0;
+        if (r >= 0)
+                m->lost_usec = lost_usec;
+        return r;
+}
+
+static int fence_for_guests(Job *j, Writer *m, struct storaged_error *err)
+{
+        if (!m->is_thin || m->facts.is_online || now_usec() < m->fence_usec)
+                return 0;
+        m->fence_usec = now_usec() + FENCE_PAUSE_USEC;
+        return job_fence_if_silent(j, m->node, &m->storages, err);
+}
+
+static int settle_other(Job *j, Writer *m, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
+        const Member *member;
+        int r;
+
+        m->facts = (WriterFacts) { .was_reset = pve_is_host(c) && job_claim_judge_ha(j, m->node) == HA_FENCED };
+        r = find_storages(c->config, m, err) ?: remember_held(j, m, err) ?: job_aside(j, read_proofs, m, err);
+        if (r < 0)
+                return r;
+        member = membership_find(c->members, m->node);
+        m->facts.is_online = member && member->is_online;
+        m->facts.is_removed =
+                !member && membership_is_cluster(c->members) && node_check_no_member(c, m->node, &ignored) == 0;
+        if (!vg_writer_is_gone(&m->facts))
+                return fence_for_guests(j, m, err);
+        log_warning("node '%s' can no longer finish its change of a volume group; removing its mark %s", m->node,
+                    m->name);
+        return job_record_remove(j, RECORD_VG_WRITER, m->name, NULL, err);
+}
+
+static int follow(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        Writer *m = data;
+        int r = membership_is_quorate(c->members) ? job_aside(j, list_marks, &names, err) : 0;
+
+        if (r < 0 || !strlist_has(&names, m->name))
+                return r;
+        r = str_eq(m->node, c->node) ? settle_own(j, m, err) : settle_other(j, m, err);
+        return r < 0 ? r : DUTY_E_AGAIN;
+}
+
+static const Duty writer_duty = {
+        .name = "vg-writer",
+        .run = follow,
+        .free_data = writer_free,
+        .retry_first_usec = DELAY_USEC,
+        .retry_max_usec = DELAY_USEC,
+        .failure = "can't clean up after the change %s of a volume group",
+};
+
+static int add_writer(Core *c, const char *name, struct storaged_error *err)
+{
+        Writer *m = calloc(1, sizeof(*m));
+
+        if (!m)
+                return error_oom(err);
+        (void) snprintf(m->name, sizeof(m->name), "%s", name);
+        m->node = strchrnul(m->name, '@') + 1;
+        return duty_add(c, &writer_duty, name, m) == -ENOMEM ? error_oom(err) : 0;
+}
+
+static int run(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        Core *c = job_get_core(j);
+        int r = membership_is_quorate(c->members) ? job_aside(j, list_marks, &names, err) : 0;
+
+        (void) data;
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                if (strchr(names.items[i], '@') && !duty_has(c, &writer_duty, names.items[i]))
+                        r = add_writer(c, names.items[i], err);
+        return r < 0 ? r : names.n > 0 ? DUTY_E_AGAIN : 0;
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        (void) e;
+        for (size_t i = 0; c->config && i < c->config->n_storages; i++)
+                if (c->config->storages[i]->is_shared && storage_get_volume_group(c->config->storages[i]))
+                        duty_want(c, &vg_writers_duty, DELAY_USEC);
+}
+
+const Duty vg_writers_duty = {
+        .name = "vg-writers",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
+        .files = DUTY_FILES("priv/storaged/vg-writers*"),
+        .on_event = on_event,
+        .run = run,
+        .retry_first_usec = DELAY_USEC,
+        .retry_max_usec = DELAY_USEC,
+        .failure = "can't clean up after a change of a volume group",
+};

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a plan can object to, and the remedy for each. */
+#include <assert.h>
+
+#include "modules/separate/state.h"
+
+static const struct {
+        const char *code, *remedy;
+        bool is_warning;
+} findings[FINDING_CODE_MAX] = {
+        [FINDING_NO_QUORUM] = { "NO_QUORUM", "bring the missing nodes back" },
+        [FINDING_NODE_OFFLINE] = { "NODE_OFFLINE", "start it, or remove it with pvecm delnode" },
+        [FINDING_NODE_NOT_READY] = { "NODE_NOT_READY", "every node must run this release of storaged and be able to "
+                                                       "control its services" },
+        [FINDING_OTHER_SEPARATION] = { "OTHER_SEPARATION", "finish or abort that one first" },
+        [FINDING_AUTOMATIC_FENCING] = { "AUTOMATIC_FENCING", "turn fencing off in cluster.cfg until the node is "
+                                                             "separated, and disarm HA if you use it" },
+        [FINDING_HA] = { "HA", "remove the node and its guests from the HA configuration" },
+        [FINDING_REPLICATION] = { "REPLICATION", "delete the job now: it can't be deleted once the node has left" },
+        [FINDING_CEPH_DAEMON] = { "CEPH_DAEMON", "drain and destroy the node's Ceph daemons" },
+        [FINDING_GUEST_LOCKED] = { "GUEST_LOCKED", "wait for its task, or unlock it" },
+        [FINDING_GUEST_NOT_MOVABLE] = { "GUEST_NOT_MOVABLE", "stop the guest" },
+        [FINDING_GUEST_FILE] = { "GUEST_FILE",
+                                 "copy it to a storage of the node alone, and change the guest's configuration" },
+        [FINDING_MEDIA] = { "MEDIA", "eject the image" },
+        [FINDING_VOLUME_MISSING] = { "VOLUME_MISSING", "remove it from the guest's configuration" },
+        [FINDING_VOLUME_SHARED] = { "VOLUME_SHARED",
+                                    "bring both guests to the same side, or detach the disk from one" },
+        [FINDING_VOLUME_HELD] = { "VOLUME_HELD", "release it with pvesm deactivate, or add it to a guest" },
+        [FINDING_MIGRATION] = { "MIGRATION", "finish it with pvesm migrate commit or abort" },
+        [FINDING_SNAPSHOTS] = { "SNAPSHOTS",
+                                "delete the snapshots, or stop the guest and use a storage that can hold them" },
+        [FINDING_STORAGE_UNAVAILABLE] = { "STORAGE_UNAVAILABLE",
+                                          "repair the storage, or disable it if no guest of the node uses it" },
+        [FINDING_STORAGE_UNPROVABLE] = { "STORAGE_UNPROVABLE", "revoke the node's access on the server, then take the "
+                                                               "node out of the storage's nodes" },
+        [FINDING_STORAGE_UNMARKED] = { "STORAGE_UNMARKED",
+                                       "mark it with pvesm set --shared 1, so that the guests leave it" },
+        [FINDING_TARGET_INVALID] = { "TARGET_INVALID", "correct the options: --type creates a storage, without it an "
+                                                       "existing one is used" },
+        [FINDING_TARGET_UNREACHABLE] = { "TARGET_UNREACHABLE", "give the node access to it" },
+        [FINDING_TARGET_SHARED] = { "TARGET_SHARED", "use an export, pool or LUN that only this node has" },
+        [FINDING_TARGET_CONTENT] = { "TARGET_CONTENT", "add that content type to the storage" },
+        [FINDING_TARGET_FULL] = { "TARGET_FULL", "enlarge it, or migrate guests to other nodes" },
+        [FINDING_NO_SPARE_VOTE] = { "NO_SPARE_VOTE", "add a node or a quorum device afterwards", true },
+        [FINDING_QDEVICE] = { "QDEVICE", "set it up again afterwards if an even number of nodes remains", true },
+        [FINDING_LEFT_BEHIND] = { "LEFT_BEHIND", "copy what the node needs before detach", true },
+        [FINDING_FULL_CLONE] = { "FULL_CLONE", "allow for its full size", true },
+        [FINDING_FOREIGN_DISK] = { "FOREIGN_DISK", "make sure that no other node uses it", true },
+        [FINDING_NOT_VERIFIED] = { "NOT_VERIFIED", "revoke the node's access on the server", true },
+        [FINDING_FENCING_IS_ON] = { "FENCING_IS_ON",
+                                    "keep it while the disks move; turn fencing off and disarm HA before detach",
+                                    true },
+        [FINDING_OTHER_CLIENTS] = { "OTHER_CLIENTS",
+                                    "give clients outside the cluster a user of their own before detach", true },
+};
+
+void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ...)
+{
+        char text[STORAGED_ERROR_TEXT];
+        SeparateFinding f = { 0 };
+        va_list ap;
+
+        assert(code < FINDING_CODE_MAX && findings[code].code);
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        if (str_set(&f.code, findings[code].code) >= 0 && str_set(&f.text, text) >= 0 &&
+            str_set(&f.remedy, findings[code].remedy) >= 0 &&
+            VEC_PUSH(findings[code].is_warning ? &plan->warnings : &plan->blockers, f) >= 0)
+                return;
+        free(f.code);
+        free(f.text);
+        free(f.remedy);
+        plan->is_incomplete = true;
+}
+
+void finding_set_remedy(SeparatePlan *plan, const char *remedy)
+{
+        if (!plan->is_incomplete && str_set(&plan->blockers.items[plan->blockers.n - 1].remedy, remedy) < 0)
+                plan->is_incomplete = true;
+}
+
+void finding_put_first(SeparatePlan *plan)
+{
+        SeparateFinding *all = plan->blockers.items, last;
+
+        if (plan->is_incomplete)
+                return;
+        last = all[plan->blockers.n - 1];
+        memmove(all + 1, all, (plan->blockers.n - 1) * sizeof(*all));
+        all[0] = last;
+}
+
+int findings_check(const SeparatePlan *plan, struct storaged_error *err)
+{
+        const SeparateFinding *first = plan->blockers.items;
+
+        if (plan->is_incomplete)
+                return error_oom(err);
+        if (plan->blockers.n == 0)
+                return 0;
+        return error_set(err, -EBUSY, "%s: %s%s", first->text, first->remedy,
+                         plan->blockers.n > 1 ? "; pvesm separate plan lists further blockers" : "");
+}

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The node's way out, and back. Either copy of corosync.conf would restore the other one, so both are removed while
+ * Corosync is masked and clusterfs is held in local mode.
+ *
+ * Invariant, also across a reboot: while the tree can be changed alone, Corosync can't start.
+ */
+#include "modules/separate/isolate/isolate.h"
+
+#include <errno.h>
+
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "core/job/steps.h"
+#include "modules/members/files.h"
+#include "modules/members/ring-key.h"
+#include "modules/members/runtime.h"
+#include "modules/members/services.h"
+#include "modules/separate/isolate/tree.h"
+
+#define FILE_LOCAL "/var/lib/storaged/clusterfs/local"
+#define FILE_KEPT_CONF DIR_UNDO_NODE "/corosync.conf"
+#define FILE_KEPT_KEY DIR_UNDO_NODE "/authkey"
+#define REJOIN_S 60
+
+typedef struct Way {
+        StepRun run;
+        json_object *conf; /* the kept corosync.conf */
+} Way;
+
+static int copy(Job *j, const char *from, const char *to, mode_t mode, struct storaged_error *err)
+{
+        AUTO(freep) char *data = NULL;
+        size_t len = 0;
+        int r = job_member_read(j, from, &data, &len, err);
+
+        return r < 0 ? r : job_member_write(j, to, data, len, mode, NULL, err);
+}
+
+static int control(Job *j, void *way, struct storaged_error *err)
+{
+        const char *const *words = ((Way *) way)->run.step->detail;
+
+        return job_service(j, words[0], words[1], err);
+}
+
+static int create_file(Job *j, void *way, struct storaged_error *err)
+{
+        return job_member_write(j, ((Way *) way)->run.step->detail, "", 0, 0600, NULL, err);
+}
+
+static int remove_file(Job *j, void *way, struct storaged_error *err)
+{
+        return job_member_write(j, ((Way *) way)->run.step->detail, NULL, 0, 0, NULL, err);
+}
+
+static int remove_key(Job *j, void *way, struct storaged_error *err)
+{
+        const char *key_file = ring_key_get_file(job_get_core(j), ((Way *) way)->conf);
+
+        return job_member_write(j, key_file ?: FILE_AUTHKEY, NULL, 0, 0, NULL, err);
+}
+
+static int restore_files(Job *j, void *way, struct storaged_error *err)
+{
+        const char *key_file = ring_key_get_file(job_get_core(j), ((Way *) way)->conf);
+        int r = key_file ? copy(j, FILE_KEPT_KEY, key_file, 0400, err) : 0;
+
+        return r < 0 ? r : copy(j, FILE_KEPT_CONF, FILE_OWN_CONF, 0644, err);
+}
+
+#define CONTROL(verb, service)                          \
+        .run = control, .detail = (const char *const[]) \
+        {                                               \
+                verb, service                           \
+        }
+#define REMOVE(file) .run = remove_file, .detail = (file)
+
+/* They need no journal: after a crash all of them are repeated. A step has the name of the fault point after it. */
+static const Step steps_out[] = {
+        { "isolate.disabled", CONTROL("disable", SERVICE_COROSYNC) }, /* first: a masked unit can't be disabled */
+        { "isolate.masked", CONTROL("mask", SERVICE_COROSYNC) },
+        { "isolate.corosync-stopped", CONTROL("stop", SERVICE_COROSYNC) },
+        { "isolate.marked", .run = create_file, .detail = FILE_LOCAL },
+        { "isolate.clusterfs-stopped", CONTROL("stop", SERVICE_CLUSTERFS) },
+        { "isolate.local", CONTROL("start", SERVICE_CLUSTERFS) },
+        { "isolate.shared-conf-removed", REMOVE(FILE_SHARED_CONF) },
+        { "isolate.own-conf-removed", REMOVE(FILE_OWN_CONF) },
+        { "isolate.key-removed", .run = remove_key },
+        /* With --sync log or normal, the removal from the tree is only safe on disk after a stop. */
+        { "isolate.flushed", CONTROL("stop", SERVICE_CLUSTERFS) },
+        { "isolate.unmarked", REMOVE(FILE_LOCAL) },
+        { "isolate.restarted", CONTROL("start", SERVICE_CLUSTERFS) },
+        { "isolate.unmasked", CONTROL("unmask", SERVICE_COROSYNC) },
+        { 0 },
+};
+
+static const Step steps_back[] = {
+        { "isolate.undo.stopped", CONTROL("stop", SERVICE_CLUSTERFS) },
+        { "isolate.undo.unmarked", REMOVE(FILE_LOCAL) },
+        { "isolate.undo.restored", .run = restore_files },
+        { "isolate.undo.unmasked", CONTROL("unmask", SERVICE_COROSYNC) },
+        { "isolate.undo.enabled", CONTROL("enable", SERVICE_COROSYNC) },
+        { "isolate.undo.corosync-started", CONTROL("start", SERVICE_COROSYNC) },
+        { "isolate.undo.clusterfs-started", CONTROL("start", SERVICE_CLUSTERFS) },
+        { 0 },
+};
+
+const Procedure isolate_way_out = { steps_out, .fault_after = "*" };
+const Procedure isolate_way_back = { steps_back, .fault_after = "*" };
+
+static int follow(Job *j, const Procedure *procedure, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        int r = job_member_read_conf(j, FILE_KEPT_CONF, &conf, err);
+        Way way = { { procedure, &way }, conf };
+
+        job_undo(j);
+        return r < 0 ? r : job_steps_run(j, &way.run, err);
+}
+
+/* The kept corosync.conf comes last: it says that this is done. */
+static int prepare(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        const char *key_file;
+        json_object *entry;
+        int r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err);
+
+        if (r < 0)
+                return r;
+        entry = coroconf_find_node(conf, node);
+        if (entry && coroconf_get_votes(entry) > 0)
+                return error_set(err, -EBUSY,
+                                 "node '%s' still has a vote in " FILE_OWN_CONF ": the others could lose their quorum",
+                                 node);
+        key_file = ring_key_get_file(job_get_core(j), conf);
+        r = job_isolate_backup(j, node, err);
+        if (r >= 0 && key_file)
+                r = copy(j, key_file, FILE_KEPT_KEY, 0400, err);
+        (void) fault_point("isolate.kept");
+        return r < 0 ? r : copy(j, FILE_OWN_CONF, FILE_KEPT_CONF, 0600, err);
+}
+
+int job_isolate_leave(Job *j, const char *node, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (services_belong_to_pve(c))
+                return job_isolate_check_pve_node(j, node, err);
+        r = services_check(c, err);
+        if (r >= 0 && !member_file_exists(c, FILE_KEPT_CONF)) {
+                if (!membership_is_cluster(c->members))
+                        return 0;
+                r = prepare(j, node, err);
+        }
+        if (r >= 0)
+                r = follow(j, &isolate_way_out, err);
+        if (r >= 0)
+                job_log(j, "node '%s' runs alone: Corosync is disabled, clusterfs is in local mode", node);
+        return r;
+}
+
+int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!member_file_exists(c, FILE_KEPT_CONF))
+                return membership_is_cluster(c->members) ? 0
+                                                         : error_set(err, -ENOENT,
+                                                                     "node '%s' has dropped the cluster's keys: it can "
+                                                                     "only join anew, with pvecm add",
+                                                                     node);
+        r = follow(j, &isolate_way_back, err);
+        if (r < 0)
+                return r;
+        if (job_retry(j, REJOIN_S, runtime_check_writable, NULL, &why) >= 0)
+                return job_member_remove_dir(j, DIR_UNDO_NODE, err);
+        r = follow(j, &isolate_way_out, err);
+        return r < 0 ? r
+                     : error_set(err, -EHOSTDOWN, "the cluster did not take node '%s' back, so it runs alone again: %s",
+                                 node, why.text);
+}

@@ -1,0 +1,354 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Both sides begin with the same tree. Each archives it, and removes what belongs to the other. */
+#include "modules/separate/isolate/tree.h"
+
+#include <errno.h>
+
+#include "access/access.h"
+#include "base/cluster-id.h"
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/config/config.h"
+#include "core/job/record.h"
+#include "core/job/thread.h"
+#include "modules/fencing/power.h"
+#include "modules/members/conf.h"
+#include "modules/members/files.h"
+#include "modules/members/node-key.h"
+#include "modules/members/runtime.h"
+#include "modules/separate/isolate/isolate.h"
+
+#define DIR_BACKUP "/var/lib/storaged/backup"
+#define FILE_ARCHIVE DIR_BACKUP "/tree.new"
+#define FILE_SSH_KEYS "/etc/pve/priv/authorized_keys"
+#define TIMEOUT_S 120
+
+/* Besides the records: of no use without the cluster, or harmful: HA would recover the other nodes' guests here. */
+static const char *const cluster_only[] = {
+        "/etc/corosync/qdevice/net/nssdb", "/etc/pve/cluster.cfg",      "/etc/pve/ha",
+        "/etc/pve/replication.cfg",        "/etc/pve/priv/known_hosts", "/etc/pve/priv/ceph.client.admin.keyring",
+        "/etc/pve/priv/ceph.mon.keyring",
+};
+
+int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
+        AUTO(freep) char *path = member_path(c, FILE_ARCHIVE), *name = NULL, *members = NULL;
+        const char *argv[] = { "tar",
+                               "-czf",
+                               path,
+                               "--ignore-failed-read",
+                               "--exclude=./.*",
+                               "--exclude=priv", /* it would keep the other side's secrets */
+                               "--exclude=*.key",
+                               "-C",
+                               c->paths.cluster,
+                               ".",
+                               NULL };
+        int r;
+
+        if (!path || str_printf(&name, DIR_BACKUP "/before-separating-%s.tar.gz", node) < 0)
+                return error_oom(err);
+        r = job_member_read(j, "/etc/pve/.members", &members, NULL, err); /* it is mounted */
+        if (r >= 0)
+                r = job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err); /* tar keeps the mode */
+        if (r >= 0)
+                r = job_run(j, argv, TIMEOUT_S, &result, err);
+        if (r >= 0 && result.status > 1) /* 1: a file changed meanwhile */
+                r = error_set(err, -EIO, "can't archive %s in %s: %s", c->paths.cluster, path, result.last_error);
+        if (r >= 0)
+                r = job_run(j, (const char *[]) { "sync", path, NULL }, TIMEOUT_S, NULL, err);
+        if (r >= 0)
+                r = member_file_rename(c, FILE_ARCHIVE, name, err);
+        if (r >= 0)
+                job_log(j, "archived %s in %s%s on node '%s'", c->paths.cluster, c->paths.root, name, c->node);
+        return r;
+}
+
+static int remove_entry(Job *j, const char *dir, const char *name, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+
+        if (!name[0] || strchr(name, '/') || str_eq(name, ".."))
+                return error_set(err, -EINVAL, "invalid name '%s' in %s", name, dir);
+        return str_printf(&path, "%s/%s", dir, name) < 0 ? error_oom(err) : job_member_remove_dir(j, path, err);
+}
+
+static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r = job_member_list(j, dir, &names, err);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++)
+                if (!strlist_has(kept, names.items[i]))
+                        r = remove_entry(j, dir, names.items[i], err);
+        return r;
+}
+
+/* Proxmox VE's nodes share root's SSH keys, with the comment root@NODE. */
+static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf kept = STRBUF_INIT;
+        AUTO(freep) char *text = NULL, *comment = NULL;
+        int r = job_member_read_optional(j, FILE_SSH_KEYS, &text, err);
+
+        if (!text)
+                return r;
+        if (str_printf(&comment, " root@%s", node) < 0)
+                return error_oom(err);
+        for (char *rest = text; rest && *rest;) {
+                const char *line = strsep(&rest, "\n");
+
+                if (!str_ends_with(line, comment))
+                        strbuf_addf(&kept, "%s\n", line);
+        }
+        return strbuf_error(&kept) < 0 ? error_oom(err)
+                                       : job_member_write(j, FILE_SSH_KEYS, kept.data ?: "", kept.len, 0600, NULL, err);
+}
+
+static int drop_rights(Job *j, UserConfig *u, void *files, struct storaged_error *err)
+{
+        (void) j, (void) err;
+        VEC_EACH (file, (StrList *) files) {
+                char path[ACL_PATH_MAX];
+
+                if (!str_ends_with(*file, ".conf"))
+                        continue;
+                (void) snprintf(path, sizeof(path), "/vms/%.*s", (int) (strlen(*file) - strlen(".conf")), *file);
+                users_remove_acls(u, path, NULL, NULL);
+                for (size_t i = 0; i < u->pools.n; i++)
+                        (void) members_set(&((Pool *) u->pools.items[i])->guests, path + strlen("/vms/"), false);
+        }
+        return 0;
+}
+
+/* This side will hand out their VMIDs again. */
+static int forget_guests(Job *j, const char *node, const char *kind, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        AUTO(freep) char *dir = NULL;
+        int r = str_printf(&dir, "/etc/pve/nodes/%s/%s", node, kind) < 0 ? error_oom(err)
+                                                                         : job_member_list(j, dir, &files, err);
+
+        VEC_EACH (file, &files) {
+                char rules[32];
+
+                (void) snprintf(rules, sizeof(rules), "%lu.fw", strtoul(*file, NULL, 10));
+                if (r >= 0 && str_ends_with(*file, ".conf"))
+                        r = remove_entry(j, "/etc/pve/firewall", rules, err);
+        }
+        return r < 0 || files.n == 0 ? r : job_edit_users(j, drop_rights, &files, err);
+}
+
+static int forget_node(Job *j, const char *node, struct storaged_error *err)
+{
+        int r = drop_ssh_key(j, node, err) ?: forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err);
+
+        if (r >= 0)
+                r = job_member_remove_records(j, RECORD_HTTPS_FINGERPRINT, node, err);
+        return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
+}
+
+typedef struct Listing {
+        enum record_kind kind;
+        StrList *names;
+} Listing;
+
+static int list_names(Core *c, void *listing, struct storaged_error *err)
+{
+        const Listing *l = listing;
+
+        return record_list_names(&c->paths, l->kind, l->names, err);
+}
+
+/* They would apply to a new storage with that name. */
+static int drop_records_of(Job *j, enum record_kind kind, const char *storage, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        int r;
+
+        if (!(record_kinds[kind].flags & RECORD_BY_VOLUME))
+                return job_member_remove_records(j, kind, storage, err);
+        r = job_aside(j, list_names, &(Listing) { kind, &names }, err);
+        VEC_EACH (name, &names)
+                if (r >= 0 && str_skip(str_skip(*name, storage) ?: "", "%3A"))
+                        r = job_member_remove_records(j, kind, *name, err);
+        return r;
+}
+
+/* A storage that is restricted to the node leaves with it; any other shared one stays. */
+static bool leaves_with(const StorageConfig *s, const char *node)
+{
+        return s->nodes.n == 1 && strlist_has(&s->nodes, node);
+}
+
+static int drop_records(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = job_read_config(j, err);
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+                AUTO(freep) char *name = NULL;
+
+                if (s->is_shared && leaves_with(s, node) != str_eq(node, c->node) &&
+                    (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
+                        return error_oom(err);
+        }
+        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
+                if (record_kinds[kind].leave == LEAVE_WITH_STORAGE)
+                        VEC_EACH (name, &names)
+                                r = r < 0 ? r : drop_records_of(j, kind, *name, err);
+        return r;
+}
+
+/* --- on the node */
+
+/* What follows would be a disaster in the cluster's tree, so ask clusterfs itself, too. */
+static int check_alone(Job *j, void *unused, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        AUTO_JSON *members = NULL;
+        Core *c = job_get_core(j);
+        size_t len = 0;
+        int r = job_member_read(j, "/etc/pve/.members", &text, &len, err);
+
+        (void) unused;
+        membership_refresh(c->members);
+        if (r >= 0 &&
+            (membership_is_cluster(c->members) || json_parse(text, len, &members) < 0 || json_get(members, "cluster")))
+                return error_set(err, -EBUSY, "node '%s' is still configured for a cluster: see the log of clusterfs",
+                                 c->node);
+        return r;
+}
+
+/* Whether the file is the keyring of a Ceph user that none of the node's own storages has. */
+static bool is_foreign_keyring(const Config *config, const char *node, const char *file)
+{
+        const char *rest = str_skip(file, "ceph.client.");
+
+        if (!rest || !str_ends_with(rest, ".keyring"))
+                return false;
+        for (size_t i = 0; i < config->n_storages; i++) {
+                const StorageConfig *s = config->storages[i];
+                const char *user = storage_config_get(s, "username");
+
+                if (user && leaves_with(s, node) && str_eq(str_skip(rest, user), ".keyring"))
+                        return false;
+        }
+        return true;
+}
+
+/* These files outlast the removal of a storage: see core/config/pve-ceph.c. */
+static int drop_ceph_keyrings(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList files = STRLIST_INIT;
+        int r = job_read_config(j, err);
+
+        if (r >= 0)
+                r = job_member_list(j, "/etc/pve/priv", &files, err);
+        VEC_EACH (file, &files)
+                if (r >= 0 && is_foreign_keyring(job_get_core(j)->config, node, *file))
+                        r = remove_entry(j, "/etc/pve/priv", *file, err);
+        return r;
+}
+
+static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = job_member_remove_records(j, RECORD_LOCAL_ISOLATION, NULL,
+                                          err); /* first: without it, the node can't rejoin */
+
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
+                if (record_kinds[kind].leave == LEAVE_DROPPED || record_kinds[kind].leave == LEAVE_WITH_NODE)
+                        r = job_member_remove_records(j, kind, NULL, err);
+        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(cluster_only); i++)
+                r = job_member_remove_dir(j, cluster_only[i], err);
+        if (r >= 0)
+                r = remove_all_but(j, "/var/lib/corosync", &STRLIST_INIT, err);
+        if (r >= 0)
+                r = record_list_names(&c->paths, RECORD_OWN_LOCK, &own_locks, err);
+        if (r >= 0)
+                r = remove_all_but(j, "/etc/pve/priv/lock", &own_locks, err);
+        if (r >= 0)
+                r = job_member_list(j, "/etc/pve/nodes", &nodes, err);
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++)
+                if (!str_eq(nodes.items[i], node))
+                        r = forget_node(j, nodes.items[i], err);
+        (void) fault_point("isolate.node-cleaned");
+        return r;
+}
+
+static int renew_identity(Job *j, struct storaged_error *err)
+{
+        char line[CLUSTER_ID_LINE_MAX];
+        ClusterId id;
+        int r = cluster_id_make(&id);
+
+        if (r < 0)
+                return error_set(err, r, "can't create an identity: %s", strerror(-r));
+        id.is_confirmed = true;
+        (void) cluster_id_format(&id, line);
+        r = job_record_write_text(j, RECORD_CLUSTER_ID, NULL, line, NULL, err);
+        (void) fault_point("isolate.identity");
+        if (r >= 0)
+                r = job_ticket_key_revoke(j, err);
+        if (r >= 0)
+                r = job_authority_renew(j, err);
+        return r < 0 ? r : job_node_key_renew(j, err);
+}
+
+int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
+{
+        int r = job_retry(j, TIMEOUT_S, check_alone, NULL, err);
+
+        if (r >= 0)
+                r = drop_cluster(j, node, err);
+        if (r >= 0)
+                r = drop_ceph_keyrings(j, node, err);
+        if (r >= 0)
+                r = drop_records(j, node, err);
+        return r < 0 ? r : renew_identity(j, err);
+}
+
+/* --- in the cluster */
+
+static int drop_fence_device(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *no_pairs = json_object_new_object();
+        int r = no_pairs ? job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, node, no_pairs }, err) : error_oom(err);
+
+        return r == -ENOENT ? 0 : r;
+}
+
+static int drop_published(Job *j, enum record_kind kind, const char *node, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        int r = record_kinds[kind].leave == LEAVE_WITH_NODE ? job_record_list(j, kind, &records, err) : 0;
+
+        VEC_EACH (record, &records)
+                if (r >= 0 && str_eq(json_get_string(record->data, "node") ?: record->name, node))
+                        r = job_record_remove(j, kind, record->name, NULL, err);
+        return r;
+}
+
+int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        int r = job_conf_read(j, &conf, err);
+
+        if (r >= 0 && coroconf_find_node(conf, node))
+                r = error_set(err, -EBUSY, "node '%s' is a member of the cluster: its files are not removed", node);
+        if (r >= 0)
+                r = drop_records(j, node, err);
+        if (r >= 0)
+                r = drop_fence_device(j, node, err) ?: forget_node(j, node, err);
+        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
+                r = drop_published(j, kind, node, err);
+        (void) fault_point("isolate.cluster-cleaned");
+        return r < 0 ? r : job_member_remove_records(j, RECORD_ISOLATION, node, err);
+}

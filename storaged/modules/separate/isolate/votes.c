@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The changes of corosync.conf by the nodes that stay. The node loses its vote while it is still there: from then on
+ * the others have their quorum without it, and it never has one without them.
+ */
+#include "modules/separate/isolate/isolate.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "cluster/membership.h"
+#include "core/job/record.h"
+#include "modules/members/conf.h"
+#include "modules/members/files.h"
+#include "modules/members/lockspaces.h"
+#include "modules/members/qdevice.h"
+#include "modules/members/renewal.h"
+#include "modules/members/runtime.h"
+#include "modules/members/services.h"
+#include "modules/separate/isolate/tree.h"
+
+#define WAIT_S 120
+
+static int check_versions(Job *j, json_object *conf, struct storaged_error *err)
+{
+        AUTO_JSON *keys = NULL;
+        json_object *node;
+        int r = job_runtime_read(j, "icmap", "runtime.members.", &keys, err);
+
+        for (size_t i = 0; r >= 0 && (node = coroconf_get_node(conf, i)); i++) {
+                const char *version = runtime_get(keys, "runtime.members.%" PRIu64 ".config_version",
+                                                  coroconf_get_number(node, "nodeid", 0))
+                                              ?: "0";
+
+                if (strtoull(version, NULL, 10) != coroconf_get_version(conf))
+                        r = error_set(err, -EBUSY,
+                                      "node '%s' uses version %s of corosync.conf instead of %" PRIu64
+                                      ": run pvesm cluster reload",
+                                      coroconf_get_name(node), version, coroconf_get_version(conf));
+        }
+        return r;
+}
+
+static int check_voters(json_object *conf, const char *leaving, struct storaged_error *err)
+{
+        json_object *node;
+
+        if (!coroconf_find_node(conf, leaving))
+                return error_set(err, -ENOENT, "no such node '%s' in corosync.conf", leaving);
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
+                if (coroconf_get_votes(node) > 0 && !str_eq(coroconf_get_name(node), leaving))
+                        return 0;
+        return error_set(err, -EBUSY, "only node '%s' has a vote: the others would have no quorum without it", leaving);
+}
+
+int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        const Core *c = job_get_core(j);
+        int r = services_belong_to_pve(c) ? 0 : services_check(c, err);
+
+        if (r >= 0)
+                r = job_conf_read(j, &conf, err);
+        if (r >= 0)
+                r = runtime_check_writable(j, NULL, err);
+        if (r >= 0)
+                r = check_voters(conf, node, err);
+        if (r >= 0)
+                r = conf_check_online(c, conf, err);
+        if (r >= 0)
+                r = check_versions(j, conf, err);
+        return r < 0 ? r : renewal_check_done(c, err);
+}
+
+/* --- for undo: corosync.conf as it was before a step first ran */
+
+/* *ret stays NULL if the step has not begun. */
+static int recall(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL, *text = NULL;
+        int r = str_printf(&name, "%s/%s", node, step) < 0
+                        ? error_oom(err)
+                        : job_record_read_text(j, RECORD_ISOLATION, name, &text, err);
+
+        return text ? coroconf_parse(text, ret, err) : r;
+}
+
+/* text NULL removes it. */
+static int store(Job *j, const char *node, const char *step, const char *text, struct storaged_error *err)
+{
+        AUTO(freep) char *name = NULL;
+
+        if (str_printf(&name, "%s/%s", node, step) < 0)
+                return error_oom(err);
+        return text ? job_record_write_text(j, RECORD_ISOLATION, name, text, job_get_lock(j), err)
+                    : job_record_remove(j, RECORD_ISOLATION, name, job_get_lock(j), err);
+}
+
+static int remember(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL;
+        int r = recall(j, node, step, ret, err);
+
+        if (r < 0 || *ret)
+                return r;
+        r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
+        if (r >= 0)
+                r = coroconf_parse(text, ret, err);
+        return r < 0 ? r : store(j, node, step, text, err);
+}
+
+/* --- the quorum device: its algorithms need one vote for each node */
+
+int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL;
+        int r = remember(j, node, "device", &before, err);
+
+        if (r < 0 || !coroconf_get_device(before))
+                return r;
+        r = job_qdevice_disable(j, err);
+        if (r < 0)
+                return r;
+        (void) fault_point("isolate.device-removed");
+        job_log(j, "removed the quorum device; if an even number of nodes stays, run pvecm qdevice setup afterwards");
+        return 0;
+}
+
+int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL;
+        int r = recall(j, node, "device", &before, err);
+
+        if (before && coroconf_get_device(before))
+                r = job_qdevice_enable(j, coroconf_get_device(before), err);
+        return r < 0 || !before ? r : store(j, node, "device", NULL, err);
+}
+
+/* --- the vote */
+
+int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL;
+        int r;
+
+        if (services_belong_to_pve(job_get_core(j)))
+                return job_lockspaces_check_left(j, node, err);
+        r = remember(j, node, "vote", &before, err);
+        /* A node that misses this change would still count its own vote. */
+        if (r >= 0)
+                r = conf_check_online(job_get_core(j), before, err);
+        if (r >= 0)
+                r = job_lockspaces_check_left(j, node, err);
+        if (r >= 0)
+                r = job_conf_set_votes(j, node, 0, err);
+        if (r >= 0)
+                (void) fault_point("isolate.vote-taken");
+        return r;
+}
+
+/* Taking the vote has switched these off. They only fit the number of nodes that they were set for. */
+static int restore_overrides(Job *j, json_object *conf, void *before, struct storaged_error *err)
+{
+        static const char *const keys[] = { "two_node", "expected_votes" };
+        json_object *quorum = json_get(conf, "quorum");
+        int r = CONF_E_UNCHANGED;
+
+        (void) j;
+        if (coroconf_count_nodes(conf) != coroconf_count_nodes(before))
+                return r;
+        for (size_t i = 0; r >= 0 && i < sizeof(keys) / sizeof(keys[0]); i++) {
+                const char *value = json_get_string(json_get(before, "quorum"), keys[i]);
+
+                if (value && !str_eq(value, json_get_string(quorum, keys[i])))
+                        r = json_add_string(quorum, keys[i], value);
+        }
+        return r < 0 ? error_oom(err) : r;
+}
+
+int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *before = NULL;
+        int r = recall(j, node, "vote", &before, err);
+
+        if (!before)
+                return r;
+        r = job_conf_set_votes(j, node, (unsigned) coroconf_get_votes(coroconf_find_node(before, node)), err);
+        if (r >= 0)
+                r = job_conf_change(j, restore_overrides, before, err);
+        return r < 0 ? r : store(j, node, "vote", NULL, err);
+}
+
+/* --- the removal */
+
+static int check_gone(Job *j, void *node, struct storaged_error *err)
+{
+        const Member *m = membership_find(job_get_core(j)->members, node);
+
+        if (m && m->is_online)
+                return error_set(err, -EBUSY, "node '%s' has not stopped its Corosync: see the log of storaged there",
+                                 m->name);
+        return runtime_check_writable(j, NULL, err);
+}
+
+static int announce(Job *j, json_object *entry, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *node = coroconf_get_name(entry);
+        int r;
+
+        if (coroconf_get_votes(entry) > 0)
+                return error_set(err, -EBUSY, "node '%s' has a vote again: set its quorum_votes to 0 in corosync.conf",
+                                 node);
+        r = job_isolate_backup(j, node, err);
+        /* It was detached from all shared storages, and had left its lockspaces when it lost its vote. */
+        if (r >= 0)
+                r = job_renewal_announce(j, node, (uint32_t) coroconf_get_number(entry, "nodeid", 0),
+                                         job_lockspaces_check_left(j, node, &why) >= 0, err);
+        (void) fault_point("isolate.announced");
+        return r;
+}
+
+int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err)
+{
+        AUTO_JSON *conf = NULL;
+        int r;
+
+        if (services_belong_to_pve(job_get_core(j)))
+                return job_isolate_check_pve_cluster(j, node, err);
+        r = job_retry(j, WAIT_S, check_gone, (void *) node, err);
+        if (r >= 0)
+                r = job_conf_read(j, &conf, err);
+        if (r >= 0 && coroconf_find_node(conf, node))
+                r = announce(j, coroconf_find_node(conf, node), err);
+        if (r >= 0)
+                r = job_conf_remove_node(j, node, err);
+        if (r >= 0)
+                (void) fault_point("isolate.removed");
+        return r;
+}
+
+int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err)
+{
+        int r = job_renewal_run(j, err);
+
+        (void) node;
+        return r < 0 ? r : 0;
+}

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Where the journal is kept: see RECORD_SEPARATION and RECORD_SEPARATION_COPY. */
+#include <time.h>
+
+#include "core/job/record.h"
+#include "modules/separate/parts.h"
+
+#define LOG_MAX 200u
+
+void separation_log(const Job *j, Separation *s, const char *fmt, ...)
+{
+        SeparateLogLine line = { .time = time(NULL) };
+        char text[STORAGED_ERROR_TEXT];
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(text, sizeof(text), fmt, ap);
+        va_end(ap);
+        job_log(j, "%s", text);
+        if (str_set(&line.text, text) < 0 || VEC_PUSH(&s->log, line) < 0)
+                free(line.text);
+        if (s->log.n > LOG_MAX)
+                separation_shorten_log(s);
+}
+
+int separation_found(Separation *s, const char *fmt, ...)
+{
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void) vsnprintf(s->found, sizeof(s->found), fmt, ap);
+        va_end(ap);
+        return 0;
+}
+
+/* --- reading */
+
+static int parse(const Core *c, enum record_kind kind, const char *name, json_object *journal, Separation *ret,
+                 struct storaged_error *err)
+{
+        int r = separation_from_json(journal, ret);
+
+        return r == -EBADMSG ? record_damaged(&c->paths, kind, name, err) : r < 0 ? error_oom(err) : 0;
+}
+
+int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+        int r = job_record_read(j, RECORD_SEPARATION, node, &journal, err);
+
+        if (r >= 0 && !journal)
+                return error_set(err, -ENOENT,
+                                 "node '%s' is not being separated: begin with pvesm separate plan and prepare", node);
+        return r < 0 ? r : parse(job_get_core(j), RECORD_SEPARATION, node, journal, ret, err);
+}
+
+int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+        AUTO_JSON *journal = NULL;
+        int r = record_load(&c->paths, RECORD_SEPARATION_COPY, NULL, &journal, err);
+
+        if (r < 0 || journal)
+                return r < 0 ? r : parse(c, RECORD_SEPARATION_COPY, NULL, journal, ret, err);
+        if (record_path(&c->paths, RECORD_SEPARATION_COPY, NULL, &path) < 0)
+                return error_oom(err);
+        return error_set(err, -ENOENT, "can't read %s: %s", path, fs_strerror(-ENOENT));
+}
+
+void separations_deinit(Separations *list)
+{
+        VEC_EACH (s, list)
+                separation_deinit(s);
+        VEC_DEINIT(list);
+}
+
+int journal_list(Job *j, Separations *ret, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        int r = job_record_list(j, RECORD_SEPARATION, &records, err);
+
+        for (size_t i = 0; r >= 0 && i < records.n; i++)
+                r = VEC_PUSH(ret, (Separation) { 0 }) < 0
+                            ? error_oom(err)
+                            : parse(job_get_core(j), RECORD_SEPARATION, records.items[i].name, records.items[i].data,
+                                    &ret->items[ret->n - 1], err);
+        return r;
+}
+
+/* --- writing */
+
+int journal_remove(Job *j, const char *node, struct storaged_error *err)
+{
+        return job_record_remove(j, RECORD_SEPARATION, node, job_get_lock(j), err);
+}
+
+int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err)
+{
+        AUTO_JSON *journal = separation_to_json(s);
+
+        return job_record_write(j, RECORD_SEPARATION_COPY, NULL, journal, NULL, err);
+}
+
+int journal_send(Job *j, const Separation *s, enum separate_work work, struct storaged_error *err)
+{
+        AUTO_JSON *journal = separation_to_json(s);
+
+        return journal ? ask_work(j, s->node, work, journal, NULL, err) : error_oom(err);
+}
+
+int keep_work(Job *j, void *journal, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return json_get(journal, "node") ? job_record_write(j, RECORD_SEPARATION_COPY, NULL, journal, NULL, err)
+                                         : job_record_remove(j, RECORD_SEPARATION_COPY, NULL, NULL, err);
+}
+
+int separation_save(Job *j, Separation *s, struct storaged_error *err)
+{
+        AUTO_JSON *journal = NULL;
+        int r;
+
+        s->time = time(NULL);
+        if (s->is_alone)
+                return journal_store_copy(j, s, err);
+        journal = separation_to_json(s);
+        r = job_record_write(j, RECORD_SEPARATION, s->node, journal, job_get_lock(j), err);
+        /* From the commit on, each side keeps its own journal. */
+        return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
+}

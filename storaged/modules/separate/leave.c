@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The point of no return. The cluster notes the step, then hands the journal to the node, which stores it and runs its
+ * own steps from then on, also after a reboot. The cluster needs no answer to go on: by now the node has no vote and
+ * reaches no shared storage.
+ */
+#include "base/clock.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "modules/members/services.h"
+#include "modules/separate/isolate/isolate.h"
+#include "modules/separate/parts.h"
+
+#define LEAVE_WAIT_USEC (180 * USEC_PER_SEC)
+
+static bool is_online(const Job *j, const char *node)
+{
+        const Member *m = membership_find(job_get_core(j)->members, node);
+
+        return m && m->is_online;
+}
+
+/* The node must have the journal, or it could not finish its side. */
+static int hand_over(Job *j, Separation *s, struct storaged_error *err)
+{
+        int r = membership_find(job_get_core(j)->members, s->node) ? journal_send(j, s, WORK_LEAVE, err) : 0;
+
+        s->awaits_administrator = true;
+        return r < 0 ? r : separation_found(s, "node %s is ready for Proxmox VE's steps", s->node);
+}
+
+int leave_order(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        uint64_t end = now_usec() + LEAVE_WAIT_USEC;
+        bool is_told = false;
+
+        if (services_belong_to_pve(job_get_core(j)))
+                return hand_over(j, s, err);
+        while (is_online(j, s->node) || !membership_is_quorate(job_get_core(j)->members)) {
+                int r;
+
+                if (now_usec() > end)
+                        return error_set(err, -ETIMEDOUT,
+                                         "node '%s' has not left, or quorum is lost: check pvesm separate status on "
+                                         "that node, then repeat this command",
+                                         s->node);
+                is_told = is_told || journal_send(j, s, WORK_LEAVE, &why) >= 0;
+                r = job_sleep(j, (is_told ? 100 : 500) * USEC_PER_MSEC, err);
+                if (r < 0)
+                        return r;
+        }
+        if (is_told)
+                return separation_found(s, "node %s has stopped Corosync", s->node);
+        return separation_found(s, "node %s is offline; if it has not left by itself, run isolate there, too", s->node);
+}
+
+/* --- on the node */
+
+/*
+ * A node that was down when it was told to leave may be told by hand: it has got to the last step before the commit,
+ * and the others are gone.
+ */
+static bool has_missed_order(const Core *c, const Separation *s)
+{
+        return separation_is_about_to_commit(s) && !membership_is_quorate(c->members) && !separate_find_runner(c);
+}
+
+static int leave_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        const Core *c = job_get_core(j);
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err);
+
+        (void) data, (void) ret;
+        if (r < 0)
+                return r;
+        r = journal_load_copy(c, &s, err);
+        if (r == -ENOENT || (r >= 0 && !separation_is_committed(&s) && !has_missed_order(c, &s)))
+                r = error_set(err, -EINVAL, "node '%s' can't isolate itself: run this command on a node that stays",
+                              c->node);
+        if (r >= 0) {
+                s.is_alone = true;
+                s.steps[STEP_LEAVE].state = STEP_DONE;
+                r = separation_run(j, &s, SEPARATE_ISOLATE, err);
+        }
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+void separate_leave(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "separate", .id = c->node, .has_task = true, .run = leave_run }, fn,
+                  userdata);
+}
+
+static void on_begun(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        (void) userdata;
+        if (err)
+                log_error("can't leave the cluster: %s", err->text);
+        else
+                log_info("leaving the cluster: %s", json_object_get_string(reply->data));
+}
+
+static int resume(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        int r = journal_load_copy(job_get_core(j), &s, err);
+
+        (void) data;
+        if (r < 0 && r != -ENOENT)
+                log_warning("%s", err->text);
+        if (services_belong_to_pve(job_get_core(j)) && s.steps[STEP_LOCAL].state != STEP_DONE)
+                return 0;
+        if (r >= 0 && separation_is_committed(&s) && s.state != SEPARATION_DONE)
+                separate_leave(job_get_core(j), on_begun, NULL);
+        return 0;
+}
+
+const Duty separate_duty = { .name = "separate", .id = "resume", .wake_on = DUTY_ON_START, .run = resume };
+
+int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation own = { 0 }, given = { 0 };
+        Core *c = job_get_core(j);
+        int r = separation_from_json(journal, &given);
+
+        (void) ret;
+        if (r < 0)
+                return error_set(err, r, "invalid journal of a separation");
+        if (!str_eq(given.node, c->node) || !separation_is_committed(&given))
+                return error_set(err, -EINVAL, "this journal does not tell node '%s' to leave", c->node);
+        r = journal_load_copy(c, &own, err);
+        if (r >= 0 && !separation_is_committed(&own))
+                r = journal_store_copy(j, &given, err);
+        if (r >= 0)
+                duty_want(c, &separate_duty, 0);
+        return r;
+}
+
+/* --- the way back. The node withdraws its commit only when it is back, and the cluster only after the node */
+
+bool rejoin_is_possible(const Core *c)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+
+        return journal_load_copy(c, &s, NULL) >= 0 &&
+               s.steps[services_belong_to_pve(c) ? STEP_LEAVE : STEP_LOCAL].state != STEP_PENDING &&
+               s.steps[STEP_NODE_TREE].state == STEP_PENDING;
+}
+
+static int rejoin(Job *j, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        int r = journal_load_copy(job_get_core(j), &s, err);
+
+        if (r < 0)
+                return r;
+        /* After a crash from here on, that step has to run again. */
+        if (rejoin_is_possible(job_get_core(j))) {
+                s.steps[STEP_LOCAL].state = STEP_FAILED;
+                r = journal_store_copy(j, &s, err);
+        }
+        if (r >= 0)
+                r = job_isolate_rejoin(j, s.node, err);
+        if (r < 0)
+                return r;
+        separation_withdraw_commit(&s);
+        job_log(j, "Node %s is back%s. To undo the rest: pvesm separate abort %s", s.node,
+                services_belong_to_pve(job_get_core(j)) ? "" : ", without a vote", s.node);
+        s.has_rejoined = true;
+        return journal_store_copy(j, &s, err);
+}
+
+static int rejoin_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        ClusterLock *lock = NULL;
+        int r = job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err);
+
+        (void) data, (void) ret;
+        if (r >= 0)
+                r = rejoin(j, err);
+        (void) cluster_lock_release(lock);
+        return r;
+}
+
+void rejoin_begin(Core *c, reply_fn fn, void *userdata)
+{
+        job_begin(c, &(JobSpec) { .name = "separate", .id = c->node, .has_task = true, .run = rejoin_run }, fn,
+                  userdata);
+}
+
+int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        int r = journal_load_copy(job_get_core(j), &s, err);
+
+        (void) args, (void) ret;
+        if (r >= 0 && (separation_is_committed(&s) || !s.has_rejoined))
+                return error_set(err, -EBUSY, "node '%s' has not rejoined", s.node);
+        return r;
+}
+
+void rejoin_notice(Job *j, Separation *s)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        if (separation_is_committed(s) && ask_work(j, s->node, WORK_REJOINED, NULL, NULL, &why) >= 0)
+                separation_withdraw_commit(s);
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The parts of a separation, by file. A step (step_fn) gets the Separation. After a crash it is called again, so it
+ * must be idempotent, and its undo must cope with a step that ran only in part; steps.c says what each one is for. A
+ * work (work_fn) is the part of a step that another node asks for; it gets the JSON of that request.
+ */
+#include "core/config/traits.h"
+#include "core/nodes/node-call.h"
+#include "modules/guest/inventory.h"
+#include "modules/separate/state.h"
+#include "wire/guest.h"
+
+typedef int step_fn(Job *j, void *separation, struct storaged_error *err);
+typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error *err);
+
+/* --- separate.c */
+
+enum separate_work {
+        WORK_READY,      /* fails unless the node can control its services; answers with {"revision"} */
+        WORK_SURVEY,     /* {"storage", "definition"} of the target, or nothing: answers with its part of the plan */
+        WORK_KEEP,       /* the journal, or nothing: stores or removes the node's copy */
+        WORK_PROBE,      /* {"storage", "mark", "name"}: answers with a SeparateProbe */
+        WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
+        WORK_ATTRIBUTES, /* {"from", "to"}: gives the copy the mode of the original */
+        WORK_DELETE,     /* {"from"}: deletes a volume that has moved */
+        WORK_DEACTIVATE, /* a SeparateStorage */
+        WORK_LEAVE,      /* the journal, with the commit */
+        WORK_REJOINED,   /* fails unless the node has rejoined */
+        WORK_RETURN,     /* {"from", "storage"}: answers with {"reason"} if that volume could not move there */
+};
+
+/* Makes any node do that work. `args` and `ret` may be NULL. */
+int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
+             struct storaged_error *err);
+/* Begins a job whose data is the SeparateRequest; `spec` has the rest. */
+void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
+                          void *userdata);
+
+/* --- journal.c: it is in the cluster directory. The node has a copy, because it loses that directory on the way. */
+
+typedef VEC(Separation) Separations;
+
+/* Frees a list. */
+void separations_deinit(Separations *list);
+/* -ENOENT: there is none. */
+int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err);
+/* Appends all journals. One that is damaged is an error. */
+int journal_list(Job *j, Separations *ret, struct storaged_error *err);
+/* This node's copy; it does not wait. -ENOENT: there is none. */
+int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err);
+/* Writes only this node's copy. */
+int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err);
+/* Sends the journal to the node: WORK_KEEP or WORK_LEAVE. */
+int journal_send(Job *j, const Separation *s, enum separate_work work, struct storaged_error *err);
+/* Removes the journal in the cluster directory. */
+int journal_remove(Job *j, const char *node, struct storaged_error *err);
+/* Saves the journal now. Call it after noting what an undo needs, before changing it. */
+int separation_save(Job *j, Separation *s, struct storaged_error *err);
+/* A line for the task and the journal. */
+void separation_log(const Job *j, Separation *s, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* Says in one sentence what the running step has found. Returns 0. */
+int separation_found(Separation *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+work_fn keep_work;
+
+/* --- steps.c */
+
+/* Runs the steps of that command on this side, and notes how it has ended. */
+int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err);
+
+/* --- plan.c. The caller frees *ret, also after a failure. */
+
+/* The whole plan. */
+int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
+/* All of it but the trial of the target. `target` NULL: the disks have moved, and their copies are tried. */
+int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
+work_fn ready_work;
+
+/* --- survey.c: the node's guests, and what they need from shared storages */
+
+/* Whether the volume goes along with the guest: one of its own, or a snippet. */
+bool survey_guest_has(const Guest *g, const char *volid);
+work_fn survey_work;
+
+/* --- reach.c */
+
+/* Adds a blocker for each of the guests' needs that a cut-off would reach, unless the plan takes it along. */
+int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err);
+
+/* --- target.c: the dedicated storage */
+
+/* storage.cfg as it would be. The caller frees *ret, also after a failure. */
+int target_preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err);
+/* Adds its type, its free space and what is wrong with it. */
+int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err);
+step_fn target_define, target_undefine;
+
+/* --- volumes.c */
+
+step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
+/* On this node. The caller frees *ret. */
+int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_error *err);
+/* Adds a blocker for each of this node's guests that needs a moved volume and could not open it. */
+int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err);
+/* Refuses an abort that could not bring the disks back. */
+int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err);
+work_fn attributes_work, media_work, delete_work, return_work;
+
+/* --- sides.c: which storage belongs to which side */
+
+/* Whether it is restricted to the node, and leaves with it. */
+bool side_is_node(const StorageConfig *s, const char *node);
+/* Whether it is shared, and stays with the cluster. */
+bool side_is_cluster(const StorageConfig *s, const char *node);
+/* Whether it is meant for the node. */
+bool side_lists(const StorageConfig *s, const char *node);
+/* Whether access to it can be tried. False for NULL. */
+bool side_is_provable(const StorageConfig *s);
+bool side_has_sessions(const Job *j, const SeparateStorage *row);
+int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err);
+/* Waits until the node knows that it may use the storage: it reads our change of storage.cfg a moment later. */
+int side_wait_listed(Job *j, const char *node, const char *id, struct storaged_error *err);
+/* The members other than `node` that the storage (NULL: any) is for. */
+int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err);
+/* Rereads storage.cfg, and appends each wanted storage (is_wanted NULL: all) that `rows` lacks. */
+int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
+                 SeparateStorages *rows, struct storaged_error *err);
+/* Removes the definition. */
+int side_remove_storage(Job *j, const char *id, struct storaged_error *err);
+step_fn sides_split, sides_join, sides_clean;
+
+/* --- luns.c: the LUNs of a storage's volume group, on one node */
+
+/* Sets row->wwids, if it has a group. is_own: the group is that of `node`; else that of the other nodes. */
+int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err);
+/* Removes their maps and devices. */
+int luns_release(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
+/* Scans the SAN; returns how many of them the node sees. */
+int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
+/* After a scan: assembles their maps, and waits for them. */
+int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
+/* Starts or stops the group's locks, if it has any. Returns whether the node sees the group. */
+int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool is_on, struct storaged_error *err);
+/* Creates a group on that LUN, or destroys it, unless that is done. */
+int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, bool is_wanted,
+                   struct storaged_error *err);
+
+/* --- detach.c */
+
+step_fn detach_release, detach_attach, detach_cut_off, detach_let_in;
+work_fn deactivate_work;
+
+/* --- verify.c */
+
+/* mark: "none", "write", "look" or "remove"; `name` is the mark's, or NULL. A failure of the storage is an answer. */
+int probe_storage(Job *j, const char *node, const char *storage, const char *mark, const char *name, SeparateProbe *ret,
+                  struct storaged_error *err);
+step_fn verify_own, verify_all;
+work_fn probe_work;
+
+/* --- reservations.c */
+
+/* Releases the reservations of the LUNs that the last proof has found unmapped. A failure is only logged. */
+void reservations_release_unmapped(Job *j, Separation *s);
+/* Appends the storages whose LUNs are still reserved against the node. */
+int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err);
+
+/* --- leave.c */
+
+/* In the cluster: withdraws the order to leave if the node has rejoined. */
+void rejoin_notice(Job *j, Separation *s);
+step_fn leave_order;
+work_fn leave_work, rejoin_work;

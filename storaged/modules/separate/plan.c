@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The plan: what a separation would do, and all that stands in its way. It changes nothing. */
+#include "cluster/membership.h"
+#include "core/config/cluster-file.h"
+#include "core/nodes/nodes.h"
+#include "core/nodes/releases.h"
+#include "core/nodes/stream.h"
+#include "core/storage/identity.h"
+#include "modules/fencing/upkeep.h"
+#include "modules/ha-state/store.h"
+#include "modules/members/services.h"
+#include "modules/separate/isolate/isolate.h"
+#include "modules/separate/parts.h"
+#include "wire/json-build.h"
+
+#define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
+#define FILE_MAX (1u << 20)
+#define REVISION 1 /* of the node's part. A node of 0.4.0 that runs the command insists on it */
+
+/* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
+
+static const struct ManagerFile {
+        const char *name;
+        enum finding_code code;
+        bool is_by_guest; /* the id of a section begins with a VMID */
+} files[] = {
+        { "ha/resources.cfg", FINDING_HA, true },
+        { "ha/groups.cfg", FINDING_HA },
+        { "ha/rules.cfg", FINDING_HA },
+        { "replication.cfg", FINDING_REPLICATION, true },
+};
+
+static bool names_guest(const Section *s, const SeparatePlan *plan)
+{
+        VEC_EACH (g, &plan->guests)
+                if (g->vmid > 0 && g->vmid == strtoul(s->id, NULL, 10))
+                        return true;
+        return false;
+}
+
+/* Lists have the form "n1:2,n2". */
+static bool names_node(const Section *s, const char *node)
+{
+        for (const SectionPair *p = s->pairs; p && p < s->pairs + s->n_pairs; p++) {
+                AUTO(strlist_deinit) StrList words = STRLIST_INIT;
+
+                if ((str_eq(p->key, "nodes") || str_eq(p->key, "source") || str_eq(p->key, "target")) &&
+                    (strlist_split(&words, p->value, ",;: ") < 0 || strlist_has(&words, node)))
+                        return true;
+        }
+        return false;
+}
+
+static int add_file(const Core *c, const struct ManagerFile *f, SeparatePlan *plan)
+{
+        AUTO(section_file_deinit) SectionFile parsed = SECTION_FILE_INIT;
+        AUTO(textfile_deinit) TextFile text = TEXTFILE_INIT;
+        AUTO(freep) char *path = NULL, *bytes = NULL;
+        size_t len = 0;
+        int r = str_printf(&path, "%s/%s", c->paths.cluster, f->name);
+
+        if (r >= 0)
+                r = fs_read_file(path, FILE_MAX, &bytes, &len);
+        if (r >= 0)
+                r = textfile_read(bytes, len, TEXTFILE_TRIM, &text);
+        if (r >= 0)
+                r = section_file_parse(&text, &parsed);
+        for (size_t i = 0; r >= 0 && i < parsed.n_sections; i++) {
+                const Section *s = &parsed.sections[i];
+                AUTO(freep) char *entry = NULL;
+
+                if (!(f->is_by_guest && names_guest(s, plan)) && !names_node(s, plan->node))
+                        continue;
+                finding_add(plan, f->code, "%s has the entry '%s: %s'", f->name, s->type, s->id);
+                r = str_printf(&entry, "%s: %s", s->type, s->id);
+                if (r >= 0)
+                        r = strlist_adds(f->code == FINDING_HA ? &plan->ha : &plan->replication, entry);
+        }
+        return r == -ENOENT ? 0 : r;
+}
+
+static int add_managers(Core *c, void *plan, struct storaged_error *err)
+{
+        for (size_t i = 0; i < ELEMENTSOF(files); i++) {
+                int r = add_file(c, &files[i], plan);
+
+                if (r < 0)
+                        return error_set(err, r, "can't read %s/%s: %s", c->paths.cluster, files[i].name,
+                                         fs_strerror(r));
+        }
+        return 0;
+}
+
+/* Proxmox VE's HA looks at no storage, and prefers the node that has the fewest of its guests. */
+static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(freep) char *text = NULL, *remedy = NULL;
+        AUTO_JSON *status = NULL;
+        json_object *services;
+        size_t len = 0;
+        int r = job_read_file(j, &(ClusterFileType) { "ha/manager_status" }, &text, &len, err);
+
+        if (r < 0 || json_parse(text, len, &status) < 0)
+                return r;
+        services = json_get(status, "service_status");
+        if (!json_object_is_type(services, json_type_object) || json_object_object_length(services) == 0 ||
+            json_get(status, "disarm") ||
+            !str_eq(json_get_string(json_get(status, "node_status"), plan->node), "online"))
+                return 0;
+        if (str_printf(&remedy, "run ha-manager crm-command node-maintenance enable %s", plan->node) < 0)
+                return error_oom(err);
+        finding_add(plan, FINDING_HA, "HA may move guests to node '%s', which is about to lose their storages",
+                    plan->node);
+        finding_set_remedy(plan, remedy);
+        return 0;
+}
+
+/* A resource of our own HA has no VMID: its record says where it is. */
+static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
+        AUTO(ha_store_deinit) HaStore store = { 0 };
+        int node, r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &store, err) : 0;
+
+        if (r < 0 || store.policy.n_resources == 0)
+                return r;
+        node = ha_policy_find_node(&store.policy, plan->node);
+        if (store.mode == HA_ARMED && node != HA_NONE && ha_node_is_guarded(&store.nodes[node]))
+                finding_add(plan, fencing, "HA would fence node '%s' when it leaves", plan->node);
+        r = ha_store_list_owned(&store, plan->node, &owned) < 0 ? error_oom(err) : 0;
+        for (size_t i = 0; r >= 0 && i < owned.n; i++) {
+                finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
+                finding_set_remedy(plan, "move it to a node that stays, or take it out of HA if it is to leave");
+                finding_put_first(plan); /* after a failover, it is the cause of the other blockers */
+                r = strlist_adds(&plan->ha, owned.items[i]) < 0 ? error_oom(err) : 0;
+        }
+        return r;
+}
+
+/* --- the cluster */
+
+int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        (void) args;
+        *ret = json_object_new_object();
+        if (json_add_uint(*ret, "revision", REVISION) < 0)
+                return error_oom(err);
+        return services_belong_to_pve(job_get_core(j)) ? 0 : services_check(job_get_core(j), err);
+}
+
+static int check_members(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = side_get_others(c, NULL, "", &nodes, err);
+
+        if (!membership_is_quorate(c->members))
+                finding_add(plan, FINDING_NO_QUORUM, "the cluster has no quorum");
+        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
+                const Member *m = membership_find(c->members, nodes.items[i]);
+                AUTO_JSON *ready = NULL;
+
+                if (!m || !m->is_online)
+                        finding_add(plan, FINDING_NODE_OFFLINE, "node '%s' is offline", nodes.items[i]);
+                else if (job_release_check(j, nodes.items[i], err) < 0 ||
+                         ask_work(j, nodes.items[i], WORK_READY, NULL, &ready, err) < 0)
+                        finding_add(plan, FINDING_NODE_NOT_READY, "node '%s': %s", nodes.items[i], err->text);
+                r = job_check_stop(j, err);
+        }
+        return r;
+}
+
+static int check_others(Job *j, const char *node, enum finding_code fencing, SeparatePlan *plan,
+                        struct storaged_error *err)
+{
+        AUTO(separations_deinit) Separations all = { 0 };
+        int r = journal_list(j, &all, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (s, &all)
+                if (!str_eq(s->node, node) && s->state != SEPARATION_DONE)
+                        finding_add(plan, FINDING_OTHER_SEPARATION, "node '%s' is being separated", s->node);
+        if (fencing_is_automatic(job_get_core(j)))
+                finding_add(plan, fencing, "automatic fencing would reset node '%s' when it leaves", node);
+        return 0;
+}
+
+static int add_votes(const Core *c, const char *node, SeparatePlan *plan)
+{
+        AUTO_JSON *status = nodes_to_status_json(c);
+        json_object *cluster = json_get_row(status, 0);
+        SeparateVotes v = { .has_device = json_get_bool(cluster, "qdevice", false) };
+
+        JSON_EACH (row, status)
+                if (str_eq(json_get_string(row, "type"), "node") && !str_eq(json_get_string(row, "name"), node))
+                        v.after += json_get_int(row, "votes", 1);
+        v.before = json_get_int(cluster, "expected_votes", v.after + 1);
+        v.quorum = v.after / 2 + 1;
+        v.spare = v.after - v.quorum;
+        if (v.has_device && services_belong_to_pve(c)) {
+                finding_add(plan, FINDING_NODE_NOT_READY, "the cluster has a quorum device");
+                finding_set_remedy(plan, "run pvecm qdevice remove");
+        } else if (v.has_device) {
+                finding_add(plan, FINDING_QDEVICE, "the quorum device will be removed");
+        }
+        if (v.after == 2)
+                finding_add(plan, FINDING_NO_SPARE_VOTE, "2 votes remain, and both are needed");
+        plan->votes = v;
+        plan->has_votes = true;
+        return status ? 0 : -ENOMEM;
+}
+
+static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = side_collect(j, side_is_cluster, node, &plan->storages, err);
+
+        for (size_t i = 0; r >= 0 && i < plan->storages.n; i++) {
+                SeparateStorage *row = &plan->storages.items[i];
+                const StorageConfig *s = config_find(c->config, row->id);
+
+                row->has_shared_with = true;
+                r = side_get_others(c, s, node, &row->shared_with, err);
+                if (!side_is_provable(s))
+                        finding_add(plan,
+                                    storage_config_is_enabled_on(s, node) ? FINDING_STORAGE_UNPROVABLE
+                                                                          : FINDING_NOT_VERIFIED,
+                                    "access to storage '%s' can't be tried, because %s", s->id,
+                                    s->is_disabled ? "it is disabled"
+                                    : s->broken    ? "its definition is invalid"
+                                                   : "its type has no plugin for that");
+        }
+        return r;
+}
+
+/* Both sides keep such a storage. Only one with files takes a mark: cloned nodes have equal ids for other types. */
+static bool is_kept_by_both(const StorageConfig *s, const char *node)
+{
+        return !s->is_shared && side_is_provable(s) && side_lists(s, node) && !side_is_node(s, node) &&
+               s->type->naming == STORAGED_NAMING_FILE;
+}
+
+/* Guests may write to disks where root can't leave or see a mark. */
+static bool is_in_doubt(const Core *c, const char *id, const SeparateProbe *probe)
+{
+        const StorageConfig *s = config_find(c->config, id);
+
+        return !probe_is_conclusive(probe) ||
+               (s && (s->contents & STORAGED_CONTENT_IMAGES) && probe_is_squashed(probe, storage_get_traits(s)));
+}
+
+static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct storaged_error *err)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(separate_probe_deinit) SeparateProbe written = { 0 }, removed = { 0 };
+        AUTO(strlist_deinit) StrList others = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        char mark[STREAM_TOKEN_SIZE];
+        int r;
+
+        stream_make_token(mark);
+        r = side_get_others(c, config_find(c->config, id), plan->node, &others, err)
+                    ?: probe_storage(j, plan->node, id, "write", mark, &written, err);
+        if (r >= 0 && is_in_doubt(c, id, &written) && written.code != EROFS)
+                finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
+        if (written.mark != PROBE_MARK_WRITTEN)
+                return r;
+        for (size_t i = 0; r >= 0 && i < others.n; i++) {
+                AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
+
+                r = probe_storage(j, others.items[i], id, "look", mark, &seen, err);
+                if (r >= 0 && probe_is_same(&written, &seen))
+                        finding_add(plan, FINDING_STORAGE_UNMARKED,
+                                    "storage '%s' is not shared, but nodes '%s' and '%s' reach the same files", id,
+                                    plan->node, others.items[i]);
+                else if (r >= 0 && is_in_doubt(c, id, &seen))
+                        finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s' on node '%s': %s", id,
+                                    others.items[i], seen.reason ?: "");
+        }
+        if (r == -ECANCELED)
+                job_undo(j);
+        (void) probe_storage(j, plan->node, id, "remove", mark, &removed, &ignored);
+        return r;
+}
+
+static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
+        int r = side_collect(j, is_kept_by_both, plan->node, &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < rows.n; i++)
+                r = try_unshared(j, rows.items[i].id, plan, err);
+        return r;
+}
+
+/* --- the whole plan */
+
+/* Replaces the plan with the node's part of it. */
+static int ask_survey(Job *j, const char *node, json_object *target, SeparatePlan *plan, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO_JSON *answer = NULL;
+        int r = ask_work(j, node, WORK_SURVEY, target, &answer, err);
+
+        if (r < 0)
+                return r;
+        separate_plan_deinit(plan);
+        r = json_struct_read(separate_plan_fields, answer, plan, &why);
+        return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
+}
+
+int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
+{
+        AUTO(freep) char *section = target ? identity_section(target) : NULL;
+        AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
+        const enum finding_code fencing = target ? FINDING_FENCING_IS_ON : FINDING_AUTOMATIC_FENCING;
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!membership_find(c->members, node))
+                return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
+        r = (target && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
+        if (r < 0 || findings_check(ret, NULL) < 0)
+                return r;
+        r = ask_survey(j, node, args, ret, err);
+        if (r >= 0)
+                r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, fencing, ret, err);
+        if (r >= 0)
+                r = add_storages(j, node, ret, err) ?: check_unshared(j, ret, err);
+        if (r >= 0)
+                r = add_ha_resources(j, fencing, ret, err);
+        if (r >= 0)
+                r = job_aside(j, add_managers, ret, err);
+        return r < 0 || !services_belong_to_pve(c) ? r : check_pve_recovery(j, ret, err);
+}
+
+int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err)
+{
+        AUTO(config_freep) Config *config = NULL;
+        int r;
+
+        if (!request->target.storage)
+                return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
+        r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
+        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
+        if (r >= 0 &&
+            (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
+                r = error_oom(err);
+        if (r >= 0 && ret->has_votes && job_isolate_check(j, request->node, err) < 0) {
+                finding_add(ret, FINDING_NODE_NOT_READY, "%s", err->text);
+                finding_set_remedy(ret, "correct that first: isolate would refuse it");
+        }
+        if (r >= 0 && ret->has_votes)
+                r = target_plan(j, request, ret, err);
+        if (r < 0)
+                return r;
+        ret->has_estimate = true;
+        ret->rate = request->bwlimit > 0 ? request->bwlimit << 10 : ASSUMED_RATE;
+        ret->seconds = (ret->bytes + ret->rate - 1) / ret->rate;
+        return ret->is_incomplete ? error_oom(err) : 0;
+}
+
+static int plan_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
+        int r = plan_separation(j, request, &plan, err);
+
+        if (r < 0)
+                return r;
+        *ret = json_struct_new(separate_plan_fields, &plan);
+        return json_add_new(*ret, "steps", separation_steps_to_json(NULL)) < 0 ? error_oom(err) : 0;
+}
+
+void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata)
+{
+        separation_begin_job(c, (JobSpec) { .id = "plan", .run = plan_run }, SEPARATE_PREPARE, request, fn, userdata);
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What the node's guests would lose with the cluster's storages, even if they know it by another name: a storage of
+ * the node may lie inside a shared export, and Ceph's blocklist closes all pools.
+ */
+#include "core/config/ceph-path.h"
+#include "modules/guest/places.h"
+#include "modules/separate/parts.h"
+#include "wire/qemu-args.h"
+#include "wire/volname.h"
+
+static const StorageConfig *get_storage(const Core *c, const char *volid)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (volid_is_on(volid, c->config->storages[i]->id))
+                        return c->config->storages[i];
+        return NULL;
+}
+
+/* The cluster's storage that it names by its id, or NULL. */
+static const StorageConfig *find_named(const Core *c, const Need *n)
+{
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                if (side_is_cluster(c->config->storages[i], c->node) &&
+                    need_names_storage(n, c->config->storages[i]->id))
+                        return c->config->storages[i];
+        return NULL;
+}
+
+static bool is_ceph(const StorageConfig *s)
+{
+        return storage_get_traits(s)->cluster_id_length > 0;
+}
+
+/* `own`: the storage that has the file, or NULL. The server of a URL may have any name, so its protocol decides. */
+static bool is_hit(const StorageConfig *shared, const StorageConfig *own, const char *path)
+{
+        if (is_ceph(shared) && !is_ceph(own) && ceph_has_path(path))
+                return true;
+        if (!own)
+                return str_skip(str_skip(path, shared->type_name) ?: "", ":");
+        return volid_is_on(storage_config_get(own, "base"), shared->id) ||
+               (own->type == shared->type && !storage_config_get(own, "path") && storage_has_common_node(own, shared) &&
+                storage_overlaps(own, shared));
+}
+
+static const StorageConfig *find_hit(const Core *c, const Need *n, const char *name, const Need *location)
+{
+        const StorageConfig *own = get_storage(c, n->volid), *found = get_storage(c, location->volid);
+        AUTO_JSON *file = NULL;
+
+        /* Two Ceph clusters may have the same pool, and storages of different nodes the same path. */
+        if (found && !is_ceph(own) && (!own || side_lists(found, c->node)))
+                return found;
+        (void) qemu_file_parse(name, &file);
+        for (size_t i = 0; i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if (side_is_cluster(s, c->node) && side_is_provable(s) &&
+                    is_hit(s, own, json_get_string(file, "path") ?: name))
+                        return s;
+        }
+        return NULL;
+}
+
+/* A storage that shows all LUNs also shows those that stay with the node. */
+static bool is_left(const Core *c, const StorageConfig *s)
+{
+        return side_is_cluster(s, c->node) && (!storage_has_trait(s, STORAGED_TRAIT_LUNS) || storage_has_sessions(s));
+}
+
+/* Without the node's own places, which would be found first. */
+static int collect_shared_places(const Core *c, Places *ret)
+{
+        AUTO(places_deinit) Places all = { .with_watchers = true };
+        int r = places_collect(c, NULL, &all);
+
+        VEC_EACH (p, &all.all)
+                if (r >= 0 && is_left(c, config_find(c->config, p->storage)) && (r = VEC_PUSH(&ret->all, *p)) >= 0)
+                        *p = (Place) { 0 };
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
+                if (is_left(c, c->config->storages[i]))
+                        r = places_add_whole(c, c->config->storages[i], ret);
+        return r;
+}
+
+/* One name for each need; "" if it has no path, or is plainly on a storage of the cluster. */
+static int list_names(Job *j, const Inventory *guests, StrList *ret, struct storaged_error *err)
+{
+        INVENTORY_EACH (g, guests)
+                GUEST_EACH_NEED (n, g) {
+                        const bool is_plain = find_named(job_get_core(j), n);
+                        AUTO(freep) char *path = NULL;
+
+                        if (!is_plain && n->volid && !n->path &&
+                            volumes_find_path(j, n->volid, &path, err) == -ETIMEDOUT)
+                                return err->code;
+                        if (strlist_adds(ret, is_plain ? "" : n->path ?: path ?: "") < 0)
+                                return error_oom(err);
+                }
+        return job_check_stop(j, err);
+}
+
+static bool is_taken_along(const SeparatePlan *plan, const Need *n)
+{
+        VEC_EACH (row, &plan->volumes)
+                if (n->volid && row->action != ACTION_STAY && volid_is_same(row->volid, n->volid))
+                        return true;
+        return false;
+}
+
+/* A layer goes where its disk goes, and an open file may only repeat what is known in more detail. */
+static bool follows_another(const SeparatePlan *plan, const Guest *g, const Need *n)
+{
+        if (n->role == NEED_BACKING && n->is_configured && !n->path)
+                return true; /* the template in the id of a linked clone */
+        GUEST_EACH_NEED (other, g) {
+                if (other == n || !other->volid)
+                        continue;
+                if (n->role == NEED_BACKING && other->role != NEED_BACKING && str_eq(other->slot, n->slot) &&
+                    is_taken_along(plan, other))
+                        return true;
+                if (n->role == NEED_FILE && other->role != NEED_FILE &&
+                    (need_is_on(n, other->volid) || need_is_on_snapshot_of(n, other->volid)))
+                        return true;
+        }
+        return false;
+}
+
+static bool can_be_switched(const Guest *g, const Need *n)
+{
+        if (n->role == NEED_MEDIUM && g->owner == GUEST_LIBVIRT)
+                return true;
+        return !n->pinned && (n->role == NEED_MEDIUM || n->role == NEED_HOOK || n->role == NEED_SNIPPET ||
+                              need_get_formats(g, n) != 0);
+}
+
+static void check_need(const Core *c, const Guest *g, const Need *n, const char *name, const Need *location,
+                       SeparatePlan *plan)
+{
+        const StorageConfig *s = *name ? find_hit(c, n, name, location) : find_named(c, n);
+        const bool is_listed = is_taken_along(plan, n);
+
+        if (!s || follows_another(plan, g, n))
+                return;
+        if (is_listed && g->pinned)
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->pinned);
+        if (*name && (n->volid || !location->volid))
+                finding_add(plan, FINDING_GUEST_FILE,
+                            "guest %s may lose '%s' when the node is cut off from storage '%s'", g->id,
+                            n->volid ?: n->path, s->id);
+        else if (!is_listed || !can_be_switched(g, n))
+                finding_add(plan, FINDING_GUEST_FILE,
+                            "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s", g->id,
+                            n->volid ?: n->path, *n->slot ? n->slot : need_role_to_string(n->role), s->id,
+                            n->pinned ? ": " : "", n->pinned ?: "");
+}
+
+int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        AUTO(locations_deinit) Locations found = { 0 };
+        AUTO(places_deinit) Places places = { 0 };
+        const Core *c = job_get_core(j);
+        size_t i = 0;
+        int r = collect_shared_places(c, &places) < 0 ? error_oom(err) : list_names(j, guests, &names, err);
+
+        if (r >= 0)
+                r = job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err);
+        if (r < 0)
+                return r;
+        INVENTORY_EACH (g, guests)
+                GUEST_EACH_NEED (n, g) {
+                        check_need(c, g, n, names.items[i], &found.items[i], plan);
+                        i++;
+                }
+        return 0;
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * While the LUNs are reserved against the node that has left, a path without a key fails the writes of the others. So
+ * the reservations end once the LUNs are unmapped from that node. It stays cut off from the other storages.
+ */
+#include "cluster/membership.h"
+#include "core/nodes/fenced.h"
+#include "modules/fencing/cutoff.h"
+#include "modules/separate/parts.h"
+
+static int load(Core *c, void *ret, struct storaged_error *err)
+{
+        return fenced_load(&c->paths, ret, err);
+}
+
+int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err)
+{
+        AUTO_JSON *fenced = NULL;
+        int r = job_aside(j, load, &fenced, err);
+
+        if (r >= 0 && cutoff_list_reserved(job_get_core(j), fenced, node, ret) < 0)
+                return error_oom(err);
+        return r;
+}
+
+void reservations_release_unmapped(Job *j, Separation *s)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+
+        (void) reservations_list(j, s->node, &storages, &why); /* doctor shows those that stay */
+        for (size_t i = 0; i < storages.n; i++) {
+                const char *id = storages.items[i];
+
+                if (!separation_is_unmapped(s, id))
+                        separation_log(
+                                j, s,
+                                "  %s stays reserved: unmap its LUNs from node %s, then run pvesm separate release %s",
+                                id, s->node, s->node);
+                else if (job_cutoff_undo(j, s->node, id, &why) < 0)
+                        separation_log(j, s, "  %s stays reserved: %s; run pvesm separate release %s", id, why.text,
+                                       s->node);
+                else
+                        separation_log(j, s, "  %s: the reservation is released, because its LUNs are unmapped", id);
+        }
+}
+
+static int release_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const char *node = ((const SeparateRequest *) request)->node;
+        int r = membership_check_quorum(c->members, err);
+
+        (void) ret;
+        if (r >= 0 && (!membership_is_settled(c->members) || membership_find(c->members, node)))
+                return error_set(err, -EBUSY, "node '%s' has not left the cluster: finish its separation, or abort it",
+                                 node);
+        if (r >= 0)
+                r = reservations_list(j, node, &storages, err);
+        if (r >= 0 && storages.n == 0)
+                job_log(j, "no LUN is reserved because of a separation of node %s", node);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                r = job_cutoff_undo(j, node, storages.items[i], err);
+                if (r >= 0)
+                        job_log(j, "%s: no longer reserved against node %s", storages.items[i], node);
+        }
+        return r;
+}
+
+void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata)
+{
+        separation_begin_job(c, (JobSpec) { .has_task = true, .run = release_run }, SEPARATE_ISOLATE, request, fn,
+                             userdata);
+}

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands, and the parts of them that other nodes ask for. */
+#include "modules/separate/separate.h"
+
+#include <time.h>
+
+#include "cluster/membership.h"
+#include "core/nodes/nodes.h"
+#include "modules/separate/isolate/isolate.h"
+#include "modules/separate/parts.h"
+
+#define LOCK_NAME "storaged-separate"
+
+static void request_free(void *request)
+{
+        json_struct_deinit(separate_request_fields, request);
+        free(request);
+}
+
+void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
+                          void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        SeparateRequest *typed = calloc(1, sizeof(*typed));
+
+        if ((typed ? json_struct_read(separate_request_fields, request, typed, &err) : error_oom(&err)) < 0) {
+                free(typed);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        typed->phase = phase;
+        spec.name = "separate";
+        spec.id = spec.id ?: typed->node;
+        spec.user = spec.has_task ? typed->user : NULL;
+        spec.data = typed;
+        spec.free_data = request_free;
+        job_begin(c, &spec, fn, userdata);
+}
+
+/* Replaces *s with a new journal, if the plan has no blockers. */
+static int create(Job *j, Separation *s, struct storaged_error *err)
+{
+        AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
+        const SeparateRequest *request = s->request;
+        int r = plan_separation(j, request, &plan, err);
+
+        if (r >= 0)
+                r = findings_check(&plan, err);
+        if (r < 0)
+                return r;
+        separation_deinit(s);
+        s->version = SEPARATION_VERSION;
+        s->target.properties = json_object_get(request->target.properties);
+        s->has_secrets = json_object_object_length(request->secrets) > 0;
+        s->has_bwlimit = request->has_bwlimit;
+        s->bwlimit = request->bwlimit;
+        s->n_guests = plan.guests.n;
+        s->bytes = plan.bytes;
+        s->started = time(NULL);
+        s->volumes = plan.volumes;
+        plan.volumes = (SeparateVolumes) { 0 };
+        if (str_set(&s->node, request->node) < 0 || str_set(&s->target.storage, request->target.storage) < 0 ||
+            str_set(&s->target.type, request->target.type) < 0 || str_set(&s->target.wwid, request->target.wwid) < 0)
+                return error_oom(err);
+        return 0;
+}
+
+static void log_next(const Job *j, const Separation *s)
+{
+        enum separate_step next = separation_find_next(s);
+
+        if (s->phase == SEPARATE_ABORT)
+                job_log(j, "The separation of node %s is undone.", s->node);
+        else if (s->awaits_administrator)
+                isolate_log_pve_steps(j, s->node);
+        else if (next < STEP_MAX)
+                job_log(j, "Next: pvesm separate %s %s", separate_phases[separate_step_get_phase(next)], s->node);
+        else
+                job_log(j, "Node %s has left the cluster. Check its own steps there: pvesm separate status %s", s->node,
+                        s->node);
+}
+
+static int command_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        const SeparateRequest *request = data;
+        AUTO(separation_deinit) Separation s = { .request = request };
+        int r = journal_load(j, request->node, &s, err);
+
+        (void) ret;
+        if (request->phase == SEPARATE_PREPARE && (r == -ENOENT || s.state == SEPARATION_DONE))
+                r = create(j, &s, err);
+        if (r >= 0 && request->phase == SEPARATE_ABORT)
+                rejoin_notice(j, &s);
+        if (r >= 0)
+                r = separation_check_request(&s, request, err);
+        if (r < 0)
+                return r;
+        if (request->phase == SEPARATE_ABORT && !membership_find(job_get_core(j)->members, s.node)) {
+                r = node_check_no_member(job_get_core(j), s.node, err);
+                if (r < 0)
+                        return r;
+                job_log(j, "Node %s is no longer a member: the journal is removed, and nothing is undone.", s.node);
+                return journal_remove(j, s.node, err);
+        }
+        r = request->phase == SEPARATE_ABORT ? volumes_check_return(j, &s, err) : 0;
+        if (r >= 0)
+                r = separation_run(j, &s, request->phase, err);
+        if (r >= 0)
+                log_next(j, &s);
+        return r;
+}
+
+void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata)
+{
+        const JobSpec spec = {
+                .has_task = true, .lock = LOCK_NAME, .lock_wait_usec = LOCK_WAIT_EXPIRY_USEC, .run = command_run
+        };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        if (membership_check_quorum(c->members, &err) < 0)
+                fn(userdata, NULL, &err);
+        else
+                separation_begin_job(c, spec, phase, request, fn, userdata);
+}
+
+const char *separate_find_runner(const Core *c)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (members[i].is_online && !members[i].is_local)
+                        return members[i].name;
+        return NULL;
+}
+
+/* --- work for the tasks of other nodes */
+
+static const struct {
+        const char *name;
+        work_fn *run;
+} works[] = {
+        [WORK_READY] = { "ready", ready_work },    [WORK_SURVEY] = { "survey", survey_work },
+        [WORK_KEEP] = { "keep", keep_work },       [WORK_PROBE] = { "probe", probe_work },
+        [WORK_MEDIA] = { "media", media_work },    [WORK_ATTRIBUTES] = { "attributes", attributes_work },
+        [WORK_DELETE] = { "delete", delete_work }, [WORK_DEACTIVATE] = { "deactivate", deactivate_work },
+        [WORK_LEAVE] = { "leave", leave_work },    [WORK_REJOINED] = { "rejoined", rejoin_work },
+        [WORK_RETURN] = { "return", return_work },
+};
+
+int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
+             struct storaged_error *err)
+{
+        const char *text = args ? json_text(args) : "{}";
+        const NodeCall call = {
+                node, "POST", { "separate" }, .form = { { "work", works[work].name }, { "args", text } }
+        };
+
+        return text ? job_node_call(j, &call, ret, err) : error_oom(err);
+}
+
+void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+
+        for (size_t i = 0; i < ELEMENTSOF(works); i++)
+                if (str_eq(works[i].name, work)) {
+                        job_begin(c,
+                                  &(JobSpec) { .name = "separate",
+                                               .id = works[i].name,
+                                               .run = works[i].run,
+                                               .data = json_object_get(args),
+                                               .free_data = json_release },
+                                  fn, userdata);
+                        return;
+                }
+        (void) error_set_param(&err, -EINVAL, "work", "unknown part of a separation: '%s'", work);
+        fn(userdata, NULL, &err);
+}

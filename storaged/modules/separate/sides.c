@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Which side a storage ends up on. One that is restricted to the node leaves with it; any other shared one stays with
+ * the cluster; both sides keep those that are not shared.
+ */
+#include "cluster/membership.h"
+#include "core/config/config-file.h"
+#include "core/storage/definition.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/members/runtime.h"
+#include "modules/separate/parts.h"
+
+#define SPREAD_TIMEOUT_S 30
+#define LIBVIRT_TIMEOUT_S 120 /* after a boot, it may start later than we do */
+
+bool side_lists(const StorageConfig *s, const char *node)
+{
+        return s->nodes.n == 0 || strlist_has(&s->nodes, node);
+}
+
+bool side_is_node(const StorageConfig *s, const char *node)
+{
+        return s->nodes.n == 1 && side_lists(s, node);
+}
+
+bool side_is_cluster(const StorageConfig *s, const char *node)
+{
+        return s->is_shared && !side_is_node(s, node);
+}
+
+bool side_is_provable(const StorageConfig *s)
+{
+        return s && !s->is_disabled && !s->broken && s->type && s->type->has_plugin && s->type->has_identify;
+}
+
+bool side_has_sessions(const Job *j, const SeparateStorage *row)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, row->id);
+
+        return side_is_provable(s) && storage_has_sessions(s);
+}
+
+int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err)
+{
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (!str_eq(members[i].name, node) && (!s || side_lists(s, members[i].name)) &&
+                    strlist_adds(ret, members[i].name) < 0)
+                        return error_oom(err);
+        return 0;
+}
+
+static int add_row(const StorageConfig *s, const char *node, SeparateStorages *rows)
+{
+        SeparateStorage row = { .nodes = strlist_join(&s->nodes, ","), .is_listed = side_lists(s, node) };
+
+        if (row.nodes && str_set(&row.id, s->id) >= 0 && str_set(&row.type, s->type_name) >= 0 &&
+            str_set(&row.vg, storage_get_volume_group(s)) >= 0 && VEC_PUSH(rows, row) >= 0)
+                return 0;
+        json_struct_deinit(separate_storage_fields, &row);
+        return -ENOMEM;
+}
+
+int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
+                 SeparateStorages *rows, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        int r = job_read_config(j, err);
+
+        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+                const StorageConfig *s = c->config->storages[i];
+
+                if ((!is_wanted || is_wanted(s, node)) && !separate_storages_find(rows, s->id) &&
+                    add_row(s, node, rows) < 0)
+                        r = error_oom(err);
+        }
+        return r;
+}
+
+/* --- changes of storage.cfg */
+
+int side_remove_storage(Job *j, const char *id, struct storaged_error *err)
+{
+        JobCall *call = job_call_new(j, err, "removing storage '%s'", id);
+
+        if (!call)
+                return err->code;
+        definition_remove(job_get_core(j), id, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* An empty list means all nodes. */
+static int set_nodes(Job *j, const char *id, const StrList *nodes, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
+        AUTO(freep) char *text = strlist_join(nodes, ",");
+        const struct storaged_pair pair = { "nodes", text };
+        DefinitionChange change = { .id = id,
+                                    .pairs = &pair,
+                                    .n_pairs = nodes->n > 0,
+                                    .remove = nodes->n > 0 ? NULL : &remove,
+                                    .is_forced = true };
+        JobCall *call;
+
+        if (!text || strlist_adds(&remove, "nodes") < 0)
+                return error_oom(err);
+        call = job_call_new(j, err, "changing the nodes of storage '%s'", id);
+        if (!call)
+                return err->code;
+        definition_update(job_get_core(j), &change, job_call_on_reply, call);
+        return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
+}
+
+/* The nodes of the storage, with or without `node`. */
+static int list_nodes(const Core *c, const StorageConfig *s, const char *node, bool is_with, StrList *ret,
+                      struct storaged_error *err)
+{
+        int r = s->nodes.n == 0 ? side_get_others(c, NULL, node, ret, err) : 0;
+
+        for (size_t i = 0; r >= 0 && i < s->nodes.n; i++)
+                if (!str_eq(s->nodes.items[i], node))
+                        r = strlist_adds(ret, s->nodes.items[i]);
+        return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? error_oom(err) : 0;
+}
+
+/* It had no list before the separation, and nobody has left a member out since. */
+static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *storage)
+{
+        const SeparateStorage *before = separate_storages_find(&s->storages, storage->id);
+        size_t n = 0;
+        const Member *members = membership_get_members(c->members, &n);
+
+        for (size_t i = 0; i < n; i++)
+                if (!str_eq(members[i].name, s->node) && !side_lists(storage, members[i].name))
+                        return false;
+        return before && str_eq(before->nodes, "");
+}
+
+int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const StorageConfig *storage = config_find(c->config, id);
+        int r = 0;
+
+        if (!storage || side_lists(storage, s->node) == is_listed || side_is_node(storage, s->node))
+                return 0;
+        if (!is_listed || !is_for_all(c, s, storage))
+                r = list_nodes(c, storage, s->node, is_listed, &nodes, err);
+        return r < 0 ? r : set_nodes(j, id, &nodes, err);
+}
+
+typedef struct Listing {
+        const char *node, *id;
+        bool is_logged;
+} Listing;
+
+static int check_listed(Job *j, void *listing, struct storaged_error *err)
+{
+        Listing *l = listing;
+        const NodeCall call = { l->node, "GET", { "storage" }, .query = { { "storage", l->id } } };
+        AUTO_JSON *rows = NULL;
+        int r = job_node_call(j, &call, &rows, err);
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (json_get_bool(json_find_row(rows, "storage", l->id), "enabled", false))
+                return 0;
+        if (!l->is_logged)
+                job_log(j, "  waiting for node %s to read the definition of storage '%s'", l->node, l->id);
+        l->is_logged = true;
+        return error_set(err, -ETIMEDOUT,
+                         "node '%s' has not read the new definition of storage '%s': check its cluster file system, "
+                         "then repeat the command",
+                         l->node, l->id);
+}
+
+int side_wait_listed(Job *j, const char *node, const char *id, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, id);
+
+        if (!side_is_provable(s) || !side_lists(s, node))
+                return 0;
+        return job_retry(j, SPREAD_TIMEOUT_S, check_listed, &(Listing) { .node = node, .id = id }, err);
+}
+
+int sides_split(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        int r = side_collect(j, side_is_cluster, s->node, &s->storages, err);
+
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                r = luns_note(j, s->node, false, &s->storages.items[i], err);
+        if (r >= 0)
+                r = separation_save(j, s, err);
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                if (!side_has_sessions(j, &s->storages.items[i])) /* detach_release() still needs their LUNs */
+                        r = side_set_listed(j, s, s->storages.items[i].id, false, err);
+        return r < 0 ? r : separation_found(s, "no shared storage lists node %s any more", s->node);
+}
+
+int sides_join(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        int r = job_read_config(j, err);
+
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                if (s->storages.items[i].is_listed)
+                        r = side_set_listed(j, s, s->storages.items[i].id, true, err);
+        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+                r = side_wait_listed(j, s->node, s->storages.items[i].id, err);
+        return r;
+}
+
+static int forget_login(Job *j, void *id, struct storaged_error *err)
+{
+        return job_ceph_login_forget(j, id, err);
+}
+
+/* Returns 1 if it was removed. */
+static int clean_one(Job *j, const Separation *s, char *id, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        const StorageConfig *storage = config_find(c->config, id);
+
+        if (!storage)
+                return 0;
+        if (s->is_alone ? side_is_cluster(storage, s->node) || !side_lists(storage, s->node)
+                        : side_is_node(storage, s->node))
+                return job_retry(j, LIBVIRT_TIMEOUT_S, forget_login, id, err) < 0 || side_remove_storage(j, id, err) < 0
+                               ? err->code
+                               : 1;
+        if (storage->nodes.n == 0 || side_is_node(storage, s->node) || !storage->type || storage->broken)
+                return 0;
+        if (s->is_alone && strlist_adds(&nodes, s->node) < 0)
+                return error_oom(err);
+        return s->is_alone || is_for_all(c, s, storage) ? set_nodes(j, id, &nodes, err)
+                                                        : side_set_listed(j, s, id, false, err);
+}
+
+int sides_clean(Job *j, void *separation, struct storaged_error *err)
+{
+        AUTO(strbuf_deinit) StrBuf removed = STRBUF_INIT;
+        AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
+        Separation *s = separation;
+        int r = side_collect(j, NULL, s->node, &rows, err);
+
+        /* Proxmox VE lets a node join without asking us. By now, this may be another cluster's storage.cfg. */
+        if (r >= 0 && s->is_alone && membership_is_cluster(job_get_core(j)->members))
+                return separation_found(s, "the node is in a cluster again, so storage.cfg stays as it is");
+        /* Volume groups first: a storage can't be removed while it is their base. */
+        for (size_t i = 0; r >= 0 && i < 2 * rows.n; i++) {
+                const SeparateStorage *row = &rows.items[i % rows.n];
+
+                r = (row->vg != NULL) == (i < rows.n) ? clean_one(j, s, row->id, err) : 0;
+                if (r > 0)
+                        strbuf_addf(&removed, " %s", row->id);
+        }
+        return r < 0 ? r : separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
+}

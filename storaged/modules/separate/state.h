@@ -1,0 +1,330 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * What a separation knows: its request, its plan and its journal. All of it is pure. The members are explained in
+ * modules/separate/separate.answers. A zeroed struct is empty, texts that are not known are NULL, and `rest` keeps the
+ * members that another release has written.
+ */
+#include "core/config/traits.h"
+#include "core/job/steps.h"
+#include "modules/separate/separate.h"
+#include "wire/json-struct.h"
+
+/* A volume that a guest of the node has on a shared storage. */
+typedef struct SeparateVolume {
+        char *volid, *content, *format;
+        char *base; /* it is a linked clone of this volume */
+        uint64_t vmid, size, snapshots;
+        enum { ACTION_STAY, ACTION_MOVE, ACTION_COPY } action;
+        bool has_vmid;
+        bool is_live;             /* a running guest has it open */
+        json_object *shared_with; /* only shown: the VMIDs of guests that stay, and use it or a clone of it */
+        char *target;             /* its id once it has moved, or once its copy has begun */
+        char *returned;           /* its id once it has moved back */
+        bool has_kept, is_kept;   /* the outdated volume was to be deleted; that has failed */
+        json_object *rest;
+} SeparateVolume;
+
+typedef VEC(SeparateVolume) SeparateVolumes;
+
+/* A storage, as it was defined before the separation changed it. */
+typedef struct SeparateStorage {
+        char *id, *type, *vg;
+        char *nodes;    /* with commas; "": all */
+        bool is_listed; /* it was meant for the node */
+        bool has_shared_with, has_wwids;
+        StrList shared_with;      /* only in a plan: the other nodes that it is for */
+        StrList wwids;            /* the LUNs of `vg` */
+        char *released, *cut_off; /* how that was done, for people */
+        json_object *rest;
+} SeparateStorage;
+
+typedef VEC(SeparateStorage) SeparateStorages;
+
+/* The node's dedicated storage: a new one if it has a type, else an existing one. */
+typedef struct SeparateTarget {
+        char *storage, *type;
+        char *wwid;              /* create its volume group on this LUN */
+        json_object *properties; /* {key: text} for storage.cfg, without secrets */
+} SeparateTarget;
+
+/* The parameters of a command. */
+typedef struct SeparateRequest {
+        enum separate_phase phase;
+        char *node, *user;
+        SeparateTarget target; /* only for `plan` and `prepare` */
+        json_object *secrets;  /* {key: text} */
+        bool has_bwlimit;
+        uint64_t bwlimit; /* KiB/s; 0: none */
+} SeparateRequest;
+
+/* --- the plan */
+
+enum finding_code {
+        FINDING_NO_QUORUM,
+        FINDING_NODE_OFFLINE,
+        FINDING_NODE_NOT_READY,
+        FINDING_OTHER_SEPARATION,
+        FINDING_AUTOMATIC_FENCING,
+        FINDING_HA,
+        FINDING_REPLICATION,
+        FINDING_CEPH_DAEMON,
+        FINDING_GUEST_LOCKED,
+        FINDING_GUEST_NOT_MOVABLE,
+        FINDING_GUEST_FILE,
+        FINDING_MEDIA,
+        FINDING_VOLUME_MISSING,
+        FINDING_VOLUME_SHARED,
+        FINDING_VOLUME_HELD,
+        FINDING_MIGRATION,
+        FINDING_SNAPSHOTS,
+        FINDING_STORAGE_UNAVAILABLE,
+        FINDING_STORAGE_UNPROVABLE,
+        FINDING_STORAGE_UNMARKED,
+        FINDING_TARGET_INVALID,
+        FINDING_TARGET_UNREACHABLE,
+        FINDING_TARGET_SHARED,
+        FINDING_TARGET_CONTENT,
+        FINDING_TARGET_FULL,
+        FINDING_NO_SPARE_VOTE,
+        FINDING_QDEVICE,
+        FINDING_LEFT_BEHIND,
+        FINDING_FULL_CLONE,
+        FINDING_FOREIGN_DISK,
+        FINDING_NOT_VERIFIED,
+        FINDING_FENCING_IS_ON,
+        FINDING_OTHER_CLIENTS,
+        FINDING_CODE_MAX,
+};
+
+/* The code is a text, because a node of a later release may know more of them. */
+typedef struct SeparateFinding {
+        char *code, *text, *remedy;
+} SeparateFinding;
+
+typedef struct SeparateGuest {
+        char *id, *name, *type;
+        uint64_t vmid; /* 0: it has none */
+        bool is_running;
+} SeparateGuest;
+
+typedef struct SeparateVotes {
+        int64_t before, after, quorum, spare;
+        bool has_device;
+} SeparateVotes;
+
+typedef struct SeparatePlan {
+        char *node;
+        VEC(SeparateGuest) guests;
+        SeparateVolumes volumes;
+        SeparateStorages storages;
+        StrList ha, replication;
+        VEC(SeparateFinding) blockers, warnings;
+        uint64_t bytes;   /* to move or copy */
+        uint64_t needed;  /* for those on the target; 0: the node has not said */
+        bool has_domains; /* disks of libvirt's guests are among them */
+        bool has_votes;   /* without them, the cluster was in no state to be asked any further */
+        SeparateVotes votes;
+        char *storage, *type; /* of the target */
+        bool has_avail, has_estimate;
+        uint64_t avail, rate, seconds;
+        bool is_incomplete; /* a finding was lost for lack of memory, so the plan must not pass */
+        json_object *rest;
+} SeparatePlan;
+
+/* What a node reaches under the definition of a storage: the reply of the worker's "try", or why that has failed. */
+typedef struct SeparateProbe {
+        char *kind, *id;
+        enum { PROBE_UNMARKED, PROBE_MARK_WRITTEN, PROBE_MARK_FOUND } mark;
+        bool has_avail;
+        uint64_t avail;
+        int64_t code; /* a positive errno */
+        char *reason, *warning;
+} SeparateProbe;
+
+/* --- the journal */
+
+/* In the order in which they run; steps.c has the table. */
+enum separate_step {
+        STEP_CHECK,
+        STEP_STORAGE,
+        STEP_EXCLUSIVE,
+        STEP_MOVE,
+        STEP_UNUSED,
+        STEP_NODES,
+        STEP_RELEASE,
+        STEP_CUT_OFF,
+        STEP_VERIFY,
+        STEP_REVERIFY,
+        STEP_MEMBERS,
+        STEP_QDEVICE,
+        STEP_VOTE,
+        STEP_LEAVE, /* the commit: once it has begun, there is no way back */
+        STEP_LOCAL,
+        STEP_NODE_TREE,
+        STEP_NODE_STORAGES,
+        STEP_DELNODE,
+        STEP_KEYS,
+        STEP_TREE,
+        STEP_STORAGES,
+        STEP_OLD_VOLUMES,
+        STEP_MAX,
+};
+
+/* Step.flags */
+enum {
+        STEP_PHASE_MASK = 0xff, /* enum separate_phase: the command that runs it */
+        STEP_REPEATED = 1 << 8, /* that runs it again even if it is done, because its result may be outdated */
+        STEP_ON_NODE = 1 << 9,  /* the node runs it by itself, after the commit */
+};
+
+enum step_state { STEP_PENDING, STEP_RUNNING, STEP_FAILED, STEP_DONE };
+
+typedef struct StepOutcome {
+        enum step_state state; /* pending: it has not begun, or was undone */
+        int64_t time;
+        char *found; /* in one sentence; or why it has failed */
+        json_object *rest;
+} StepOutcome;
+
+#define SEPARATION_VERSION 1
+#define PROOF_UNMAPPED "the LUN is not mapped"
+
+/* One trial of a storage on a node. */
+typedef struct SeparateProof {
+        char *storage, *node;
+        enum { SIDE_CLUSTER, SIDE_NODE } side;
+        bool is_owner; /* it must reach the storage; else it must be refused */
+        char *tried, *result;
+        bool is_ok;
+        char *remedy;
+        json_object *rest;
+} SeparateProof;
+
+typedef struct SeparateLogLine {
+        int64_t time;
+        char *text;
+        json_object *rest;
+} SeparateLogLine;
+
+typedef struct SeparateNotes {
+        bool is_exclusive; /* the target was proved to be the node's alone */
+        json_object *rest;
+} SeparateNotes;
+
+typedef struct Separation {
+        uint32_t version;
+        char *node; /* the one that leaves */
+
+        /* What `prepare` was given, and has found. */
+        SeparateTarget target;
+        bool has_secrets, has_bwlimit;
+        uint64_t bwlimit, n_guests, bytes;
+        int64_t started;
+
+        /* The last command. */
+        enum separate_phase phase;
+        enum { SEPARATION_NEW, SEPARATION_RUNNING, SEPARATION_FAILED, SEPARATION_WAITING, SEPARATION_DONE } state;
+        char *error, *runner, *upid;
+        int64_t time;
+
+        StepOutcome steps[STEP_MAX];
+        SeparateVolumes volumes;
+        SeparateStorages storages; /* those that stay with the cluster */
+        VEC(SeparateProof) proof;  /* of the last verification */
+        VEC(SeparateLogLine) log;
+        SeparateNotes notes;
+        bool has_rejoined; /* only in the node's copy */
+        json_object *other_steps, *rest;
+
+        /* These are not stored. */
+        const SeparateRequest *request; /* of the running command; NULL on the node */
+        bool is_alone;                  /* this is the node, which is leaving: only its own copy is written */
+        bool awaits_administrator;      /* the command ends here: Proxmox VE's steps come next */
+        char found[512];                /* what the running step has found */
+} Separation;
+
+/* --- findings.c */
+
+/* Adds a blocker or a warning, with its remedy. */
+void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Replaces the remedy of the blocker that was added last. */
+void finding_set_remedy(SeparatePlan *plan, const char *remedy);
+/* Makes that blocker the one that a command reports. */
+void finding_put_first(SeparatePlan *plan);
+/* -EBUSY with the first blocker, if there is one. */
+int findings_check(const SeparatePlan *plan, struct storaged_error *err);
+
+/* --- state.c: decisions */
+
+/* The step's row in the table. */
+const Step *separate_step_get(enum separate_step step);
+/* The command that runs the step. */
+enum separate_phase separate_step_get_phase(enum separate_step step);
+
+/* Whether the node was told to leave. */
+bool separation_is_committed(const Separation *s);
+/* Whether the last command, s->phase, has to run the step on this side. */
+bool separation_wants_step(const Separation *s, enum separate_step step);
+/* The first step of this side that is not done, or STEP_MAX. */
+enum separate_step separation_find_next(const Separation *s);
+/* The name of the command that the user should run next; NULL: this side is done. */
+const char *separation_get_advice(const Separation *s);
+/* Refuses a command that is out of order, or that names another target. */
+int separation_check_request(const Separation *s, const SeparateRequest *request, struct storaged_error *err);
+/* Whether `isolate` has verified once more, and has got to the last step before the commit. */
+bool separation_is_about_to_commit(const Separation *s);
+/* The first trial of the last verification that has failed, or NULL. */
+const SeparateProof *separation_find_failed_proof(const Separation *s);
+/* Whether the last verification has found that the node no longer has the storage's LUNs. */
+bool separation_is_unmapped(const Separation *s, const char *storage);
+/* The bytes of all volumes that move or are copied. */
+uint64_t separation_count_bytes(const Separation *s);
+/* The bytes that the last command has transferred, not counting the volume `current`. */
+uint64_t separation_count_done(const Separation *s, const SeparateVolume *current);
+
+/* Makes the step pending. */
+void separation_forget_step(Separation *s, enum separate_step step);
+/* The step's result is outdated, so its command is the next one. It can still be undone. */
+void separation_repeat_step(Separation *s, enum separate_step step);
+/* The node has rejoined: forgets the commit and all steps after it. */
+void separation_withdraw_commit(Separation *s);
+/* Replaces the volumes that have no target yet with those of a new plan, which it takes from there. 0 or -ENOMEM. */
+int separation_update_volumes(Separation *s, SeparateVolumes *planned);
+
+/* The row of that storage, or NULL. */
+const SeparateStorage *separate_storages_find(const SeparateStorages *rows, const char *id);
+/* Whether `seen` has found the data that `written` has marked, or has identified. */
+bool probe_is_same(const SeparateProbe *written, const SeparateProbe *seen);
+/* Whether it has succeeded or was refused. Any other failure, such as a timeout, proves nothing. */
+bool probe_is_conclusive(const SeparateProbe *probe);
+/* Whether root was denied a directory that the node has mounted by itself. Other users may still get in. */
+bool probe_is_squashed(const SeparateProbe *probe, const struct storaged_traits *traits);
+
+/* --- state-json.c */
+
+extern const char *const separate_phases[SEPARATE_ABORT + 1];
+extern const JsonField separate_request_fields[], separate_plan_fields[], separate_storage_fields[],
+        separate_probe_fields[];
+extern const JsonField listed_volume_fields[]; /* a row of a storage's content, as a SeparateVolume */
+
+/* These free the members and zero them. */
+void separate_volume_deinit(SeparateVolume *v);
+void separate_volumes_deinit(SeparateVolumes *rows);
+void separate_storages_deinit(SeparateStorages *rows);
+void separate_probe_deinit(SeparateProbe *probe);
+void separate_plan_deinit(SeparatePlan *plan);
+void separate_proof_deinit(SeparateProof *proof);
+void step_outcome_deinit(StepOutcome *outcome);
+void separation_deinit(Separation *s);
+
+/* Removes the oldest line of s->log. */
+void separation_shorten_log(Separation *s);
+
+/* Reads a journal into an empty separation. -EBADMSG, -ENOMEM. */
+int separation_from_json(json_object *journal, Separation *ret);
+/* The journal; a new reference, or NULL: out of memory. */
+json_object *separation_to_json(const Separation *s);
+/* The steps as the API shows them; `s` NULL: for a plan. A new reference, or NULL: out of memory. */
+json_object *separation_steps_to_json(const Separation *s);

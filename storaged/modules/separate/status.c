@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The journal as the API shows it. */
+#include "modules/separate/parts.h"
+
+/* Once the node has left, its own copy counts, until it is a member of a cluster again. */
+static bool load_own(const Core *c, Separation *ret)
+{
+        if (journal_load_copy(c, ret, NULL) >= 0 && separation_is_committed(ret) &&
+            !(ret->state == SEPARATION_DONE && separate_find_runner(c)))
+                ret->is_alone = true;
+        else
+                separation_deinit(ret);
+        return ret->is_alone;
+}
+
+/* A task that has just succeeded counts as running: the journal was read before its end. */
+static bool is_interrupted(Job *j, const Separation *s)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(task_status_deinit) TaskStatus task = { 0 };
+
+        return s->state == SEPARATION_RUNNING &&
+               (job_task_status(j, &(NodeTask) { s->runner, s->upid }, &task, &why) < 0 || task.state == TASK_FAILED);
+}
+
+static int add_reserved(Job *j, const char *node, json_object *o, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
+        int r = reservations_list(j, node, &storages, err);
+
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                if (json_push_unique(json_ensure(o, "reserved", json_object_new_array), storages.items[i]) < 0)
+                        return error_oom(err);
+        return r;
+}
+
+static int describe(Job *j, const Separation *s, json_object *o, struct storaged_error *err)
+{
+        static const char *const keys[] = { "node",    "storage",  "phase", "state",  "upid",
+                                            "error",   "started",  "time",  "guests", "bytes",
+                                            "volumes", "storages", "proof", "log",    NULL };
+        AUTO_JSON *journal = separation_to_json(s);
+        const char *next = separation_get_advice(s);
+
+        if (!journal || json_copy_members(o, journal, keys) < 0 ||
+            json_add_string(o, "state", is_interrupted(j, s) ? "interrupted" : NULL) < 0 ||
+            json_add_string(o, "next", next) < 0 || json_add_bool01(o, "can_abort", !separation_is_committed(s)) < 0 ||
+            json_add_bool01(o, "can_isolate", str_eq(next, separate_phases[SEPARATE_ISOLATE])) < 0 ||
+            json_add_new(o, "steps", separation_steps_to_json(s)) < 0)
+                return error_oom(err);
+        return s->state == SEPARATION_DONE && !s->is_alone ? add_reserved(j, s->node, o, err) : 0;
+}
+
+static int one_run(Job *j, void *node, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        const Core *c = job_get_core(j);
+        int r;
+
+        if (!node)
+                return error_oom(err);
+        r = str_eq(node, c->node) && load_own(c, &s) ? 0 : journal_load(j, node, &s, err);
+        *ret = json_object_new_object();
+        return r < 0 ? r : describe(j, &s, *ret, err);
+}
+
+static int all_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        AUTO(separations_deinit) Separations all = { 0 };
+        AUTO(separation_deinit) Separation own = { 0 };
+        int r;
+
+        (void) data;
+        *ret = json_object_new_array();
+        if (load_own(job_get_core(j), &own))
+                return describe(j, &own, json_push_object(*ret), err);
+        r = journal_list(j, &all, err);
+        for (size_t i = 0; r >= 0 && i < all.n; i++)
+                r = describe(j, &all.items[i], json_push_object(*ret), err);
+        return r;
+}
+
+void separate_status(Core *c, const char *node, reply_fn fn, void *userdata)
+{
+        job_begin(c,
+                  &(JobSpec) { .name = "separate",
+                               .id = "status",
+                               .run = node ? one_run : all_run,
+                               .data = node ? strdup(node) : NULL,
+                               .free_data = free },
+                  fn, userdata);
+}

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The order of all steps, and what the journal notes about each. */
+#include <assert.h>
+#include <time.h>
+
+#include "modules/separate/isolate/isolate.h"
+#include "modules/separate/parts.h"
+
+/* The plan has passed before the journal is created. */
+static int note_plan(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+
+        (void) j, (void) err;
+        return separation_found(s, "no blockers; guests: %u, to move: %llu MiB", (unsigned) s->n_guests,
+                                (unsigned long long) s->bytes >> 20);
+}
+
+/* The release is no step of its own: journals that are done must stay done. */
+static int forget_storages(Job *j, void *s, struct storaged_error *err)
+{
+        int r = sides_clean(j, s, err);
+
+        if (r >= 0)
+                reservations_release_unmapped(j, s);
+        return r;
+}
+
+static int clean_node(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        int r = job_isolate_clean_node(j, s->node, err);
+
+        return r < 0 ? r
+                     : separation_found(s, "change this node's passwords, tokens, storage keys and fence device "
+                                           "password; remove the cluster's keys from /etc/ceph and libvirt");
+}
+
+/* clang-format off */
+#define ISOLATION(name) \
+        static int name(Job *j, void *s, struct storaged_error *err) \
+        { return job_isolate_##name(j, ((Separation *) s)->node, err); }
+ISOLATION(check)
+ISOLATION(remove_device)
+ISOLATION(restore_device)
+ISOLATION(take_vote)
+ISOLATION(return_vote)
+ISOLATION(leave)
+ISOLATION(remove_node)
+ISOLATION(renew_keys)
+ISOLATION(clean_cluster)
+/* clang-format on */
+
+#define ONCE(phase) .flags = SEPARATE_##phase
+#define REPEATED(phase) .flags = SEPARATE_##phase | STEP_REPEATED
+#define FINAL .is_final = true, .flags = SEPARATE_ISOLATE
+#define FINAL_ON_NODE FINAL | STEP_ON_NODE
+
+static const Step steps[STEP_MAX + 1] = {
+        [STEP_CHECK] = { "check", "Check the plan", note_plan, ONCE(PREPARE) },
+        [STEP_STORAGE] = { "storage", "Create the node's own storage", target_define, target_undefine, ONCE(PREPARE) },
+        [STEP_EXCLUSIVE] = { "exclusive", "Prove that nothing else reaches it", verify_own, ONCE(PREPARE) },
+
+        [STEP_MOVE] = { "move", "Move the guests' volumes", volumes_move, volumes_return, REPEATED(MOVE) },
+
+        [STEP_UNUSED] = { "unused", "Check that the node uses no shared volume", volumes_check_moved,
+                          REPEATED(DETACH) },
+        [STEP_NODES] = { "nodes", "Take the node out of the shared storages", sides_split, sides_join,
+                         REPEATED(DETACH) },
+        [STEP_RELEASE] = { "release", "Unmount, stop locks, remove LUNs", detach_release, detach_attach,
+                           REPEATED(DETACH) },
+        [STEP_CUT_OFF] = { "cut-off", "Make the storages refuse the node", detach_cut_off, detach_let_in,
+                           REPEATED(DETACH) },
+
+        [STEP_VERIFY] = { "verify", "Try every storage from both sides", verify_all, REPEATED(VERIFY) },
+
+        [STEP_REVERIFY] = { "reverify", "Try every storage once more", verify_all, REPEATED(ISOLATE) },
+        [STEP_MEMBERS] = { "members", "Check quorum and members", check, ONCE(ISOLATE) },
+        [STEP_QDEVICE] = { "qdevice", "Remove the quorum device, if there is one", remove_device, restore_device,
+                           ONCE(ISOLATE) },
+        [STEP_VOTE] = { "vote", "Take the node's vote", take_vote, return_vote, ONCE(ISOLATE) },
+        [STEP_LEAVE] = { "leave", "Tell the node to leave", leave_order, FINAL },
+
+        [STEP_LOCAL] = { "local", "Stop Corosync, and run clusterfs alone", leave, FINAL_ON_NODE },
+        [STEP_NODE_TREE] = { "node-tree", "Drop the cluster's files, identity and keys", clean_node, FINAL_ON_NODE },
+        [STEP_NODE_STORAGES] = { "node-storages", "Forget the cluster's storages", sides_clean, FINAL_ON_NODE },
+
+        [STEP_DELNODE] = { "delnode", "Remove the node from corosync.conf", remove_node, FINAL },
+        [STEP_KEYS] = { "keys", "Replace the cluster's keys", renew_keys, FINAL },
+        [STEP_TREE] = { "tree", "Drop the node's files", clean_cluster, FINAL },
+        [STEP_STORAGES] = { "storages", "Forget the node's storages", forget_storages, FINAL },
+        [STEP_OLD_VOLUMES] = { "old-volumes", "Delete the old volumes", volumes_delete_old, FINAL },
+};
+
+/* --- one step */
+
+static enum separate_step get_step(const StepRun *run)
+{
+        return (enum separate_step)(run->step - steps);
+}
+
+static bool is_skipped(const StepRun *run)
+{
+        const Separation *s = run->data;
+
+        return run->is_undoing ? s->steps[get_step(run)].state == STEP_PENDING
+                               : !separation_wants_step(s, get_step(run));
+}
+
+static int set_state(const StepRun *run, enum step_state state, const char *found)
+{
+        Separation *s = run->data;
+        StepOutcome *outcome = &s->steps[get_step(run)];
+
+        step_outcome_deinit(outcome);
+        outcome->state = state;
+        outcome->time = time(NULL);
+        return str_set(&outcome->found, *found ? found : NULL);
+}
+
+/* That it is done is saved when the next step begins, or the command ends. */
+static int note_end(Job *j, StepRun *run, int r, struct storaged_error *err)
+{
+        Separation *s = run->data;
+
+        if (run->is_undoing) {
+                if (r >= 0)
+                        separation_forget_step(s, get_step(run));
+                return r;
+        }
+        if (r >= 0 && s->found[0])
+                separation_log(j, s, "  %s", s->found);
+        return set_state(run, r < 0 ? STEP_FAILED : STEP_DONE, r < 0 ? err->text : s->found) < 0 ? error_oom(err) : r;
+}
+
+static int note_begin(Job *j, StepRun *run, struct storaged_error *err)
+{
+        Separation *s = run->data;
+        int r = job_check_stop(j, err);
+
+        if (r < 0)
+                return r;
+        assert(get_step(run) <= STEP_LEAVE || separation_is_committed(s));
+        s->found[0] = '\0';
+        separation_log(j, s, "%s", run->step->title);
+        r = set_state(run, STEP_RUNNING, "") < 0 ? error_oom(err) : separation_save(j, s, err);
+        if (separation_is_committed(s))
+                job_undo(j);
+        return r < 0 ? note_end(j, run, r, err) : 0;
+}
+
+static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
+{
+        Separation *s = run->data;
+        int r = 0;
+
+        if (run->is_undoing) {
+                separation_log(j, s, "Undo: %s", run->step->title);
+                r = separation_save(j, s, err);
+        }
+        return r < 0 ? r : fn(j, s, err);
+}
+
+const Procedure separate_procedure = {
+        .steps = steps,
+        .fault_before = "separate.*.before",
+        .fault_after = "separate.*.after",
+        .fault_undo = "separate.*.undo",
+        .is_skipped = is_skipped,
+        .save = note_begin,
+        .call = call_step,
+        .ended = note_end,
+};
+
+/* --- a command */
+
+static int undo_all(Job *j, StepRun *run, struct storaged_error *err)
+{
+        const Separation *s = run->data;
+        int r = job_steps_undo(j, run, err);
+
+        if (r >= 0)
+                r = ask_work(j, s->node, WORK_KEEP, NULL, NULL, err);
+        return r < 0 ? r : journal_remove(j, s->node, err);
+}
+
+int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        StepRun run = { &separate_procedure, s };
+        int r;
+
+        assert(phase == SEPARATE_ISOLATE || (!separation_is_committed(s) && !s->is_alone));
+        s->phase = phase;
+        s->state = SEPARATION_RUNNING;
+        free(TAKE(s->error));
+        if (str_set(&s->runner, job_get_core(j)->node) < 0 || str_set(&s->upid, job_get_upid(j)) < 0)
+                return error_oom(err);
+        r = phase == SEPARATE_ABORT ? undo_all(j, &run, err) : job_steps_run(j, &run, err);
+        if (r >= 0 && phase == SEPARATE_ABORT)
+                return 0;
+        job_undo(j);
+        if (r >= 0) {
+                s->state = separation_find_next(s) < STEP_MAX ? SEPARATION_WAITING : SEPARATION_DONE;
+                return separation_save(j, s, err);
+        }
+        s->state = SEPARATION_FAILED;
+        (void) str_set(&s->error, err->text);
+        (void) separation_save(j, s, &why); /* else it shows as interrupted */
+        return r;
+}

@@ -1,0 +1,405 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The leaving node's part of the plan: its guests, and what they have on shared storages. A volume belongs to a guest
+ * if the guest refers to it. One that only has the guest's number in its name, such as a backup, is listed and stays.
+ */
+#include <sys/param.h>
+
+#include "core/job/record.h"
+#include "core/volume/held.h"
+#include "core/volume/ticket.h"
+#include "core/volume/volume.h"
+#include "modules/ceph/daemons.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/inventory.h"
+#include "modules/move/plan.h"
+#include "modules/separate/parts.h"
+#include "wire/volname.h"
+
+typedef struct Survey {
+        Core *core;
+        SeparatePlan plan;
+        Inventory here;
+        Config *preview;
+        const StorageConfig *target; /* in that; NULL: no move is planned */
+        MoveSurvey moves;            /* of `storage` */
+        const char *storage;         /* the one that is being looked at */
+        SeparateVolumes content;     /* its volumes, as it lists them */
+} Survey;
+
+static void survey_deinit(Survey *v)
+{
+        separate_plan_deinit(&v->plan);
+        separate_volumes_deinit(&v->content);
+        inventory_deinit(&v->here);
+        inventory_deinit(&v->moves.guests);
+        config_freep(&v->preview);
+}
+
+static bool is_snippet(enum need_role role)
+{
+        return role == NEED_HOOK || role == NEED_SNIPPET;
+}
+
+/* The guest's first need that makes the volume its own, or NULL. */
+static const Need *find_own(const Guest *g, const char *volid)
+{
+        GUEST_EACH_NEED (n, g)
+                if (n->volid && need_is_own(n) && volid_is_same(n->volid, volid))
+                        return n;
+        return NULL;
+}
+
+bool survey_guest_has(const Guest *g, const char *volid)
+{
+        GUEST_EACH_NEED (n, g)
+                if (is_snippet(n->role) && str_eq(n->volid, volid))
+                        return true;
+        return find_own(g, volid);
+}
+
+static const Guest *find_user(const Survey *v, const SeparateVolume *volume)
+{
+        INVENTORY_EACH (g, &v->here)
+                if (survey_guest_has(g, volume->volid))
+                        return g;
+        return NULL;
+}
+
+static const SeparateVolume *find_volume(const SeparateVolumes *rows, const char *volid)
+{
+        VEC_EACH (row, rows)
+                if (volid_is_same(row->volid, volid))
+                        return row;
+        return NULL;
+}
+
+/* --- the volumes of one storage */
+
+/* The id of a linked clone is that of its base, a slash, and its own name. */
+static bool is_clone_of(const SeparateVolume *clone, const SeparateVolume *base)
+{
+        const char *rest = str_skip(clone->volid, base->volid);
+
+        return rest && *rest == '/';
+}
+
+static bool is_disk(const SeparateVolume *volume)
+{
+        return str_eq(volume->content, "images") || str_eq(volume->content, "rootdir");
+}
+
+static bool is_related(const Survey *v, const SeparateVolume *volume)
+{
+        INVENTORY_EACH (g, &v->here)
+                if (g->vmid > 0 && g->vmid == volume->vmid)
+                        return true;
+        if (strstr(volume->volid, "base"))
+                VEC_EACH (other, &v->content)
+                        if (is_clone_of(other, volume) && find_user(v, other))
+                                return true;
+        return false;
+}
+
+/* A guest with only a clone of it does not count. */
+static bool stays_with(const Survey *v, const Guest *g, const char *volid)
+{
+        const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, volid);
+
+        return n && n->role != NEED_BACKING;
+}
+
+/* Its base, and the guests of other nodes that use it or a clone of it. */
+static int add_relatives(Survey *v, SeparateVolume *row)
+{
+        row->shared_with = json_object_new_array();
+        if (!row->shared_with)
+                return -ENOMEM;
+        VEC_EACH (other, &v->content) {
+                if (is_clone_of(other, row) && !find_user(v, other) &&
+                    json_push(row->shared_with, json_object_new_uint64(other->vmid)) < 0)
+                        return -ENOMEM;
+                if (!is_clone_of(row, other))
+                        continue;
+                if (str_set(&row->base, other->volid) < 0)
+                        return -ENOMEM;
+                if (row->action == ACTION_MOVE && (row->is_live || !find_user(v, other)))
+                        finding_add(&v->plan, FINDING_FULL_CLONE,
+                                    "linked clone '%s' takes a copy of its base's data along", row->volid);
+        }
+        INVENTORY_EACH (g, &v->moves.guests)
+                if (g->vmid > 0 && stays_with(v, g, row->volid) &&
+                    json_push(row->shared_with, json_object_new_uint64(g->vmid)) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static void add_obstacle(Survey *v, const char *volid, const MovePlan *move)
+{
+        SeparatePlan *plan = &v->plan;
+
+        INVENTORY_EACH (g, &v->moves.guests)
+                if (!move->is_possible && stays_with(v, g, volid)) {
+                        finding_add(plan, FINDING_VOLUME_SHARED, "volume '%s' is also used by guest %s on node '%s'",
+                                    volid, g->id, g->node);
+                        return;
+                }
+        if (move->obstacle == OBSTACLE_SNAPSHOTS) {
+                finding_add(plan, FINDING_SNAPSHOTS, "volume '%s': %s", volid, move->reason);
+        } else if (move->obstacle == OBSTACLE_CONTENT) {
+                finding_add(plan, FINDING_TARGET_CONTENT, "volume '%s': %s", volid, move->reason);
+        } else if (!move->is_possible) {
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "volume '%s': %s", volid, move->reason);
+                finding_set_remedy(plan, move->remedy);
+        }
+}
+
+/* What the move itself would refuse, and the room that it would take. */
+static int check_move(Job *j, Survey *v, SeparateVolume *row, struct storaged_error *err)
+{
+        const StorageConfig *target = v->target;
+        AUTO(source_deinit) Source source = { 0 };
+        AUTO(plan_deinit) MovePlan move = { 0 };
+        int r = source_read(j, &v->moves.guests, row->volid, &source, err);
+
+        if (r >= 0 && row->base && !source.base && find_user(v, find_volume(&v->content, row->base)) &&
+            str_printf(&source.base, "%s%s", target->id, strchr(row->base, ':')) < 0)
+                return error_oom(err);
+        if (r < 0 || plan_preview(j, &source, target, &move, err) < 0)
+                finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
+        else
+                add_obstacle(v, row->volid, &move);
+        row->snapshots = source.snapshots.n;
+        v->plan.needed += MAX(move.needed, 1);
+        return job_check_stop(j, err);
+}
+
+/* Returns whether a running guest has it open. */
+static bool check_users(Survey *v, const SeparateVolume *volume)
+{
+        bool is_live = false;
+
+        INVENTORY_EACH (g, &v->here) {
+                const Need *drive = g->is_running ? guest_find_drive(g, volume->volid) : NULL;
+
+                if (!drive)
+                        continue;
+                is_live = true;
+                if (!is_disk(volume))
+                        finding_add(&v->plan, FINDING_MEDIA, "running guest %s has '%s' in its drive", g->id,
+                                    volume->volid);
+        }
+        return is_live;
+}
+
+/* g NULL: no guest of the node has it. */
+static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
+{
+        AUTO(separate_volume_deinit)
+        SeparateVolume row = { .size = listed->size };
+
+        if (v->target && job_move_survey(j, v->storage, &v->moves, err) < 0) {
+                finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
+                v->target = NULL;
+        }
+        if (str_set(&row.volid, listed->volid) < 0 || str_set(&row.content, listed->content) < 0 ||
+            str_set(&row.format, listed->format) < 0)
+                return error_oom(err);
+        row.vmid = g && g->vmid > 0 ? g->vmid : listed->vmid;
+        row.has_vmid = listed->has_vmid || row.vmid > 0;
+        row.action = !g ? ACTION_STAY : is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
+        row.is_live = check_users(v, &row);
+        if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
+                return error_oom(err);
+        v->plan.has_domains |= g && is_disk(listed) && g->owner == GUEST_LIBVIRT;
+        v->plan.bytes += g ? row.size : 0;
+        v->plan.needed += row.action == ACTION_COPY ? row.size : 0;
+        row = (SeparateVolume) { 0 };
+        return g && is_disk(listed) && v->target ? check_move(j, v, &v->plan.volumes.items[v->plan.volumes.n - 1], err)
+                                                 : 0;
+}
+
+static void check_references(Survey *v)
+{
+        INVENTORY_EACH (g, &v->here)
+                GUEST_EACH_NEED (n, g)
+                        if (volid_is_on(n->volid, v->storage) && find_own(g, n->volid) == n &&
+                            !volid_is_overlay(n->volid) && !find_volume(&v->content, n->volid))
+                                finding_add(&v->plan, FINDING_VOLUME_MISSING,
+                                            "guest %s refers to '%s', which node '%s' can't find", g->id, n->volid,
+                                            v->core->node);
+}
+
+static int check_lease(void *survey, const char *node, const char *volid)
+{
+        Survey *v = survey;
+        const SeparateVolume *row = find_volume(&v->plan.volumes, volid);
+
+        if (str_eq(node, v->core->node) && !(row && row->action == ACTION_MOVE))
+                finding_add(&v->plan, FINDING_VOLUME_HELD,
+                            "volume '%s' is active on node '%s', but is not a disk of its guests", volid,
+                            v->core->node);
+        return 0;
+}
+
+/* The records are read directly, because this must also work after the node has left the storage. */
+static int check_leases(Core *c, void *survey, struct storaged_error *err)
+{
+        return held_each_on(&c->paths, ((Survey *) survey)->storage, false, check_lease, survey, err);
+}
+
+static int list_content(Job *j, Survey *v, struct storaged_error *err)
+{
+        AUTO_JSON *rows = NULL;
+        int r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = v->storage }, &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
+                r = VEC_PUSH(&v->content, (SeparateVolume) { 0 }) < 0
+                            ? error_oom(err)
+                            : json_struct_read(listed_volume_fields, json_get_row(rows, i), &v->content.items[i], err);
+        return r;
+}
+
+static int add_storage(Job *j, Survey *v, struct storaged_error *err)
+{
+        const StorageConfig *s = config_find(v->core->config, v->storage);
+        size_t n_left = 0;
+        int r = 0;
+
+        separate_volumes_deinit(&v->content);
+        inventory_deinit(&v->moves.guests);
+        v->moves = (MoveSurvey) { 0 };
+        if (s && storage_config_is_usable_on(s, v->core->node) && list_content(j, v, err) < 0) {
+                finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
+                return job_check_stop(j, err);
+        }
+        check_references(v);
+        for (size_t i = 0; r >= 0 && i < v->content.n; i++) {
+                const SeparateVolume *volume = &v->content.items[i];
+                const Guest *g = find_user(v, volume);
+
+                if (!g && !is_related(v, volume))
+                        continue;
+                n_left += !g;
+                r = add_volume(j, v, volume, g, err);
+        }
+        if (n_left > 0)
+                finding_add(&v->plan, FINDING_LEFT_BEHIND,
+                            "backups, bases and unused disks that stay on storage '%s': %zu", v->storage, n_left);
+        return r < 0 ? r : job_aside(j, check_leases, v, err);
+}
+
+/* --- the node */
+
+static int check_tickets(Core *c, void *plan, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
+        int r = ticket_list(&c->paths, &volumes);
+
+        if (r < 0)
+                return error_set(err, r, "can't list the migrations: %s", fs_strerror(r));
+        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
+                AUTO(freep) char *path = NULL;
+                Ticket t = TICKET_INIT;
+
+                r = ticket_path(&c->paths, volumes.items[i], &path) < 0 ? error_oom(err)
+                                                                        : ticket_load(path, volumes.items[i], &t, err);
+                if (str_eq(t.source, c->node) || str_eq(t.target, c->node))
+                        finding_add(plan, FINDING_MIGRATION, "volume '%s' is migrating from node '%s' to '%s'",
+                                    t.volume, t.source, t.target);
+        }
+        return r;
+}
+
+static int add_guest(SeparatePlan *plan, const Guest *g)
+{
+        SeparateGuest *row;
+
+        if (VEC_PUSH(&plan->guests, ((SeparateGuest) { .vmid = g->vmid, .is_running = g->is_running })) < 0)
+                return -ENOMEM;
+        row = &plan->guests.items[plan->guests.n - 1];
+        if (str_set(&row->id, g->id) < 0 || str_set(&row->name, g->name) < 0 ||
+            str_set(&row->type, g->is_container ? "lxc" : "qemu") < 0)
+                return -ENOMEM;
+        if (g->lock)
+                finding_add(plan, FINDING_GUEST_LOCKED, "guest %s is locked (%s)", g->id, g->lock);
+        if (g->problem)
+                finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->problem);
+        GUEST_EACH_NEED (n, g)
+                if (need_is_drive(n) && !n->volid && n->path && !n->is_readonly)
+                        finding_add(plan, FINDING_FOREIGN_DISK,
+                                    "guest %s uses %s, which is not on a storage and is not moved", g->id, n->path);
+        return 0;
+}
+
+/* They would stay part of the old cluster's Ceph, and blocklisting the node would hit them. */
+static int check_ceph_daemons(Job *j, Survey *v, const SeparateStorages *storages, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList daemons = STRLIST_INIT;
+
+        VEC_EACH (s, storages)
+                if (job_ceph_daemons_ask(j, s->id, &daemons, err) < 0)
+                        finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", s->id, err->text);
+        if (daemons.n == 0 && ceph_daemons_find_installed(v->core->paths.root, &daemons) < 0)
+                return error_oom(err);
+        VEC_EACH (name, &daemons)
+                finding_add(&v->plan, FINDING_CEPH_DAEMON, "node '%s' has the Ceph daemon %s", v->core->node, *name);
+        return job_check_stop(j, err);
+}
+
+static int add_node(Survey *v)
+{
+        INVENTORY_EACH (g, &v->here) {
+                const StorageConfig *s = config_find(v->core->config, g->state_storage ?: "");
+
+                if (add_guest(&v->plan, g) < 0)
+                        return -ENOMEM;
+                if (s && side_is_cluster(s, v->core->node)) {
+                        finding_add(&v->plan, FINDING_GUEST_FILE, "guest %s saves its memory on storage '%s'", g->id,
+                                    s->id);
+                        finding_set_remedy(&v->plan, "remove vmstatestorage from its configuration");
+                }
+        }
+        return str_set(&v->plan.node, v->core->node);
+}
+
+/* The trial of the target reports a type that this node lacks. */
+static int read_target(Survey *v, json_object *args, struct storaged_error *err)
+{
+        const char *text = json_get_string(args, "definition") ?: "";
+
+        if (config_parse(v->core->schema, text, strlen(text), &v->preview) < 0)
+                return error_oom(err);
+        v->target = config_find(v->preview, json_get_string(args, "storage") ?: "");
+        v->target = side_is_provable(v->target) ? v->target : NULL;
+        return 0;
+}
+
+int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(survey_deinit) Survey v = { .core = job_get_core(j) };
+        AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };
+        int r = side_collect(j, side_is_cluster, v.core->node, &storages, err) ?: read_target(&v, args, err);
+
+        if (r >= 0)
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
+        if (r >= 0 && add_node(&v) < 0)
+                r = error_oom(err);
+        if (r >= 0)
+                r = check_ceph_daemons(j, &v, &storages, err);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+                v.storage = storages.items[i].id;
+                r = add_storage(j, &v, err);
+        }
+        if (r < 0)
+                return r;
+        if (v.target && v.plan.has_domains && job_ceph_login_check(j, v.target->id, err) < 0)
+                finding_add(&v.plan, FINDING_TARGET_UNREACHABLE, "%s", err->text);
+        if (!json_get(args, "storage"))
+                r = volumes_check_copies(j, &v.here, &v.plan, err);
+        if (r >= 0)
+                r = reach_check(j, &v.here, &v.plan, err) ?: job_aside(j, check_tickets, &v.plan, err);
+        if (r >= 0 && (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan))))
+                return error_oom(err);
+        return r;
+}

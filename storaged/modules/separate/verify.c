@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Proves by trying that each storage belongs to one side only. Its owners must reach it, and the other side must be
+ * refused: without the first, a dead server would pass. A timeout is not a refusal.
+ */
+#include "base/clock.h"
+#include "core/config/config-file.h"
+#include "core/nodes/stream.h"
+#include "core/storage/storage.h"
+#include "modules/fencing/cutoff.h"
+#include "modules/fencing/rules.h"
+#include "modules/separate/parts.h"
+
+#define PROBE_TIMEOUT_USEC (60 * USEC_PER_SEC)
+#define ONLY_ROOT "only root was refused, and QEMU's user may still write"
+
+typedef struct Trial {
+        Separation *s;
+        SeparateStorage *storage;
+        const struct storaged_traits *traits;
+        bool is_own; /* it belongs to the node that leaves */
+        char mark[STREAM_TOKEN_SIZE];
+        SeparateProbe written; /* the probe that has left the mark */
+} Trial;
+
+static void trial_deinit(Trial *t)
+{
+        separate_probe_deinit(&t->written);
+}
+
+static const char *remedy_of(const Trial *t, bool is_owner)
+{
+        if (is_owner)
+                return "restore that node's access to the storage, or disable it with pvesm set --disable 1 if nobody "
+                       "uses it";
+        return t->traits->revoke_remedy
+                       ?: "unmount it on that node, for good, and revoke the node's access on the server";
+}
+
+/* remedy NULL: the usual one. */
+static int note(const Trial *t, const char *node, const char *tried, const char *result, bool is_ok, const char *remedy,
+                struct storaged_error *err)
+{
+        bool is_leaving = str_eq(node, t->s->node);
+        SeparateProof p = { .side = is_leaving ? SIDE_NODE : SIDE_CLUSTER,
+                            .is_owner = is_leaving == t->is_own,
+                            .is_ok = is_ok };
+
+        remedy = remedy ?: remedy_of(t, p.is_owner);
+        if (str_set(&p.storage, t->storage->id) >= 0 && str_set(&p.node, node) >= 0 && str_set(&p.tried, tried) >= 0 &&
+            str_set(&p.result, result ?: "") >= 0 && str_set(&p.remedy, is_ok ? NULL : remedy) >= 0 &&
+            VEC_PUSH(&t->s->proof, p) >= 0)
+                return 0;
+        separate_proof_deinit(&p);
+        return error_oom(err);
+}
+
+static int note_doubt(const Trial *t, const char *node, const char *tried, const char *reason,
+                      struct storaged_error *err)
+{
+        return note(t, node, tried, reason, false, "this proves nothing: make the storage answer that node", err);
+}
+
+/* The owners of a library of ISO images may be unable to write, too. A read then shows that the server works. */
+static bool is_read_enough(const Job *j, const Trial *t)
+{
+        const StorageConfig *s = config_find(job_get_core(j)->config, t->storage->id);
+
+        return s && !str_eq(t->storage->id, t->s->target.storage) &&
+               fencing_may_be_read_only(s->contents, storage_config_get(s, "options"));
+}
+
+static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)
+{
+        CutoffProof proof = { 0 };
+        int r = job_cutoff_try(j, node, t->storage->id, &proof, err);
+
+        if (r < 0)
+                return r == -ECANCELED ? r : note_doubt(t, node, "write", err->text, err);
+        if (is_owner && proof.can_read && is_read_enough(j, t))
+                return note(t, node, "read", "the storage is read-only", true, NULL, err);
+        if (!is_owner && proof.can_read && !proof.is_read_only) /* as with root_squash */
+                return note(t, node, proof.method, ONLY_ROOT, false, NULL, err);
+        return note(t, node, proof.method, proof.text, is_owner == (r == CUTOFF_E_WRITTEN), NULL, err);
+}
+
+static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)
+{
+        const char *tried = t->written.mark == PROBE_MARK_WRITTEN ? "read a test file" : "read its identity";
+        AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
+        int r = probe_storage(j, node, t->storage->id, "look", t->mark, &seen, err);
+        bool is_same = probe_is_same(&t->written, &seen);
+
+        if (r < 0)
+                return r;
+        if (!probe_is_conclusive(&seen))
+                return note_doubt(t, node, tried, seen.reason, err);
+        if (!is_owner && probe_is_squashed(&seen, t->traits))
+                return note(t, node, tried, ONLY_ROOT, false, NULL, err);
+        return note(t, node, tried,
+                    is_same          ? "found"
+                    : seen.code != 0 ? seen.reason
+                                     : "not found",
+                    is_owner == is_same, NULL, err);
+}
+
+/* That the node has removed a LUN proves nothing, because a reboot brings it back. So we bring it back for the trial.
+ */
+static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
+        int r = luns_rescan(j, node, t->storage, err);
+
+        if (r <= 0 || t->is_own)
+                return r < 0 ? r
+                             : note(t, node, "scan the SAN", r > 0 ? "the LUN is mapped" : PROOF_UNMAPPED, r == 0, NULL,
+                                    err);
+        r = luns_restore(j, node, t->storage, err);
+        if (r >= 0)
+                r = probe_storage(j, node, t->storage->id, "look", NULL, &seen, err);
+        if (r >= 0 && seen.reason) /* a trial write would count that as a refusal */
+                r = note(t, node, "read the mapped LUN", seen.reason, false, NULL, err);
+        else if (r >= 0)
+                r = try_write(j, t, node, false, err);
+        if (r >= 0)
+                return luns_release(j, node, t->storage, err);
+        (void) luns_release(j, node, t->storage, &why);
+        return r;
+}
+
+static bool has_trial_write(const Trial *t)
+{
+        return (t->traits->flags & STORAGED_TRAIT_TRIAL_WRITE) || (!t->is_own && t->storage->wwids.n > 0);
+}
+
+static int try_node(Job *j, const Trial *t, const char *node, struct storaged_error *err)
+{
+        bool is_owner = str_eq(node, t->s->node) == t->is_own;
+
+        if (!is_owner && t->storage->wwids.n > 0)
+                return try_luns(j, t, node, err);
+        return (has_trial_write(t) ? try_write : try_mark)(j, t, node, is_owner, err);
+}
+
+/* Another definition may lead to the same data by another name of the server, or by a link. */
+static int try_definitions(Job *j, const Trial *t, const char *node, struct storaged_error *err)
+{
+        AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
+        const Core *c = job_get_core(j);
+        int r = side_collect(j, NULL, node, &rows, err);
+
+        for (size_t i = 0; r >= 0 && i < rows.n; i++) {
+                const StorageConfig *own = config_find(c->config, t->storage->id),
+                                    *other = config_find(c->config, rows.items[i].id);
+                char tried[STORAGED_ERROR_TEXT];
+                AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
+
+                if (own == other || !side_is_provable(own) || !side_is_provable(other) || !side_lists(other, node) ||
+                    own->type->naming != other->type->naming)
+                        continue;
+                (void) snprintf(tried, sizeof(tried), "reach it as storage '%s'", other->id);
+                r = probe_storage(j, node, rows.items[i].id, "look", t->mark, &seen, err);
+                if (r >= 0 && probe_is_same(&t->written, &seen))
+                        r = note(t, node, tried, "found", false,
+                                 "remove that definition, or abort and use another storage", err);
+        }
+        return r;
+}
+
+/* `nodes`: those that stay, then the one that leaves. */
+static int try_nodes(Job *j, Trial *t, const StrList *nodes, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const char *owner = t->is_own ? t->s->node : nodes->items[0];
+        bool is_target = str_eq(t->storage->id, t->s->target.storage);
+        AUTO(separate_probe_deinit) SeparateProbe removed = { 0 };
+        int r = is_target || !has_trial_write(t)
+                        ? probe_storage(j, owner, t->storage->id, "write", t->mark, &t->written, err)
+                        : 0;
+
+        if (t->written.reason)
+                return note(t, owner, "write", t->written.reason, false, NULL, err);
+        for (size_t i = 0; r >= 0 && i < nodes->n; i++) {
+                r = try_node(j, t, nodes->items[i], err);
+                if (r >= 0 && is_target)
+                        r = try_definitions(j, t, nodes->items[i], err);
+        }
+        if (r == -ECANCELED)
+                job_undo(j);
+        if (t->written.mark == PROBE_MARK_WRITTEN &&
+            probe_storage(j, owner, t->storage->id, "remove", t->mark, &removed, &why) < 0)
+                job_log(j, "%s", why.text);
+        return r;
+}
+
+static int try_storage(Job *j, Separation *s, SeparateStorage *row, bool with_shared, struct storaged_error *err)
+{
+        const StorageConfig *storage = config_find(job_get_core(j)->config, row->id);
+        AUTO(trial_deinit) Trial t = { .s = s, .storage = row, .traits = storage_get_traits(storage) };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        int r;
+
+        if (!storage)
+                return 0;
+        t.is_own = !side_is_cluster(storage, s->node);
+        if (!str_eq(row->id, s->target.storage) && (!with_shared || (t.is_own && !side_is_node(storage, s->node))))
+                return 0;
+        if (!t.is_own && side_lists(storage, s->node)) {
+                separation_repeat_step(s, STEP_UNUSED);
+                return note(&t, s->node, "read storage.cfg", "the storage is defined for this node", false,
+                            "run pvesm separate detach again", err);
+        }
+        if (!side_is_provable(storage)) {
+                separation_log(j, s, "  %s: not tried, because it is disabled or has no plugin", row->id);
+                return 0;
+        }
+        stream_make_token(t.mark);
+        r = side_get_others(job_get_core(j), t.is_own ? NULL : storage, s->node, &nodes, err);
+        if (r < 0 || nodes.n == 0)
+                return r;
+        r = strlist_adds(&nodes, s->node) < 0 ? error_oom(err) : luns_note(j, s->node, t.is_own, row, err);
+        return r < 0 ? r : try_nodes(j, &t, &nodes, err);
+}
+
+static int verify(Job *j, Separation *s, bool with_shared, struct storaged_error *err)
+{
+        AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };
+        const SeparateProof *failed;
+        int r = side_collect(j, NULL, s->node, &storages, err);
+
+        if (r < 0)
+                return r;
+        if (!side_is_provable(config_find(job_get_core(j)->config, s->target.storage)))
+                return error_set(err, -ENOENT, "storage '%s' was removed or disabled: restore it, or abort",
+                                 s->target.storage);
+        VEC_EACH (p, &s->proof)
+                separate_proof_deinit(p);
+        VEC_DEINIT(&s->proof);
+        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+                r = try_storage(j, s, &storages.items[i], with_shared, err);
+        if (r < 0)
+                return r;
+        failed = separation_find_failed_proof(s);
+        if (!failed)
+                return 0;
+        return error_set(err, -EBUSY, "storage '%s' failed the check on node '%s' (%s: %.300s): %s", failed->storage,
+                         failed->node, failed->tried, failed->result, failed->remedy);
+}
+
+int verify_own(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        int r = verify(j, s, false, err);
+
+        if (r < 0)
+                return r;
+        s->notes.is_exclusive = true;
+        return separation_found(s, "no other node and no other definition reaches storage '%s'", s->target.storage);
+}
+
+int verify_all(Job *j, void *s, struct storaged_error *err)
+{
+        int r = volumes_check_moved(j, s, err);
+
+        if (r >= 0)
+                r = verify(j, s, true, err);
+        return r < 0 ? r : separation_found(s, "neither side can write to the other's enabled storages");
+}
+
+/* --- which data a node reaches under the definition of a storage, even one that is not meant for it */
+
+/* A failure is an answer: as an error, its errno would not reach the asking node. */
+int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *err)
+{
+        const char *id = json_get_string(given, "storage") ?: "";
+        Core *c = job_get_core(j);
+        AUTO_JSON *args = NULL;
+        const StorageConfig *s;
+        int r = job_read_config(j, err);
+
+        if (r < 0)
+                return r;
+        s = config_find(c->config, id);
+        if (!side_is_provable(s))
+                return error_set(err, -EINVAL, "node '%s' can't try storage '%s': it is missing, disabled or invalid",
+                                 c->node, id);
+        args = storage_start_args(c, s);
+        if (json_copy_members(args, given, (const char *const[]) { "mark", "name", NULL }) < 0)
+                return error_oom(err);
+        r = job_worker(j, s->type, NULL,
+                       &(StorageCall) { .op = "try", .args = args, .fd = -1, .timeout_usec = PROBE_TIMEOUT_USEC }, ret,
+                       err);
+        if (r >= 0 || r == -ECANCELED)
+                return r;
+        json_object_put(*ret);
+        *ret = json_struct_new(separate_probe_fields, &(SeparateProbe) { .code = -r, .reason = err->text });
+        return *ret ? 0 : error_oom(err);
+}
+
+int probe_storage(Job *j, const char *node, const char *storage, const char *mark, const char *name, SeparateProbe *ret,
+                  struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object(), *answer = NULL;
+        char token[STREAM_TOKEN_SIZE];
+        int r;
+
+        stream_make_token(token);
+        if (json_add_string(args, "storage", storage) < 0 || json_add_string(args, "mark", mark) < 0 ||
+            json_add_string(args, "name", name ? name : token) < 0)
+                return error_oom(err);
+        r = ask_work(j, node, WORK_PROBE, args, &answer, err);
+        return r < 0 ? r : json_struct_read(separate_probe_fields, answer, ret, err);
+}

@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Moves the volumes to the dedicated storage, or back. Each move is a task of the node with a journal of its own
+ * (move/move.h), so after a crash we only have to ask the node how it has ended.
+ *
+ * The old volume is outdated from the first write on, so moving back copies the data again.
+ */
+#include <assert.h>
+#include <inttypes.h>
+
+#include "base/fault.h"
+#include "core/job/task.h"
+#include "core/storage/storage.h"
+#include "core/volume/volume.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/switch.h"
+#include "modules/move/plan.h"
+#include "modules/separate/parts.h"
+#include "wire/json-build.h"
+#include "wire/volname.h"
+
+typedef int (*volume_fn)(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err);
+enum order { BASES_FIRST, CLONES_FIRST };
+
+static int each_volume(Job *j, Separation *s, enum order order, volume_fn fn, struct storaged_error *err)
+{
+        int r = 0;
+
+        for (int round = 0; round < 2; round++)
+                VEC_EACH (v, &s->volumes)
+                        if (r >= 0 && v->action != ACTION_STAY && (v->base != NULL) == (round != (int) order))
+                                r = fn(j, s, v, err);
+        return r;
+}
+
+static void get_storage(const char *volid, char ret[static STORAGE_ID_MAX])
+{
+        (void) snprintf(ret, STORAGE_ID_MAX, "%.*s", (int) strcspn(volid, ":"), volid);
+}
+
+static int ask_volume(Job *j, const Separation *s, const char *method, const char *volid, json_object **ret,
+                      struct storaged_error *err)
+{
+        char id[STORAGE_ID_MAX];
+
+        get_storage(volid, id);
+        return job_node_call(j, &(NodeCall) { s->node, method, { "storage", id, "content", volid } }, ret, err);
+}
+
+static int ask_pair(Job *j, const char *node, enum separate_work work, const char *from, const char *to,
+                    struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+
+        return json_add_string(args, "from", from) < 0 || json_add_string(args, "to", to) < 0
+                       ? error_oom(err)
+                       : ask_work(j, node, work, args, NULL, err);
+}
+
+static int follow(Job *j, const Separation *s, const char *upid, const TaskShare *share, json_object **ret,
+                  struct storaged_error *err)
+{
+        AUTO(task_status_deinit) TaskStatus status = { 0 };
+        int r = job_task_follow(j, &(NodeTask) { s->node, upid }, &(TaskFollow) { share, .copies_log = true }, &status,
+                                err);
+
+        if (r >= 0 && ret)
+                *ret = TAKE(status.result);
+        return r;
+}
+
+/* Starts a task on the node that moves or copies `volid`, and waits for it. */
+static int transfer(Job *j, const Separation *s, const SeparateVolume *v, const char *volid,
+                    const struct storaged_pair params[static 2], json_object **ret, struct storaged_error *err)
+{
+        const TaskShare share = { separation_count_done(s, v), v->size, separation_count_bytes(s) };
+        char id[STORAGE_ID_MAX], limit[24];
+        const NodeCall call = {
+                s->node,
+                "POST",
+                { "storage", id, "content", volid, v->action == ACTION_MOVE ? "move" : NULL },
+                .form = { params[0],
+                          params[1],
+                          { "bwlimit", s->request->has_bwlimit || s->has_bwlimit ? limit : NULL } },
+        };
+        AUTO(freep) char *upid = NULL;
+        int r;
+
+        get_storage(volid, id);
+        (void) snprintf(limit, sizeof(limit), "%" PRIu64, s->request->has_bwlimit ? s->request->bwlimit : s->bwlimit);
+        job_log(j, "  %s", volid);
+        task_set_phase(job_get_task(j), "copying"); /* until its task names another one */
+        r = job_task_start(j, &call, &upid, err);
+        (void) fault_point("separate.volume.begun");
+        if (r >= 0)
+                r = follow(j, s, upid, &share, ret, err);
+        (void) fault_point("separate.volume.moved");
+        return r;
+}
+
+/* --- disks */
+
+/* To the dedicated storage; back from there if it has moved. */
+static int move_disk(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        bool is_back = v->target, has_format = str_eq(v->format, "raw") || str_eq(v->format, "qcow2");
+        char home[STORAGE_ID_MAX];
+        const struct storaged_pair params[] = { { "target-storage", is_back ? home : s->target.storage },
+                                                { "format", is_back && has_format ? v->format : NULL } };
+        AUTO_JSON *result = NULL;
+        const char *to;
+        int r;
+
+        assert(v->action == ACTION_MOVE && is_back == (s->phase == SEPARATE_ABORT));
+        get_storage(v->volid, home);
+        r = transfer(j, s, v, v->target ?: v->volid, params, &result, err);
+        if (r < 0)
+                return r;
+        to = json_get_string(json_get_row(result, 0), "to");
+        if (!to)
+                return error_set(err, -EPROTO, "node '%s' did not say where volume '%s' has moved", s->node, v->volid);
+        return str_set(is_back ? &v->returned : &v->target, to) < 0 ? error_oom(err) : separation_save(j, s, err);
+}
+
+/* Notes the moves that have ended without us. *ret_busy: a volume whose move has not ended. */
+static int note_moves(Separation *s, json_object *moves, const char **ret_busy)
+{
+        VEC_EACH (v, &s->volumes) {
+                json_object *move = json_find_row(moves, "volume", v->target ?: v->volid);
+                const char *to = json_get_string(move, "to");
+
+                if (!move || v->action != ACTION_MOVE || !str_eq(json_get_string(move, "node"), s->node))
+                        continue;
+                if (!str_eq(json_get_string(move, "state"), "moved"))
+                        *ret_busy = json_get_string(move, "from") ?: "";
+                else if (to && str_set(v->target ? &v->returned : &v->target, to) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* A move continues when the node that began it crashes. Its task exists before its journal does. */
+static int settle(Job *j, Separation *s, struct storaged_error *err)
+{
+        const NodeCall list_tasks = {
+                s->node, "GET", { "tasks" }, .query = { { "source", "active" }, { "limit", "0" } }, .row_key = "type"
+        };
+        const NodeCall list_moves = { s->node, "GET", { "moves" }, .row_key = "volume" };
+
+        for (unsigned n = 0;; n++) {
+                AUTO_JSON *moves = NULL, *tasks = NULL;
+                const char *busy = NULL;
+                int r = job_node_call(j, &list_tasks, &tasks, err);
+
+                if (r >= 0)
+                        r = job_node_call(j, &list_moves, &moves, err);
+                JSON_EACH (task, tasks)
+                        if (str_eq(json_get_string(task, "type"), "imgmove") ||
+                            str_eq(json_get_string(task, "type"), "imgcopy"))
+                                busy = json_get_string(task, "id") ?: "";
+                if (r >= 0 && note_moves(s, moves, &busy) < 0)
+                        r = error_oom(err);
+                if (r < 0 || !busy)
+                        return r < 0 ? r : separation_save(j, s, err);
+                if (n == 0)
+                        job_log(j, "  waiting for the move of %s on node %s; see pvesm move list there", busy, s->node);
+                r = job_sleep(j, 300 * USEC_PER_MSEC, err);
+                if (r < 0)
+                        return r;
+        }
+}
+
+/* --- ISO images and snippets are copied, because other guests may need them */
+
+int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_error *err)
+{
+        char id[STORAGE_ID_MAX];
+        VolumeCall call = { .op = VOLUME_PATH, .storage = id };
+        AUTO_JSON *answer = NULL;
+        int r = volid_split(volid, id, &call.volname, err);
+
+        if (r >= 0)
+                r = job_volume(j, &call, &answer, err);
+        return r >= 0 && str_set(ret, json_get_string(answer, "path") ?: "") < 0 ? error_oom(err) : r;
+}
+
+/* A copy is a new file, and a hook script must stay executable. */
+int attributes_work(Job *j, void *given, json_object **ret, struct storaged_error *err)
+{
+        const char *original = json_get_string(given, "from") ?: "", *copy = json_get_string(given, "to") ?: "";
+        AUTO(freep) char *from = NULL, *to = NULL;
+        AUTO_JSON *args = json_object_new_object();
+        char id[STORAGE_ID_MAX];
+        const StorageConfig *s;
+        const char *volname;
+        int r = volid_split(copy, id, &volname, err);
+
+        (void) ret;
+        if (r >= 0)
+                r = volumes_find_path(j, original, &from, err);
+        if (r >= 0)
+                r = volumes_find_path(j, copy, &to, err);
+        s = r < 0 ? NULL : core_find_usable(job_get_core(j), id, err);
+        if (!s)
+                return err->code;
+        if (json_add_string(args, "volume", volname) < 0 || json_add_string(args, "from", from) < 0 ||
+            json_add_string(args, "to", to) < 0)
+                return error_oom(err);
+        return job_worker(j, s->type, s,
+                          &(StorageCall) { .op = "copy_attributes",
+                                           .args = args,
+                                           .fd = -1,
+                                           .needs_activation = true,
+                                           .timeout_usec = 60 * USEC_PER_SEC },
+                          NULL, err);
+}
+
+int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        GuestSwitch pair = { .from = json_get_string(args, "from") ?: "",
+                             .to = json_get_string(args, "to") ?: "",
+                             .format = "raw",
+                             .with_snapshots = true };
+        AUTO(inventory_deinit) Inventory here = { 0 };
+        AUTO(freep) char *path = NULL;
+        int r = volumes_find_path(j, pair.to, &path, err);
+
+        (void) ret;
+        if (r >= 0)
+                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL }, &here, err);
+        pair.to_path = path;
+        for (size_t i = 0; r >= 0 && i < here.guests.n; i++) {
+                const Guest *g = &here.guests.items[i];
+
+                if (g->is_running && guest_find_drive(g, pair.from))
+                        return error_set(err, -EBUSY, "running guest %s has '%s' in its drive: eject the image", g->id,
+                                         pair.from);
+                if (survey_guest_has(g, pair.from))
+                        r = job_guest_switch(j, g, &pair, 1, err);
+        }
+        return r;
+}
+
+/* The target is noted before the copy begins, which tells our copy from a file that was there before. */
+static int copy_media(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        AUTO(freep) char *target = NULL;
+        int r = str_printf(&target, "%s%s", s->target.storage, v->volid + strcspn(v->volid, ":"));
+
+        r = r < 0 ? error_oom(err) : ask_volume(j, s, "GET", target, NULL, err);
+        if (r >= 0 && !v->target)
+                return error_set(err, -EEXIST, "'%s' exists already: let the guests use it instead of '%s'", target,
+                                 v->volid);
+        if (r == -ENOENT) {
+                r = str_set(&v->target, target) < 0 ? error_oom(err) : separation_save(j, s, err);
+                if (r >= 0)
+                        r = transfer(j, s, v, v->volid, (struct storaged_pair[2]) { { "target", target } }, NULL, err);
+        }
+        if (r >= 0 && str_eq(v->content, "snippets"))
+                r = ask_pair(j, s->node, WORK_ATTRIBUTES, v->volid, target, err);
+        return r < 0 ? r : ask_pair(j, s->node, WORK_MEDIA, v->volid, target, err);
+}
+
+static int return_media(Job *j, const Separation *s, const SeparateVolume *v, struct storaged_error *err)
+{
+        AUTO_JSON *upid = NULL;
+        int r;
+
+        assert(v->action == ACTION_COPY && v->target); /* only our own copy is deleted */
+        r = ask_pair(j, s->node, WORK_MEDIA, v->target, v->volid, err);
+        if (r >= 0)
+                r = ask_volume(j, s, "DELETE", v->target, &upid, err);
+        return r < 0 || !upid ? r : follow(j, s, json_object_get_string(upid), &(TaskShare) { 0 }, NULL, err);
+}
+
+/* --- weeks may lie between a move and the deletion of its old volume */
+
+static int open_copy(Job *j, const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+{
+        AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
+        char id[STORAGE_ID_MAX];
+        int r = move_stat(j, volid, &stat, err);
+
+        if (r >= 0 && !g->is_running && str_eq(stat.format, "invalid"))
+                return error_set(err, -EBADMSG, "its header can't be read");
+        if (r < 0 || g->owner != GUEST_LIBVIRT || !need_is_drive(n) || str_skip(volid_get_file_name(volid), "base-"))
+                return r;
+        get_storage(volid, id);
+        if (!path_is_local(stat.path))
+                return job_ceph_login_check(j, id, err);
+        return job_guest_agent(j, g, NULL, "grant", TEXTS("path", stat.path, "disk", n->slot), NULL, err);
+}
+
+static void check_copy(Job *j, const Inventory *guests, const char *volid, SeparatePlan *plan)
+{
+        INVENTORY_EACH (g, guests) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const Need *n = guest_find_need(g, volid);
+
+                if (!n || open_copy(j, g, n, volid, &why) >= 0)
+                        continue;
+                finding_add(plan, FINDING_VOLUME_MISSING, "guest %s can't open '%s' (%s)", g->id, volid, why.text);
+                finding_set_remedy(plan, "repair that, or remove it from the guest's configuration");
+        }
+}
+
+/* The node's own journal tells which copies there are. */
+int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err)
+{
+        AUTO(separation_deinit) Separation s = { 0 };
+        int r = journal_load_copy(job_get_core(j), &s, err);
+
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        VEC_EACH (v, &s.volumes)
+                if (v->target)
+                        check_copy(j, guests, v->target, plan);
+        return 0;
+}
+
+/* Not every guest has a definition. If a copy is gone, its old volume may be all that is left. */
+static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        int r = v->action == ACTION_MOVE && v->target ? ask_volume(j, s, "GET", v->target, NULL, err) : 0;
+
+        v->has_kept = v->is_kept = r == -ENOENT;
+        if (v->is_kept)
+                separation_log(j, s, "  %s no longer exists; %s is kept", v->target, v->volid);
+        return v->is_kept ? 0 : r;
+}
+
+/* --- the steps */
+
+static int survey(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
+{
+        const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
+        int r = plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err);
+
+        return r < 0 ? r : findings_check(ret, err);
+}
+
+static int move_one(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        if (v->action == ACTION_COPY)
+                return copy_media(j, s, v, err);
+        return v->target ? 0 : move_disk(j, s, v, err);
+}
+
+int volumes_move(Job *j, void *separation, struct storaged_error *err)
+{
+        AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
+        Separation *s = separation;
+        int r = settle(j, s, err);
+
+        /* Guests and disks may have come and gone since the plan was made. */
+        if (r >= 0)
+                r = survey(j, s, &plan, err);
+        if (r >= 0)
+                r = separation_update_volumes(s, &plan.volumes) < 0 ? error_oom(err) : separation_save(j, s, err);
+        if (r >= 0)
+                r = each_volume(j, s, BASES_FIRST, move_one, err);
+        return r < 0 ? r : separation_found(s, "volumes moved: %zu; the old ones are kept until the end", s->volumes.n);
+}
+
+int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
+{
+        AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
+        Separation *s = separation;
+        int r = survey(j, s, &plan, err);
+
+        if (r < 0)
+                return r;
+        VEC_EACH (v, &plan.volumes)
+                if (v->action != ACTION_STAY) {
+                        separation_repeat_step(s, STEP_MOVE);
+                        return error_set(err, -EBUSY,
+                                         "a guest of node '%s' uses '%s': run pvesm separate move %s again", s->node,
+                                         v->volid, s->node);
+                }
+        r = each_volume(j, s, BASES_FIRST, note_lost_copy, err);
+        return r < 0 ? r : separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
+}
+
+int delete_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        (void) ret;
+        return job_move_delete_old(j, json_get_string(args, "from") ?: "", err);
+}
+
+/*
+ * `outdated` is v->volid or v->target. Only a marked volume is deleted. One that stays costs space but does no harm, so
+ * it does not stop the command.
+ */
+static int delete_old(Job *j, Separation *s, const char *node, SeparateVolume *v, const char *outdated,
+                      struct storaged_error *err)
+{
+        int r = v->action == ACTION_MOVE && v->target ? ask_pair(j, node, WORK_DELETE, outdated, NULL, err) : 0;
+
+        if (r < 0)
+                separation_log(j, s, "  %s is kept: %s", outdated, err->text);
+        v->has_kept = true;
+        v->is_kept = r < 0;
+        return job_check_stop(j, err);
+}
+
+/* A volume with a mark is on its way already. */
+int return_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+{
+        AUTO(source_deinit) Source source = { 0 };
+        AUTO(plan_deinit) MovePlan move = { 0 };
+        int r = source_read(j, NULL, json_get_string(args, "from") ?: "", &source, err);
+        const StorageConfig *home = config_find(job_get_core(j)->config, json_get_string(args, "storage") ?: "");
+
+        if (r >= 0 && source.mark.state == MARK_NONE && side_is_provable(home))
+                r = plan_preview(j, &source, home, &move, err);
+        *ret = TEXTS("reason", move.reason, "remedy",
+                     move.obstacle == OBSTACLE_SNAPSHOTS ? "stop the guest, or delete them" : move.remedy);
+        return r;
+}
+
+/* If the node can't tell, the abort is tried: its steps have their own checks. */
+int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err)
+{
+        VEC_EACH (v, &s->volumes) {
+                AUTO_JSON *args = NULL, *answer = NULL;
+                char home[STORAGE_ID_MAX];
+
+                if (v->action != ACTION_MOVE || !v->target || v->returned)
+                        continue;
+                get_storage(v->volid, home);
+                args = TEXTS("from", v->target, "storage", home);
+                if (ask_work(j, s->node, WORK_RETURN, args, &answer, err) >= 0 && json_get_string(answer, "reason"))
+                        return error_set(err, -EBUSY, "can't move volume '%s': %s; %s", v->target,
+                                         json_get_string(answer, "reason"), json_get_string(answer, "remedy") ?: "");
+        }
+        return job_check_stop(j, err);
+}
+
+/* The outdated volume makes room and frees its name, but only if the current one can be reached. */
+static int make_room(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        int r;
+
+        if (!v->target || v->returned)
+                return 0;
+        r = ask_volume(j, s, "GET", v->target, NULL, err);
+        if (r != -ENOENT)
+                return r < 0 ? r : delete_old(j, s, s->node, v, v->volid, err);
+        separation_log(j, s, "  %s no longer exists; %s is kept", v->target, v->volid);
+        free(TAKE(v->target));
+        return 0;
+}
+
+static int return_one(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        if (!v->target || v->returned)
+                return 0;
+        return v->action == ACTION_COPY ? return_media(j, s, v, err) : move_disk(j, s, v, err);
+}
+
+static int delete_target(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        assert(v->action != ACTION_MOVE || !v->target || v->returned);
+        return delete_old(j, s, s->node, v, v->target, err);
+}
+
+int volumes_return(Job *j, void *s, struct storaged_error *err)
+{
+        int r = settle(j, s, err);
+
+        if (r >= 0)
+                r = each_volume(j, s, CLONES_FIRST, make_room, err);
+        if (r >= 0)
+                r = each_volume(j, s, BASES_FIRST, return_one, err);
+        return r < 0 ? r : each_volume(j, s, CLONES_FIRST, delete_target, err);
+}
+
+static int delete_source(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        char id[STORAGE_ID_MAX];
+        const char *volname;
+        int r = volid_split(v->volid, id, &volname, err);
+
+        if (v->is_kept)
+                return 0;
+        if (r >= 0)
+                r = side_get_others(c, config_find(c->config, id), s->node, &nodes, err);
+        return r < 0 ? r
+                     : delete_old(j, s, nodes.n == 0 || strlist_has(&nodes, c->node) ? c->node : nodes.items[0], v,
+                                  v->volid, err);
+}
+
+int volumes_delete_old(Job *j, void *separation, struct storaged_error *err)
+{
+        Separation *s = separation;
+        size_t n = 0, n_kept = 0;
+        int r;
+
+        assert(separation_is_committed(s) && !s->is_alone);
+        r = each_volume(j, s, CLONES_FIRST, delete_source, err);
+        VEC_EACH (v, &s->volumes) {
+                n += v->action == ACTION_MOVE;
+                n_kept += v->is_kept;
+        }
+        return r < 0 ? r : separation_found(s, "%zu of %zu deleted", n - n_kept, n);
+}

@@ -1,0 +1,500 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands: they find the guest and its disks, and choose between the guest's way and the storage's own. */
+#include "modules/snapshot/change.h"
+
+#include "core/volume/removal.h"
+#include "host/guest-process.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/domain.h"
+#include "modules/guest/guest.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/namesake.h"
+#include "wire/traits.h"
+#include "wire/volname.h"
+
+typedef struct Command {
+        SnapshotRequest request; /* its texts are the following */
+        char *guest, *volid, *name, *user;
+        Inventory inventory;
+        const Guest *found;
+        VEC(const Need *) needs;
+        Change *change;    /* has a disk for each of them */
+        json_object *rows; /* the snapshots */
+} Command;
+
+static void command_free(void *data)
+{
+        Command *c = data;
+
+        if (!c)
+                return;
+        json_object_put(c->rows);
+        (void) change_free(c->change);
+        VEC_DEINIT(&c->needs);
+        inventory_deinit(&c->inventory);
+        free(c->guest);
+        free(c->volid);
+        free(c->name);
+        free(c->user);
+        free(c);
+}
+
+static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Command *c = calloc(1, sizeof(*c));
+
+        if (!c || str_set(&c->guest, r->guest) < 0 || str_set(&c->volid, r->volid) < 0 ||
+            str_set(&c->name, r->name) < 0 || str_set(&c->user, r->user) < 0 || !(c->rows = json_object_new_array())) {
+                command_free(c);
+                (void) error_oom(&err);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        c->request = *r;
+        c->request.guest = c->guest;
+        c->request.volid = c->volid;
+        c->request.name = c->name;
+        c->request.user = c->user;
+        spec.id = spec.volname ?: r->volid ?: r->guest;
+        spec.data = c;
+        spec.free_data = command_free;
+        job_begin(core, &spec, fn, userdata);
+}
+
+/* --- the guest and its disks */
+
+static int find_guest(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = c->volid }, &c->inventory, err);
+
+        c->found = c->volid ? inventory_find_user(&c->inventory, c->volid, NULL)
+                            : inventory_find_named(&c->inventory, c->guest);
+        return r;
+}
+
+/* libvirt's snapshots stand in the way only of new paths and layers. */
+static bool is_pinned(const Job *j, const Command *c)
+{
+        return c->found->pinned && (c->request.action != SNAPSHOT_RESIZE || str_eq(c->found->pinned, GUEST_IN_BACKUP) ||
+                                    change_can_be_live(job_get_core(j), c->volid));
+}
+
+static int check_guest(const Job *j, const Command *c, struct storaged_error *err)
+{
+        static const char *const verbs[] = { "snapshot", "delsnapshot", "rollback", "listsnapshot", "resize" };
+        enum snapshot_action action = c->request.action;
+        const Guest *g = c->found;
+
+        if (!g && c->volid)
+                return error_set(err, -EBUSY, "the guest of volume '%s' has just stopped: try again", c->volid);
+        if (!g)
+                return error_set(err, -ENOENT, "node %s has no guest '%s': see `pvesm guest list`",
+                                 job_get_core(j)->node, c->guest);
+        if (g->owner == GUEST_PVE)
+                return error_set(err, -EBUSY, "guest %s belongs to Proxmox VE: use `%s %s %s`", g->id,
+                                 g->is_container ? "pct" : "qm", verbs[action], g->id);
+        if (g->is_running && action == SNAPSHOT_ROLLBACK)
+                return error_set(err, -EBUSY, "guest %s is running: stop it before a rollback", g->id);
+        if (g->problem || (g->is_running && action != SNAPSHOT_LIST && (is_pinned(j, c) || g->pid == 0)))
+                return error_set(err, -EBUSY, "guest %s: %s", g->id, g->problem ?: g->pinned ?: "its process was not found: try again");
+        return 0;
+}
+
+static bool is_live(const Job *j, const Need *n)
+{
+        return n->is_attached && change_can_be_live(job_get_core(j), n->volid);
+}
+
+/* Why it can't take part; or NULL. */
+static const char *judge_disk(const Job *j, const Command *c, const Need *n)
+{
+        bool is_new = c->request.action == SNAPSHOT_ADD;
+
+        if (!n->volid && c->request.action == SNAPSHOT_ROLLBACK)
+                return "is on none of the storages, and would keep its newer data: detach it first";
+        if (!n->volid)
+                return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
+        if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))
+                return "is an overlay: wait for the end of the backup, or merge it";
+        if (is_new && c->found->is_running && !n->is_attached)
+                return "is attached only at the next start: plug it in, or stop the guest";
+        if (is_new && c->found->is_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), c->found, n))
+                return str_eq(n->format, "raw")
+                               ? "is raw, which has no snapshots on its storage: move the disk"
+                               : "can't have a snapshot while the guest runs: stop the guest, or move the disk";
+        if (is_new && c->needs.n > 0 && is_live(j, n) != is_live(j, c->needs.items[0]))
+                return "and its other disks can't have a snapshot at one instant: stop the guest, or move all to one "
+                       "storage";
+        if (c->request.action == SNAPSHOT_LIST || !is_live(j, n))
+                return NULL;
+        INVENTORY_EACH (other, &c->inventory)
+                if (other != c->found && other->is_running && guest_find_need(other, n->volid))
+                        return "is also used by another guest: stop that first";
+        return n->pinned ? "is encrypted, sliced, attached twice or configured by its path: stop the guest first"
+                         : NULL;
+}
+
+/* Rights on one guest don't extend to another one that has the same disk, nor may its name show. */
+static bool concerns_another_guest(const Command *c, const Inventory *all, const Need *n)
+{
+        INVENTORY_EACH (other, all) {
+                const Need *theirs = guest_find_need(other, n->volid);
+                bool is_same = c->found->uuid ? str_eq(other->uuid, c->found->uuid) : str_eq(other->id, c->found->id);
+
+                if (!is_same && theirs && need_is_current(theirs) &&
+                    (other->is_running || c->request.action != SNAPSHOT_ADD))
+                        return true;
+        }
+        return false;
+}
+
+static int check_other_guests(Job *j, const Command *c, struct storaged_error *err)
+{
+        AUTO(inventory_deinit) Inventory recorded = { 0 };
+        int r;
+
+        if (c->request.action == SNAPSHOT_LIST || str_eq(c->request.user ?: "root@pam", "root@pam") || c->volid)
+                return 0;
+        r = job_guests_recorded(j, &recorded, err);
+        VEC_EACH (n, &c->needs)
+                if (r >= 0 &&
+                    (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n)))
+                        return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, (*n)->slot,
+                                         (*n)->volid,
+                                         "is also a disk of another guest: use the snapshots of its volumes instead");
+        return r;
+}
+
+static int choose_disks(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = change_new(&c->request, c->found, &c->change, err);
+
+        GUEST_EACH_NEED (n, c->found) {
+                const char *why;
+
+                if (r < 0 || !need_is_drive(n) || !need_is_unshared(n) || (c->volid && !need_is_on(n, c->volid)))
+                        continue;
+                why = judge_disk(j, c, n);
+                if (why)
+                        return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, n->slot,
+                                         n->volid ?: n->path ?: "?", why);
+                if (n->volid)
+                        r = VEC_PUSH(&c->needs, n) < 0 ? error_oom(err) : change_add_disk(c->change, n, err);
+        }
+        if (r >= 0 && c->needs.n == 0 && c->volid)
+                return error_set(
+                        err, -EBUSY,
+                        "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first",
+                        c->found->id, c->volid);
+        if (r >= 0 && c->needs.n == 0 && c->request.action != SNAPSHOT_LIST)
+                return error_set(err, -ENOENT, "guest %s has no writable disk on any storage", c->found->id);
+        return r ?: check_other_guests(j, c, err);
+}
+
+/* --- its snapshots */
+
+static int add_row(Command *c, const char *volid, json_object *snapshot)
+{
+        json_object *row = json_find_row(c->rows, "name", json_get_string(snapshot, "name")), *volumes;
+        int r = row ? 0
+                    : json_copy_members(row = json_push_object(c->rows), snapshot,
+                                        (const char *const[]) { "name", "parent", "ctime", "current", NULL });
+
+        volumes = json_ensure(row, "volumes", json_object_new_array);
+        r = r ?: json_copy_members(row, snapshot, (const char *const[]) { "deleting", NULL });
+        r = r ?: json_push_unique(volumes, volid);
+        return r
+                       ?: json_add_bool01(row, "complete",
+                                          json_count_rows(volumes) == c->needs.n && !json_get(row, "deleting"));
+}
+
+static int read_snapshots(Job *j, Command *c, struct storaged_error *err)
+{
+        for (size_t i = 0; i < c->needs.n; i++) {
+                AUTO_JSON *snapshots = NULL;
+                int r = change_call(j, c->change, &c->change->disks.items[i], VOLUME_LIST_SNAPSHOTS,
+                                    json_object_new_object(), &snapshots, err);
+
+                if (r < 0 && r != -EOPNOTSUPP)
+                        return r;
+                JSON_EACH (snapshot, snapshots)
+                        if (add_row(c, c->needs.items[i]->volid, snapshot) < 0)
+                                return error_oom(err);
+        }
+        return 0;
+}
+
+static bool is_on_disk(const Command *c, const Need *n)
+{
+        JSON_EACH (volid, json_get(json_find_row(c->rows, "name", c->name), "volumes"))
+                if (str_eq(json_object_get_string(volid), n->volid))
+                        return true;
+        return false;
+}
+
+static int check_name(const Command *c, struct storaged_error *err)
+{
+        json_object *row = json_find_row(c->rows, "name", c->name);
+        const char *kind = c->volid ? "volume" : "guest", *id = c->volid ?: c->found->id;
+
+        if (c->request.action == SNAPSHOT_ADD)
+                return row ? error_set_param(err, -EEXIST, "snapname", "%s %s already has a snapshot '%s'", kind, id,
+                                             c->name)
+                           : 0;
+        if (!row)
+                return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id, c->name);
+        if (c->request.action == SNAPSHOT_ROLLBACK && !json_get_bool(row, "complete", false))
+                return error_set(err, -EBUSY,
+                                 "guest %s: not all its disks have the snapshot '%s': roll single volumes back with "
+                                 "`pvesm snapshot rollback`",
+                                 id, c->name);
+        return 0;
+}
+
+/* --- the actions */
+
+static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct storaged_error *err)
+{
+        return change_call(j, c->change, &c->change->disks.items[i], op, TEXTS("snapshot", c->name), NULL, err);
+}
+
+/* Whether its snapshots are inside a file that QEMU has open. */
+static bool is_inside(const Job *j, const Command *c, size_t i)
+{
+        return in_place_is_possible(job_get_core(j), c->found, c->needs.items[i]) &&
+               in_place_is_file(job_get_core(j), &c->change->disks.items[i]);
+}
+
+/* Neither a rollback nor a removal can be undone, so every disk has to accept it before the first one changes. */
+static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
+{
+        for (size_t i = 0; i < c->needs.n; i++) {
+                const Need *n = c->needs.items[i];
+                int r = 0;
+
+                if (is_on_disk(c, n) && !is_inside(j, c, i))
+                        r = is_live(j, n) ? live_check_removal(j, c->change, &c->change->disks.items[i], err)
+                                          : call_disk(j, c, i, op, err);
+                if (r < 0) {
+                        job_log(j, "'%s' has refused, so no disk was changed", n->volid);
+                        return r;
+                }
+        }
+        return job_check_stop(j, err);
+}
+
+static int roll_back(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = change_hold(job_get_core(j), c->change, err) ?: check_disks(j, c, VOLUME_CHECK_ROLLBACK, err);
+
+        if (r < 0)
+                return r;
+        job_undo(j);
+        return c->needs.n > 1 ? rollback_run(j, c->change, err) : call_disk(j, c, 0, VOLUME_ROLLBACK, err);
+}
+
+/* The hold keeps the guest from starting between two disks. */
+static int add_to_stopped(Job *j, Command *c, struct storaged_error *err)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
+        bool may_be_partial;
+        size_t n = 0;
+
+        if (r < 0)
+                return r;
+        job_undo(j);
+        c->change->is_in_place = true;
+        while (r >= 0 && n < c->needs.n) {
+                r = change_announce_disk(j, c->change, err) ?: call_disk(j, c, n, VOLUME_SNAPSHOT, err);
+                n += r >= 0;
+        }
+        may_be_partial = r == -ECONNRESET || r == -ETIMEDOUT;
+        for (size_t i = 0; r < 0 && i < n; i++)
+                may_be_partial |= call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0;
+        if (!may_be_partial)
+                c->change->partial_until = 0;
+        if (settle_finish(j, c->change, &why) < 0)
+                (void) settle_later(job_get_core(j), TAKE(c->change)); /* or the next storaged does */
+        return r;
+}
+
+static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error *err)
+{
+        const ChangeDisk *d = &c->change->disks.items[i];
+        const Need *n = c->needs.items[i];
+        AUTO(change_freep) Change *one = NULL;
+        AUTO(limit_freep) Limit *limit = NULL;
+        int r = job_limit(j, &(LimitSpec) { "move", { d->storage }, c->user, c->request.bwlimit }, &limit, err);
+
+        if (r < 0)
+                return r;
+        if (c->guest)
+                job_log(j, "removing it from '%s'", n->volid);
+        if (is_inside(j, c, i))
+                return in_place_remove(j, c->change, d, err);
+        if (!is_live(j, n))
+                return change_call(j, c->change, d, VOLUME_DELETE_SNAPSHOT,
+                                   json_with(TEXTS("snapshot", c->name), "bwlimit",
+                                             json_object_new_uint64(limit_get_rate(limit) / 1024)),
+                                   NULL, err);
+        r = change_new(&c->request, c->found, &one, err) ?: change_add_disk(one, n, err);
+        return r ?: live_run(j, TAKE(one), limit, err);
+}
+
+/* A second command is refused first: it would overwrite the notes of the one that is at work. */
+static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
+{
+        int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
+
+        if (r >= 0 && c->needs.n > 1)
+                r = check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err);
+        if (r < 0)
+                return r;
+        VEC_EACH (n, &c->needs)
+                if (is_on_disk(c, *n))
+                        job_removal_note(j, &(Removal) { (*n)->volid, c->name, c->user, c->request.bwlimit,
+                                                         .is_live = is_live(j, *n) });
+        CHANGE_EACH_DISK (d, c->change)
+                d->hold = hold_free(d->hold);
+        for (size_t i = 0; i < c->needs.n; i++) {
+                if (!is_on_disk(c, c->needs.items[i]))
+                        continue;
+                r = r ?: remove_from_disk(j, c, i, err);
+                if (r < 0)
+                        job_undo(j);
+                job_removal_end(j, c->needs.items[i]->volid,
+                                r < 0 && c->found->is_running && guest_process_has_ended(c->change->process, 0) ? -ESRCH
+                                                                                                                : r);
+        }
+        return r;
+}
+
+/* libvirt keeps these outside the guest's disks. */
+static void mention_firmware(Job *j, const Command *c)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(domain_deinit) Domain d = { 0 };
+
+        if (c->found->owner == GUEST_LIBVIRT && job_domain_read(j, c->found->name, &d, &ignored) >= 0 &&
+            domain_has_firmware_state(d.xml ?: ""))
+                job_log(j,
+                        "warning: a snapshot has only the disks of guest %s: a rollback leaves its UEFI variables and "
+                        "TPM state as they are, so keep the recovery keys of encrypted disks at hand",
+                        c->found->id);
+}
+
+static int run_change(Job *j, Command *c, struct storaged_error *err)
+{
+        if (c->guest && c->request.action != SNAPSHOT_REMOVE)
+                mention_firmware(j, c);
+        if (c->request.action == SNAPSHOT_ROLLBACK)
+                return roll_back(j, c, err);
+        if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->needs.items[0]))
+                return in_place_add(j, TAKE(c->change), err);
+        if (c->request.action == SNAPSHOT_ADD)
+                return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
+        return remove_from_all(j, c, err);
+}
+
+static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Command *c = data;
+        int r = find_guest(j, c, err) ?: check_guest(j, c, err);
+
+        r = r ?: choose_disks(j, c, err);
+        if (c->request.action == SNAPSHOT_RESIZE)
+                return r ?: resize_run(j, c->change, &c->request, err);
+        r = r ?: read_snapshots(j, c, err);
+        if (r < 0 || c->request.action != SNAPSHOT_LIST)
+                return r ?: check_name(c, err) ?: run_change(j, c, err);
+        *ret = TAKE(c->rows);
+        return 0;
+}
+
+void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata)
+{
+        static const char *const names[][2] = {
+                { "qmsnapshot", "snapshot" },
+                { "qmdelsnapshot", "delsnapshot" },
+                { "qmrollback" },
+                { "list-snapshots" },
+                { NULL, "resize" },
+        };
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        char storage[STORAGE_ID_MAX];
+        JobSpec spec = { .name = names[request->action][request->volid != NULL],
+                         .has_task = request->action != SNAPSHOT_LIST,
+                         .is_sync = request->is_sync,
+                         .user = request->user,
+                         .run = run };
+
+        if (request->volid && volid_split(request->volid, storage, &spec.volname, NULL) >= 0)
+                spec.storage = storage;
+        if (request->action == SNAPSHOT_ADD && volume_check_snapshot_name(request->name, &err) < 0)
+                fn(userdata, NULL, &err);
+        else
+                command_begin(c, request, spec, fn, userdata);
+}
+
+/* --- questions */
+
+/* Whether libvirt can give the guest a new size of the volume. */
+static bool can_be_told(const Guest *g, const char *volid)
+{
+        const Need *n = guest_find_drive(g, volid);
+
+        /* During a backup, only a file has to wait: other volumes can grow beneath the guest. */
+        if (n && str_eq(g->pinned, GUEST_IN_BACKUP) && (!path_is_local(n->path) || path_is_device(n->path)))
+                return false;
+        return g->owner == GUEST_LIBVIRT && !g->problem && g->pid > 0 && n && n->is_attached && need_is_unshared(n) &&
+               !n->pinned && str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
+}
+
+static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Command *c = data;
+        int r = find_guest(j, c, err);
+
+        *ret = json_object_new_boolean(
+                c->found && (change_can_be_live(job_get_core(j), c->volid) || can_be_told(c->found, c->volid)));
+        return r;
+}
+
+void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata)
+{
+        char file[DEFINITION_PATH_SIZE];
+
+        if (change_can_be_live(c, volid) || (is_resize && definitions_find(c, file)))
+                command_begin(c, &(SnapshotRequest) { .volid = volid },
+                              (JobSpec) { .name = "find-guest", .run = run_if_live }, fn, userdata);
+        else
+                fn(userdata, &(Reply) { 0 }, NULL);
+}
+
+static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)
+{
+        Command *c = data;
+        int r = job_inventory_of_online_nodes(j, c->guest, &c->inventory, err);
+        const Guest *g = inventory_find_named(&c->inventory, c->guest);
+
+        if (r < 0)
+                return r;
+        if (!g)
+                return error_set(err, -ENOENT,
+                                 "no node that answers has a guest '%s': see `pvesm guest list`; for stopped plain "
+                                 "QEMU without a VMID.conf, use `pvesm snapshot` on its volumes",
+                                 c->guest);
+        r = namesake_check(&c->inventory, g, c->guest, err);
+        if (r < 0)
+                return r;
+        *ret = TEXTS("node", g->node);
+        return *ret ? 0 : error_oom(err);
+}
+
+void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata)
+{
+        command_begin(c, &(SnapshotRequest) { .guest = guest }, (JobSpec) { .name = "find-guest", .run = run_locate },
+                      fn, userdata);
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether guests with thin disks can start on all nodes of their storage, and outlast the loss of another node. */
+#include <errno.h>
+
+#include "cluster/membership.h"
+#include "core/problem/doctor.h"
+#include "core/storage/storage.h"
+#include "core/volume/managed.h"
+#include "core/volume/unleased.h"
+#include "modules/fencing/roster.h"
+#include "modules/proxmox/host.h"
+#include "modules/proxmox/thin-nodes.h"
+#include "wire/volname.h"
+
+/* Of two nodes, the survivor has no majority, so it would fence nobody. */
+static const char *advise_on_fencing(const Core *c, const Roster *roster)
+{
+        if (pve_is_host(c))
+                return "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg";
+        if (roster->nodes.n + membership_get_device_votes(c->members) < 3)
+                return "first add a third node or a quorum device, watchdogs and a second cluster link; only then run "
+                       "`pvesm fencing set --mode auto`";
+        return "give each node a watchdog and a second cluster link, then run `pvesm fencing set --mode auto`";
+}
+
+static void check_fencing(Doctor *d, const char *id)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports it */
+        AUTO(roster_deinit) Roster roster = { 0 };
+
+        if (!unleased_can_be_active(d->core, config_find(d->core->config, id)) ||
+            job_roster_load(d->job, &roster, &ignored) < 0)
+                return;
+        if (roster.is_cluster && roster.nodes.n > 1 &&
+            (!roster.options.is_automatic || membership_needs_all(d->core->members)) && !roster.options.follows_pve_ha)
+                doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &roster),
+                           "if a node is lost while it changes the volume group, no thin disk can grow until you "
+                           "fence that node");
+}
+
+static void check_storage(Doctor *d, const char *id)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        const StorageConfig *s = config_find(d->core->config, id);
+        const char *risk = thin_describe_vote_risk(d->core, s);
+        char action[STORAGE_ID_MAX + 32];
+
+        if (risk)
+                doctor_row(d, "warning", "THIN_TOO_FEW_VOTES", id, THIN_VOTE_REMEDY, "%s", risk);
+        /* Other checks report a node that does not answer. */
+        if (s && job_thin_check_nodes(d->job, s, &why) == -EOPNOTSUPP)
+                doctor_row(d, "error", "THIN_NODE_TOO_OLD", id, "upgrade that node", "%s", why.text);
+        (void) snprintf(action, sizeof(action), "run `pvesm manage %s`", id);
+        if (pve_is_host(d->core) && job_managed_get(d->job, id, &why) == 0)
+                doctor_row(d, "error", "THIN_NOT_MANAGED", id, action,
+                           "it is not managed, so Proxmox VE can't start guests on its thin disks");
+        check_fencing(d, id);
+}
+
+void check_thin_nodes(Doctor *d)
+{
+        for (size_t i = 0; i < d->core->config->n_storages; i++) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                const StorageConfig *s = d->core->config->storages[i];
+                char id[STORAGE_ID_MAX];
+
+                (void) snprintf(id, sizeof(id), "%s", s->id);
+                if (storage_config_is_enabled_on(s, d->core->node) && sharing_can_be_asked(s) &&
+                    storage_get_status(d->core, s)->state == STORAGE_ACTIVE &&
+                    job_thin_is_used(d->job, s, d->node, &why) > 0)
+                        check_storage(d, id);
+        }
+}

@@ -1,0 +1,314 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * QEMU reads the size of a device when a guest arrives. Whatever the guest has written beyond that size then reads as
+ * zeroes, without an error. So during a migration the target extends the volume, and the source follows only after
+ * that has succeeded. The volume's lock keeps a target from joining in between.
+ *
+ * Outside a migration, lvmlockd's locks are enough. They also tell us of one: LVM refuses to extend a shared volume.
+ */
+#include "modules/thin/extend.h"
+
+#include <inttypes.h>
+
+#include "base/clock.h"
+#include "base/fault.h"
+#include "base/log.h"
+#include "cluster/membership.h"
+#include "core/config/foreign.h"
+#include "core/config/traits.h"
+#include "core/storage/action.h"
+#include "core/storage/group.h"
+#include "core/storage/storage.h"
+#include "core/volume/access.h"
+#include "core/volume/lock.h"
+#include "core/volume/managed.h"
+#include "core/volume/state.h"
+#include "core/volume/unleased.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/inventory.h"
+#include "modules/thin/thin.h"
+#include "modules/thin/watch.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+
+#define ACTION_GROW "thin-grow"
+#define BYPASS_LOCK STORAGE_LOCK_PREFIX "%s:bypass"
+#define TIMEOUT_USEC (300 * USEC_PER_SEC)
+#define LOCK_WAIT_SHORT_USEC (5 * USEC_PER_SEC) /* other disks, which need no lock, are waiting behind this one */
+
+static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
+{
+        (void) userdata, (void) w;
+        log_debug("%s", why->text); /* the next call replaces it */
+}
+
+static int on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
+{
+        const ClusterLock *lock = ((const JobCall *) userdata)->place;
+
+        (void) question;
+        return lock ? cluster_lock_check(lock, err) ?: cluster_lock_identify(lock, ret) : 0;
+}
+
+static int start_worker(Core *c, const ThinCall *call, struct storaged_error *err)
+{
+        /* Also one that is disabled: its guests may still run. */
+        const StorageConfig *s = config_find(c->config, call->storage);
+        AUTO_JSON *start = s ? storage_start_args(c, s) : NULL;
+
+        if (!start)
+                return s ? error_oom(err) : error_set(err, -ENOENT, "storage '%s' does not exist", call->storage);
+        *call->worker = worker_free(*call->worker);
+        return worker_new(c->workers,
+                          &(WorkerSpec) { .plugin_path = s->type->plugin_path,
+                                          .label = s->id,
+                                          .is_essential = true,
+                                          .start = start,
+                                          .gone = on_gone },
+                          call->worker, err);
+}
+
+static enum job_stop kill_at_end(void *data, bool is_end)
+{
+        Worker **w = data;
+
+        if (!is_end)
+                return JOB_STOP_FOLLOW;
+        *w = worker_free(*w);
+        return JOB_STOP_OVER;
+}
+
+unsigned thin_count_changes(const Core *c)
+{
+        return c->thin ? c->thin->n_changes : 0;
+}
+
+int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
+                 struct storaged_error *err)
+{
+        AUTO_JSON *args = json_object_new_object();
+        json_object *params = json_ensure(args, "params", json_object_new_object);
+        WorkerCall request = { .op = "act",
+                               .args = args,
+                               .fd = -1,
+                               .timeout_usec = TIMEOUT_USEC,
+                               .done = job_call_on_body,
+                               .ask = on_ask };
+        int r = json_add_string(args, "action", a->action);
+        Core *c = job_get_core(j);
+        const bool is_counted = c->thin && (lock || str_eq(a->action, ACTION_GROW));
+        JobCall *wait;
+
+        for (const struct storaged_pair *p = a->args; r >= 0 && p->key; p++)
+                r = json_add_string(params, p->key, p->value);
+        if (r < 0)
+                return error_oom(err);
+        if ((!*call->worker || !worker_is_idle(*call->worker)) && start_worker(c, call, err) < 0)
+                return err->code;
+        request.userdata = wait = job_call_new(j, err, "running '%s' on storage '%s'", a->action, call->storage);
+        if (!wait)
+                return err->code;
+        wait->place = lock;
+        if (worker_call(*call->worker, &request, err) < 0)
+                job_call_done(wait, NULL, err);
+        if (is_counted)
+                c->thin->n_changes++;
+        r = job_call_wait(wait, kill_at_end, call->worker, ret, err);
+        if (is_counted && c->thin)
+                c->thin->n_changes--;
+        return r;
+}
+
+int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err)
+{
+        return job_thin_act(j, call, &(JobAction) { .action = action, .args = { { "volume", call->volname } } }, NULL,
+                            ret, err);
+}
+
+int job_thin_await(Job *j, const ThinCall *call, struct storaged_error *err)
+{
+        return job_thin_act(j, call, &(JobAction) { .action = ACTION_AWAIT_LUNS }, NULL, NULL, err);
+}
+
+typedef struct Extension {
+        const ThinCall *call;
+        ClusterLock *lock; /* or NULL */
+        bool is_shared;
+        uint64_t bytes; /* wanted; after each node, what that one has */
+} Extension;
+
+/* The plugin's parameter that says how much of the free space a guest may take. A node of 0.4.0 lacks "early". */
+static const char *get_purpose(const ThinCall *call, bool is_local)
+{
+        if (call->is_for_merge)
+                return "for-merge";
+        return call->is_early && is_local ? "early" : "for-guest";
+}
+
+static int extend_on(Job *j, Extension *e, const char *node, struct storaged_error *err)
+{
+        const Core *c = job_get_core(j);
+        const StorageConfig *s = config_find(c->config, e->call->storage);
+        AUTO(answers_deinit) Answers answers = { 0 };
+        AUTO_JSON *own = NULL;
+        char size[24];
+        const JobAction action = { .type = s ? s->type->name : "",
+                                   .action = ACTION_GROW,
+                                   .node = node,
+                                   .storage = e->call->storage,
+                                   .args = { { "volume", e->call->volname },
+                                             { "size", size },
+                                             { "uuid", e->call->uuid },
+                                             { "unlocked", e->lock ? NULL : "1" },
+                                             { get_purpose(e->call, str_eq(node, c->node)),
+                                               e->call->is_for_guest ? "1" : NULL },
+                                             { "shared", e->is_shared ? "1" : NULL },
+                                             { "outgrown", e->call->is_outgrown ? "1" : NULL } } };
+        int r;
+
+        (void) snprintf(size, sizeof(size), "%" PRIu64, e->bytes);
+        r = str_eq(node, c->node) ? job_thin_act(j, e->call, &action, e->lock, &own, err)
+                                  : job_act(j, &action, &answers, err);
+        if (r < 0)
+                return r;
+        e->bytes = json_get_uint(answers.n > 0 ? answers.items[0].data : own, "size", 0);
+        return e->bytes > 0 ? 0 : error_set(err, -EPROTO, "node %s did not report the new size", node);
+}
+
+/*
+ * Whether the guest can no longer arrive at the target's present device. A dead target never leaves the lease, and
+ * nobody aborts the ticket of a failed `virsh migrate`. A ticket may also expire under a migration that still runs.
+ */
+static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords *v)
+{
+        const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = volid };
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(inventory_deinit) Inventory guests = { 0 };
+        AUTO_JSON *domain = NULL, *answer = NULL;
+        const char *status;
+        const Guest *g;
+
+        if (job_inventory_here(j, &query, &guests, &ignored) < 0 || !(g = inventory_find_user(&guests, volid, NULL)))
+                return false;
+        if (!g->qmp && (domain = TEXTS("name", g->name))) /* libvirt keeps the monitor to itself */
+                return job_agent(j, AGENT_LIBVIRT, "migrate-look", NULL, domain, &answer, &ignored) >= 0 &&
+                       !json_get_bool(answer, "migrating", true);
+        if (v->ticket.state != TICKET_ABORTING || job_qmp(j, NULL, g, "query-migrate", NULL, &answer, &ignored) < 0)
+                return false;
+        status = json_get_string(answer, "status");
+        /* "completed" is also the migration that has brought it here. */
+        return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
+}
+
+/* Proxmox VE's own code sets no mark. On a managed storage it runs only under the bypass lock (Storaged/Lvm.pm). */
+static bool do_all_writers_mark(Job *j, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        const Core *c = job_get_core(j);
+        AUTO(freep) char *twins = NULL;
+
+        if (!volume_locks_are_agreed_on(c, storage) || !unleased_can_be_active(c, config_find(c->config, storage)))
+                return false;
+        return !schema_is_beside_pve(c->schema) ||
+               (group_name_lock(c, storage, "", &twins) >= 0 && !twins && job_managed_get(j, storage, &ignored) > 0);
+}
+
+/* On Proxmox VE, other programs know the storage's lock, too. */
+static bool may_be_held_by_stranger(Job *j, const char *storage)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(answers_deinit) Answers answers = { 0 };
+        char name[sizeof(STORAGE_LOCK_PREFIX) + STORAGE_ID_MAX];
+
+        if (!schema_is_beside_pve(job_get_core(j)->schema))
+                return false;
+        (void) snprintf(name, sizeof(name), STORAGE_LOCK_PREFIX "%s", storage);
+        (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/locks" }, &answers, &ignored);
+        for (size_t i = 0; i < answers.n; i++)
+                if (json_get(json_find_row(answers.items[i].data, "name", name), "node"))
+                        return false;
+        return true;
+}
+
+static bool take_bypass(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(cluster_lock_releasep) ClusterLock *volume = NULL;
+        char name[sizeof(BYPASS_LOCK) + STORAGE_ID_MAX];
+        ClusterLock *bypass = NULL;
+
+        (void) snprintf(name, sizeof(name), BYPASS_LOCK, call->storage);
+        if (job_lock_volume(j, volid, LOCK_ACTIVATION, LOCK_WAIT_SHORT_USEC, &volume, &ignored) < 0 ||
+            job_lock(j, name, false, LOCK_WAIT_SHORT_USEC, &bypass, &ignored) < 0)
+                return false;
+        cluster_lock_couple(volume, bypass);
+        if (may_be_held_by_stranger(j, call->storage))
+                return false;
+        *ret = TAKE(volume);
+        return true;
+}
+
+/*
+ * The holder of the storage's lock may hang, wait for a node that does, or be dead. An extension chooses no name, so
+ * the volume's lock and the mark (plugins/common-lvm/writer.c) are enough for it, as lvmlockd's locks are.
+ */
+static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret,
+                           struct storaged_error *err)
+{
+        const bool may_bypass = do_all_writers_mark(j, call->storage);
+        const uint64_t wait_usec = call->has_locks || may_bypass ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
+        const uint64_t end = now_usec() + LOCK_WAIT_USEC;
+
+        for (bool is_late = false;; is_late = true) {
+                int r = job_thin_await(j, call, err);
+
+                if (r < 0 || (is_late && take_bypass(j, call, volid, ret)))
+                        return r;
+                r = job_lock_volume(j, volid, LOCK_FOR_GUEST, wait_usec, ret, err);
+                if (r != -ETIMEDOUT || !may_bypass || now_usec() >= end)
+                        return r;
+                *err = (struct storaged_error) STORAGED_ERROR_INIT;
+        }
+}
+
+static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
+{
+        const ThinCall *call = e->call;
+        const char *here = job_get_core(j)->node;
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        AUTO(freep) VolumeRecords *v = NULL;
+        AUTO(freep) char *volid = NULL;
+        int r = str_printf(&volid, "%s:%s", call->storage, call->volname) < 0 ? error_oom(err) : 0;
+
+        r = r ?: lock_for_growth(j, call, volid, &lock, err);
+        r = r ?: job_read_lease(j, volid, &v, err);
+        r = r ?: volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err);
+        if (r < 0)
+                return r;
+        e->lock = lock;
+        e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
+        if (volume_get_place(v, here) == HELD_LEAVING)
+                r = extend_on(j, e, volume_get_target(v), err);
+        if (r < 0 && has_migration_failed(j, volid, v))
+                r = 0;
+        if (r >= 0)
+                (void) fault_point("thin.target-extended");
+        r = r ?: extend_on(j, e, here, err);
+        e->lock = NULL;
+        return r;
+}
+
+int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        Extension e = { .call = call, .bytes = bytes };
+        int r = call->has_locks ? membership_check_quorum(c->members, err) ?: extend_on(j, &e, c->node, err) : -EUSERS;
+
+        if (r == -EUSERS)
+                r = extend_under_lock(j, &e, err);
+        if (r < 0)
+                return r;
+        storage_touch(c, call->storage);
+        *ret = e.bytes;
+        return 0;
+}

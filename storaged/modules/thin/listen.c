@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One process listens to libvirt, and one to all QEMUs that have a monitor for our events. A call to them returns with
+ * the first event, or after some seconds. Events only save time: one that is lost is made up for by watch.c.
+ */
+#include <sys/param.h>
+
+#include "modules/thin/watch.h"
+#include "wire/json-rows.h"
+
+static bool sends_events(const ThinGuest *g, enum guest_agent agent)
+{
+        return thin_guest_get_agent(g) == agent && (g->events || agent == AGENT_LIBVIRT);
+}
+
+static bool has_senders(const ThinWatch *w, enum guest_agent agent)
+{
+        VEC_EACH (g, &w->guests)
+                if (sends_events(*g, agent))
+                        return true;
+        return false;
+}
+
+/* Events name a guest by this. */
+static const char *get_source(const ThinGuest *g)
+{
+        return thin_guest_get_agent(g) == AGENT_LIBVIRT ? g->process.uuid : g->events;
+}
+
+static void note_event(ThinWatch *w, json_object *event)
+{
+        const char *alert = json_get_string(event, "alert");
+
+        VEC_EACH (d, &w->disks) {
+                if (!d->guest || !str_eq(get_source(d->guest), json_get_string(event, "source")))
+                        continue;
+                if (alert && str_eq(d->alert, alert)) {
+                        d->fill.end = MAX(d->fill.end, json_get_uint(event, "end", 0));
+                        d->alert[0] = '\0';
+                }
+                thin_look_at(d->guest, MAX(now_usec(), d->guest->asked_usec + THIN_POLL_USEC));
+        }
+}
+
+static int listen_once(Job *j, ThinLane *lane, struct storaged_error *err)
+{
+        ThinWatch *w = job_get_core(j)->thin;
+        AUTO_JSON *sockets = json_object_new_object(), *answer = NULL;
+        int r;
+
+        VEC_EACH (g, &w->guests)
+                if (lane->agent == AGENT_QEMU && sends_events(*g, AGENT_QEMU) &&
+                    json_add_uint(sockets, (*g)->events, (*g)->process.pid) < 0)
+                        return error_oom(err);
+        r = job_agent_held(j, &lane->hold, lane->agent, "listen", NULL, sockets, &answer, err);
+        VEC_EACH (g, &w->guests)
+                if (sends_events(*g, lane->agent))
+                        (*g)->is_heard = r >= 0 && (lane->agent == AGENT_LIBVIRT ||
+                                                    json_get(json_get(answer, "heard"), (*g)->events));
+        JSON_EACH (event, json_get(answer, "events")) {
+                note_event(w, event);
+                thin_plan(job_get_core(j));
+        }
+        return r;
+}
+
+static int run_listener(Job *j, void *data, struct storaged_error *err)
+{
+        ThinLane *lane = data;
+        int r = 0;
+
+        while (r >= 0 && has_senders(job_get_core(j)->thin, lane->agent))
+                r = listen_once(j, lane, err);
+        qmp_hold_deinit(&lane->hold);
+        lane->is_busy = r < 0; /* it is repeated */
+        return r;
+}
+
+static const Duty listen_duty = {
+        .name = "listen",
+        .run = run_listener,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 30 * USEC_PER_SEC,
+        .failure = "can't get events from %s, so its thin disks are polled",
+};
+
+void thin_listen(Core *c)
+{
+        for (enum guest_agent agent = 0; agent < AGENT_MAX; agent++) {
+                ThinLane *lane = &c->thin->listeners[agent];
+
+                if (lane->is_busy || !has_senders(c->thin, agent))
+                        continue;
+                lane->agent = agent;
+                lane->is_busy = true;
+                if (duty_add(c, &listen_duty, agent == AGENT_LIBVIRT ? "libvirt" : "QEMU", lane) < 0)
+                        lane->is_busy = false;
+        }
+}

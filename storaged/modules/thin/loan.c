@@ -1,0 +1,651 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The record of a loan is written before the volume is extended, and removed after it was reduced again. Reducing is
+ * safe only while nothing writes. So it happens under the storage's lock, which keeps others from activating the
+ * volume, and while the volume is closed. A running guest is paused only while its device is shortened, and we hold
+ * its monitor, so nobody can continue it. The volume follows afterwards.
+ */
+#include "modules/thin/loan.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "core/job/duty.h"
+#include "core/job/record.h"
+#include "core/storage/call-lock.h"
+#include "core/storage/storage.h"
+#include "core/volume/access.h"
+#include "core/volume/lock.h"
+#include "core/volume/state.h"
+#include "core/volume/volume-job.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/control.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/switch.h"
+#include "modules/thin/extend.h"
+#include "wire/json-build.h"
+#include "wire/json-rows.h"
+#include "wire/volname.h"
+
+/* Proxmox VE waits only 10 s for a guest's lock, so we must not keep it while somebody else has the storage's. */
+#define WAIT_UNDER_GUEST_LOCK_USEC USEC_PER_SEC
+
+typedef struct Loan {
+        Job *job;
+        const char *volid, *volname;
+        char storage[STORAGE_ID_MAX];
+        bool is_short;     /* it has less than the disk's full size */
+        bool is_borrower;  /* the request comes from the process that has activated the volume */
+        bool is_of_daemon; /* the borrower's process does not end with its copy */
+        bool is_surplus;   /* nothing was lent, so the record only stands for the pause */
+        uint64_t cut;      /* of a surplus: see thin_get_cut() */
+        ClusterLock *lock;
+        VolumeRecords *records;
+        Worker *worker;
+        Inventory guests;
+        const Guest *guest; /* that runs on it; or NULL */
+        QmpHold monitor;
+        GuestControl control;
+        struct storaged_error *err;
+} Loan;
+
+static void loan_deinit(Loan *l)
+{
+        guest_control_deinit(&l->control);
+        qmp_hold_deinit(&l->monitor);
+        (void) worker_free(l->worker);
+        (void) cluster_lock_release(l->lock);
+        free(l->records);
+        inventory_deinit(&l->guests);
+}
+
+static int loan_init(Loan *l, Job *j, const char *volid, struct storaged_error *err)
+{
+        *l = (Loan) { .job = j, .volid = volid, .err = err };
+        return volid ? volid_split(volid, l->storage, &l->volname, err) : error_oom(err);
+}
+
+/* `paused`: a guest that we are about to pause; or NULL. */
+static int save(Loan *l, const Guest *paused)
+{
+        AUTO_JSON *record = json_object_new_object();
+
+        if (json_add_string(record, "volume", l->volid) < 0 || json_add_bool01(record, "short", l->is_short) < 0 ||
+            json_add_bool01(record, "daemon", l->is_of_daemon) < 0 ||
+            json_add_bool01(record, "surplus", l->is_surplus) < 0 ||
+            json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
+                return error_oom(l->err);
+        return job_record_write(l->job, RECORD_LOAN, l->volid, record, NULL, l->err);
+}
+
+/* -ESTALE: another node has the volume now. -EAGAIN: somebody is working on it. */
+static int check_lease(Loan *l)
+{
+        const char *here = job_get_core(l->job)->node;
+        int r;
+
+        free(TAKE(l->records));
+        r = job_read_records(l->job, l->volid, &l->records, l->err);
+        if (r < 0)
+                return r;
+        if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
+                return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
+        if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
+            (!l->is_borrower && volume_find_activator(l->records, here)))
+                return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
+        return 0;
+}
+
+/* Hangs for as long as the LUNs do, so no lock must be held. */
+static int await_luns(Loan *l)
+{
+        return job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
+}
+
+static int lock_storage(Loan *l, uint64_t wait_usec)
+{
+        return job_lock_volume(l->job, l->volid, LOCK_FOR_GUEST, wait_usec, &l->lock, l->err);
+}
+
+static int lock(Loan *l)
+{
+        int r = await_luns(l);
+
+        if (r >= 0)
+                r = lock_storage(l, LOCK_WAIT_USEC);
+        return r < 0 ? r : check_lease(l);
+}
+
+static int act(Loan *l, const char *name, const char *key, const char *value, json_object **ret)
+{
+        Core *c = job_get_core(l->job);
+        const ThinCall call = { .worker = &l->worker, .storage = l->storage };
+        const JobAction action = { .action = name, .args = { { "volume", l->volname }, { key, value } } };
+        int r = job_thin_act(l->job, &call, &action, l->lock, ret, l->err);
+
+        storage_touch(c, l->storage);
+        if (r >= 0) /* the watcher has to learn the new size */
+                duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = l->storage, .action = "resize",
+                                                .volname = l->volname });
+        return r;
+}
+
+/* --- under a running guest */
+
+static bool is_libvirt(const Loan *l)
+{
+        return l->guest && l->guest->owner == GUEST_LIBVIRT;
+}
+
+static int find_guest(Loan *l)
+{
+        const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .volid = l->volid };
+        int r = job_inventory_here(l->job, &query, &l->guests, l->err);
+
+        l->guest = inventory_find_user(&l->guests, l->volid, NULL);
+        l->control = (GuestControl) { l->guest, PAUSE_LOAN, is_libvirt(l) ? NULL : &l->monitor };
+        return r;
+}
+
+static int ask(Loan *l, const char *command, json_object **ret)
+{
+        return job_qmp(l->job, &l->monitor, l->guest, command, NULL, ret, l->err);
+}
+
+static int ask_libvirt(Loan *l, const Need *drive, const char *op, json_object **ret)
+{
+        return job_guest_agent(l->job, l->guest, NULL, op,
+                               TEXTS("disk", drive->slot, "volname", volid_get_file_name(l->volname)), ret, l->err);
+}
+
+/* Jobs and exports write while the guest is paused. */
+static int check_only_guest_writes(Loan *l, const Need *drive)
+{
+        AUTO_JSON *jobs = NULL, *exports = NULL;
+        int r = is_libvirt(l) ? ask_libvirt(l, drive, "stack-check", NULL) : ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports);
+
+        r = r ?: job_guest_get_state(l->job, &l->control, l->err);
+        return r < 0 ? r : r == RUN_RUNNING && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
+}
+
+/* -EAGAIN: it does not know, or a backup script has just added an overlay. */
+static int read_written_of_libvirt(Loan *l, const Need *drive, uint64_t *ret)
+{
+        AUTO_JSON *stack = NULL;
+        int r = ask_libvirt(l, drive, "stack-show", &stack);
+        const char *top = json_object_get_string(json_get_row(json_get(stack, "layers"), 0));
+
+        *ret = json_get_uint(stack, "written", 0);
+        if (r >= 0 && (*ret == 0 || !str_eq(top, drive->path)))
+                return error_set(l->err, -EAGAIN, "libvirt does not say how far the guest has written");
+        return r;
+}
+
+static int read_written_of_qemu(Loan *l, const Need *drive, uint64_t *ret)
+{
+        AUTO_JSON *stats = NULL;
+        int r = ask(l, "query-blockstats", &stats);
+        json_object *node = json_get(json_find_row(stats, "node-name", drive->node_name), "parent"), *highest;
+
+        while (json_get(node, "parent"))
+                node = json_get(node, "parent");
+        highest = json_get(json_get(node, "stats"), "wr_highest_offset");
+        if (r >= 0 && !highest)
+                return error_set(l->err, -EIO, "QEMU does not say how far it has written");
+        *ret = json_object_get_uint64(highest);
+        return r;
+}
+
+static int read_written(Loan *l, const Need *drive, uint64_t *ret)
+{
+        return (is_libvirt(l) ? read_written_of_libvirt : read_written_of_qemu)(l, drive, ret);
+}
+
+/* Pausing flushes the image's tables, but does not report if that has failed. So QEMU's own count is a lower bound. */
+static int trim_paused(Loan *l, const Need *drive)
+{
+        uint64_t written = 0, later = 0;
+        char offset[24];
+        int r = read_written(l, drive, &written);
+
+        (void) fault_point("loan.paused");
+        (void) snprintf(offset, sizeof(offset), "%" PRIu64, MAX(written, l->cut));
+        r = r ?: act(l, "thin-trim", "paused-at", offset, NULL) ?: read_written(l, drive, &later);
+        /* libvirt or a second monitor can resume it. The watcher then restores the device. */
+        return r < 0 || later == written ? r : error_set(l->err, -EIO, "somebody has resumed its guest meanwhile");
+}
+
+static int resume(Loan *l)
+{
+        int r = job_guest_resume(l->job, &l->control, l->err);
+        qmp_hold_deinit(&l->monitor);
+        return r < 0 && r != -ESRCH && r != -EALREADY ? r : save(l, NULL);
+}
+
+static int trim_running(Loan *l, const Need *drive)
+{
+        uint64_t begun = now_usec();
+        bool has_failed;
+        int r = job_guest_await_turn(l->job, &l->control, l->err) ?: check_only_guest_writes(l, drive) ?: save(l, l->guest);
+
+        if (r < 0)
+                return r;
+        r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err) ?: trim_paused(l, drive);
+        has_failed = r < 0;
+        r = resume(l);
+        if (r >= 0 && has_failed)
+                r = -EIO;
+        log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
+                 (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
+        return r ?: act(l, "thin-trim", "resumed", "1", NULL);
+}
+
+/* --- ending a loan */
+
+/* A task that we have waited for may go on under its `lock:`. It would wait only 5 s for the monitor that we hold. */
+static int lock_guest(Loan *l, const Guest *owner, int *ret_fd)
+{
+        AUTO(inventory_deinit) Inventory configs = { 0 };
+        int r = job_guest_lock(l->job, owner, ret_fd, l->err);
+
+        if (r >= 0 && l->guest && owner->vmid > 0)
+                r = job_inventory_of_configs(l->job, l->volid, &configs, l->err);
+        INVENTORY_EACH (g, &configs)
+                if (g->vmid == owner->vmid && g->lock)
+                        return -EAGAIN;
+        return r;
+}
+
+/*
+ * Takes the guest's lock, which keeps a hot plug away, and then the storage's, in the same order as Proxmox VE.
+ * -EAGAIN: the storage's lock is taken; the caller releases the guest's, and its duty tries again later.
+ */
+static int lock_with_guest(Loan *l, const Guest *owner, int *ret_fd)
+{
+        int r = await_luns(l);
+
+        if (r >= 0)
+                r = lock_guest(l, owner, ret_fd);
+        if (r < 0)
+                return r;
+        r = lock_storage(l, WAIT_UNDER_GUEST_LOCK_USEC);
+        if (r == -ETIMEDOUT)
+                return -EAGAIN;
+        return r < 0 ? r : check_lease(l);
+}
+
+static int trim(Loan *l)
+{
+        const Need *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
+        const Guest *owner = l->guest ?: inventory_find_configured(&l->guests, l->volid, NULL);
+        AUTO(closep) int config_lock = -EBADF;
+        int r;
+
+        if (l->guest && (!drive || !drive->node_name || l->guest->lock || is_libvirt(l)))
+                return -EAGAIN;
+        r = owner ? lock_with_guest(l, owner, &config_lock) : lock(l);
+        if (r < 0)
+                return r;
+        r = act(l, "thin-trim", NULL, NULL, NULL);
+        return r == -EBUSY && drive ? trim_running(l, drive) : r;
+}
+
+/* -EIO is not tried again: the image is damaged, or each attempt would pause its guest. */
+static int conclude(Loan *l, int r)
+{
+        AUTO_JSON *record = NULL;
+
+        if (r == -EAGAIN || r == -EBUSY)
+                return DUTY_E_AGAIN;
+        if (r == -ESTALE || r == -EIO)
+                log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
+        else if (r < 0 && r != -ENOENT)
+                return r;
+        r = job_record_read(l->job, RECORD_LOAN, l->volid, &record, l->err);
+        if (r < 0 || json_get(record, "paused"))
+                return r ?: DUTY_E_AGAIN;
+        return job_record_remove(l->job, RECORD_LOAN, l->volid, NULL, l->err);
+}
+
+static int lend(Loan *l, json_object **ret)
+{
+        bool was_short = l->is_short;
+        int r = act(l, "thin-lend", NULL, NULL, ret);
+
+        l->is_short = json_get_uint(*ret, "size", 0) < json_get_uint(*ret, "limit", 0);
+        return r < 0 || l->is_short == was_short ? r : save(l, NULL);
+}
+
+/* Whether the copy may go on, although no process stands for it: in pvedaemon, or into a guest that is arriving. */
+static bool is_being_filled(const Loan *l)
+{
+        return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
+}
+
+/* If it fails, the borrower keeps what it has. */
+static void lend_more(Loan *l)
+{
+        const Core *c = job_get_core(l->job);
+        AUTO_JSON *answer = NULL;
+
+        l->is_borrower = l->is_short = true;
+        /* The borrower may have returned it while we waited for the lock. */
+        if (lock(l) < 0 || record_exists(&c->paths, RECORD_LOAN, l->volid) <= 0 ||
+            !(volume_find_activator(l->records, c->node) || is_being_filled(l)) || lend(l, &answer) < 0)
+                log_debug("%s", l->err->text);
+}
+
+static int collect(Job *j, json_object *record, struct storaged_error *err)
+{
+        const char *paused = json_get_string(record, "paused");
+        AUTO(loan_deinit) Loan l;
+        int r = loan_init(&l, j, json_get_string(record, "volume"), err);
+
+        l.is_of_daemon = json_get_bool(record, "daemon", false);
+        l.is_surplus = json_get_bool(record, "surplus", false);
+        if (r >= 0 && !paused)
+                r = check_lease(&l);
+        if (r >= 0)
+                r = find_guest(&l);
+        if (r >= 0 && !paused && is_being_filled(&l))
+                r = -EAGAIN;
+        if (r == -EAGAIN && json_get_bool(record, "short", false))
+                lend_more(&l);
+        if (r >= 0 && paused)
+                r = l.guest && str_eq(l.guest->started, paused) ? resume(&l) : save(&l, NULL);
+        return conclude(&l, r < 0 || l.is_surplus ? r : trim(&l));
+}
+
+static int collect_all(Job *j, void *data, struct storaged_error *err)
+{
+        AUTO(record_list_deinit) RecordList loans = { 0 };
+        int result = job_record_list(j, RECORD_LOAN, &loans, err);
+
+        (void) data;
+        VEC_EACH (loan, &loans) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                int r = collect(j, loan->data, &why);
+
+                if (r != 0 && result >= 0)
+                        result = r < 0 ? error_set(err, r, "%s", why.text) : r;
+        }
+        return result;
+}
+
+/* --- room that nobody has borrowed */
+
+typedef struct Surplus {
+        char *volid;
+        ThinPace pace;
+} Surplus;
+
+static void surplus_free(void *data)
+{
+        free(((Surplus *) data)->volid);
+        free(data);
+}
+
+static int check_no_record(const Loan *l)
+{
+        return record_exists(&job_get_core(l->job)->paths, RECORD_LOAN, l->volid) == 0 ? 0 : -EAGAIN;
+}
+
+/* The watcher's figures may be outdated by now, or be those of a layer that has become a snapshot. */
+static int find_cut(Loan *l, const Need *drive, const ThinPace *pace)
+{
+        AUTO_JSON *image = NULL;
+        ThinFill fill = { 0 };
+        int r = job_thin_ask(l->job, &(ThinCall) { &l->worker, l->storage, l->volname }, "thin-measure", &image,
+                             l->err);
+
+        r = r ?: job_guest_await_turn(l->job, &l->control, l->err) ?: read_written(l, drive, &fill.highest);
+        fill.size = json_get_uint(image, "size", 0);
+        l->cut = thin_get_cut(&fill, pace, json_get_uint(image, "end", 0));
+        return r;
+}
+
+static int trim_surplus(Loan *l, const ThinPace *pace)
+{
+        Core *c = job_get_core(l->job);
+        const Need *drive = guest_find_drive(l->guest, l->volid);
+        AUTO(closep) int config_lock = -EBADF;
+        int r;
+
+        if (!drive)
+                return 0; /* the watcher looks again at the next start */
+        if (l->guest->lock || !str_eq(l->guest->state ?: "running", "running") ||
+            !(is_libvirt(l) ? drive->slot : drive->node_name))
+                return -EAGAIN;
+        r = lock_with_guest(l, l->guest, &config_lock);
+        r = r ?: check_no_record(l) ?: find_cut(l, drive, pace);
+        if (r < 0 || l->cut == 0)
+                return r;
+        r = trim_running(l, drive);
+        duty_want(c, &loan_duty, 0);                /* it removes the record, and resumes the guest if we could not */
+        if (r < 0 && r != -EAGAIN && r != -EBUSY) { /* each attempt would pause the guest */
+                log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
+                return 0;
+        }
+        return r;
+}
+
+static int return_surplus(Job *j, void *data, struct storaged_error *err)
+{
+        const Surplus *s = data;
+        AUTO(loan_deinit) Loan l;
+        int r = loan_init(&l, j, s->volid, err);
+
+        l.is_surplus = true;
+        r = r ?: check_no_record(&l) ?: check_lease(&l) ?: find_guest(&l) ?: trim_surplus(&l, &s->pace);
+        return r >= 0 || r == -ESTALE || r == -ENOENT ? 0 : DUTY_E_AGAIN;
+}
+
+static const Duty surplus_duty = {
+        .name = "reduce",
+        .run = return_surplus,
+        .free_data = surplus_free,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 600 * USEC_PER_SEC,
+};
+
+/* Without memory, the volume keeps its room. */
+void loan_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace)
+{
+        Surplus *s = calloc(1, sizeof(*s));
+
+        if (!s)
+                return;
+        s->pace = *pace;
+        if (str_printf(&s->volid, "%s:%s", storage, volname) < 0 || duty_has(c, &surplus_duty, s->volid))
+                surplus_free(s);
+        else
+                (void) duty_add(c, &surplus_duty, s->volid, s);
+}
+
+/*
+ * --- the room of a snapshot that Proxmox VE has taken of a running guest
+ *
+ * It keeps the device open for writing, so only QEMU knows that the image is read-only. That changes only for a merge,
+ * before which Proxmox VE locks the guest and waits for the storage's lock.
+ */
+
+static bool is_only_read(json_object *nodes, json_object *stats, const char *path)
+{
+        bool is_open = false;
+
+        JSON_EACH (node, nodes) {
+                json_object *row = json_find_row(stats, "node-name", json_get_string(node, "node-name") ?: "");
+                const char *below = json_get_string(json_get(row, "parent"), "node-name");
+
+                if (!below || !str_eq(json_get_string(json_find_row(nodes, "node-name", below), "file"), path))
+                        continue;
+                if (!json_get_bool(node, "ro", false))
+                        return false;
+                is_open = true;
+        }
+        return is_open;
+}
+
+static int ask_with(Loan *l, const char *command, const char *flag, json_object **ret)
+{
+        AUTO_JSON *args = json_with(json_object_new_object(), flag, json_object_new_boolean(true));
+
+        return args ? job_qmp(l->job, NULL, l->guest, command, args, ret, l->err) : error_oom(l->err);
+}
+
+/* In the middle of the snapshot, the guest does not have the volume open. */
+static int find_unlocked_guest(Loan *l)
+{
+        const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .volid = l->volid, .part = INVENTORY_UNDER_LOCK };
+        int r;
+
+        inventory_deinit(&l->guests);
+        r = job_inventory_here(l->job, &query, &l->guests, l->err);
+        l->guest = inventory_find_configured(&l->guests, l->volid, NULL);
+        if (r >= 0 && (!l->guest || l->guest->owner != GUEST_PVE))
+                return -ENOENT;
+        return r < 0 ? r : l->guest->lock ? -EAGAIN : l->guest->is_running ? 0 : -ENOENT;
+}
+
+/* `id`: VOLUME@SNAPSHOT. What this leaves, the guest's next start returns. */
+static int trim_snapshot(Job *j, void *id, struct storaged_error *err)
+{
+        const char *snapshot = strrchr(id, '@') + 1;
+        AUTO(freep) char *volid = strndup(id, (size_t) (snapshot - 1 - (char *) id));
+        AUTO_JSON *place = NULL, *nodes = NULL, *stats = NULL;
+        AUTO(loan_deinit) Loan l;
+        int r = loan_init(&l, j, volid, err) ?: find_unlocked_guest(&l);
+
+        r = r ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, TEXTS("snapshot", snapshot), &place, err);
+        r = r ?: lock(&l) ?: find_unlocked_guest(&l);
+        r = r ?: ask_with(&l, "query-named-block-nodes", "flat", &nodes);
+        r = r ?: ask_with(&l, "query-blockstats", "query-nodes", &stats);
+        if (r >= 0 && is_only_read(nodes, stats, json_get_string(place, "path") ?: ""))
+                r = act(&l, "thin-trim", "snapshot", snapshot, NULL);
+        if (r == -EAGAIN || r == -EBUSY || r == -ETIMEDOUT)
+                return DUTY_E_AGAIN;
+        if (r < 0 && err->code < 0)
+                log_info("snapshot '%s' keeps its spare room until its guest's next start: %s", (char *) id, err->text);
+        return 0;
+}
+
+static const Duty snapshot_room_duty = {
+        .name = "reduce-snapshot",
+        .run = trim_snapshot,
+        .free_data = free,
+        .retry_first_usec = USEC_PER_SEC,
+        .retry_max_usec = 60 * USEC_PER_SEC,
+};
+
+static void on_volume(Core *c, const DutyEvent *e)
+{
+        const StorageConfig *s = c->config ? config_find(c->config, e->storage) : NULL;
+        char *id = NULL;
+
+        if (!str_eq(e->action, "step_chain") || !e->snapshot || !s || !s->type ||
+            !type_find_action(s->type, "thin-trim") || !inventory_has_file(c, GUEST_QM) ||
+            str_printf(&id, "%s:%s@%s", e->storage, e->volname, e->snapshot) < 0)
+                return;
+        if (duty_has(c, &snapshot_room_duty, id))
+                free(id);
+        else
+                (void) duty_add(c, &snapshot_room_duty, id, id);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+
+        if (e->trigger == DUTY_ON_VOLUME)
+                on_volume(c, e);
+        else if (record_list_names(&c->paths, RECORD_LOAN, &names, NULL) < 0 || names.n > 0)
+                duty_want(c, &loan_duty, 0);
+}
+
+const Duty loan_duty = {
+        .name = "return",
+        .id = "room",
+        .wake_on = DUTY_ON_START | DUTY_ON_VOLUME,
+        .on_event = on_event,
+        .run = collect_all,
+        .retry_first_usec = USEC_PER_SEC / 2,
+        .retry_max_usec = 10 * USEC_PER_SEC,
+        .failure = "can't return the unused room of a thin disk",
+};
+
+/* --- requests */
+
+static int describe(const Loan *l, json_object *answer, json_object **ret)
+{
+        uint64_t size = json_get_uint(answer, "size", 0);
+        AUTO(freep) char *warning = NULL;
+
+        if (size < json_get_uint(answer, "wanted", 0) &&
+            str_printf(&warning,
+                       "storage '%s' can't hold '%s' at its full size: it has %" PRIu64
+                       " MiB for now, and this task fails if the storage fills up",
+                       l->storage, l->volname, size >> 20) < 0)
+                return error_oom(l->err);
+        *ret = json_object_new_object();
+        return json_add_uint(*ret, "size", size) < 0 || json_add_string(*ret, "warning", warning) < 0
+                       ? error_oom(l->err)
+                       : 0;
+}
+
+static int open_request(Loan *l, Job *j, const char *volid, struct storaged_error *err)
+{
+        const StorageConfig *s =
+                loan_init(l, j, volid, err) < 0 ? NULL : core_find_usable(job_get_core(j), l->storage, err);
+
+        l->is_borrower = true;
+        if (s && !type_find_action(s->type, "thin-lend"))
+                return error_set(err, -EOPNOTSUPP, "storage '%s' has no thin disks", s->id);
+        return s ? lock(l) : err->code;
+}
+
+static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(loan_deinit) Loan l;
+        AUTO_JSON *answer = NULL;
+        Core *c = job_get_core(j);
+        int r = open_request(&l, j, volid, err);
+
+        if (r >= 0 && volume_is_free(l.records))
+                return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
+        l.is_of_daemon = r >= 0 && !volume_find_activator(l.records, c->node);
+        r = r ?: save(&l, NULL) ?: lend(&l, &answer);
+        duty_reset_pause(c, &loan_duty);
+        duty_want(c, &loan_duty, loan_duty.retry_first_usec);
+        return r < 0 ? r : describe(&l, answer, ret);
+}
+
+static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
+{
+        AUTO(loan_deinit) Loan l;
+
+        (void) ret;
+        return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL, NULL)
+                ?: job_record_remove(j, RECORD_LOAN, volid, NULL, err);
+}
+
+static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)
+{
+        char *volid = NULL;
+
+        (void) str_printf(&volid, "%s:%s", spec.id, volname); /* the job reports it */
+        spec.data = volid;
+        spec.free_data = free;
+        job_begin(c, &spec, fn, userdata);
+}
+
+void loan_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
+{
+        begin(c, (JobSpec) { .name = "lend", .id = storage, .run = begin_run }, volname, fn, userdata);
+}
+
+void loan_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
+{
+        begin(c, (JobSpec) { .name = "return", .id = storage, .run = end_run }, volname, fn, userdata);
+}

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Guests are asked one after another, by one process. Another lane opens only when questions are overdue, so a guest
+ * that hangs delays the others little, and many busy guests need few processes.
+ */
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "host/guest-process.h"
+#include "modules/guest/resume.h"
+#include "modules/thin/watch.h"
+#include "wire/json-rows.h"
+
+#define SEARCH_SPACING_USEC (500 * USEC_PER_MSEC)
+#define OVERDUE_USEC (100 * USEC_PER_MSEC)
+#define AGAIN_USEC USEC_PER_SEC
+#define AFTER_FAILURE_USEC (10 * USEC_PER_SEC)
+
+enum guest_agent thin_guest_get_agent(const ThinGuest *g)
+{
+        return g->process.qmp || !g->process.uuid ? AGENT_QEMU : AGENT_LIBVIRT;
+}
+
+void thin_guest_free(ThinGuest *g)
+{
+        if (!g)
+                return;
+        guest_deinit(&g->process);
+        free(g->events);
+        free(g->failure);
+        free(g);
+}
+DEFINE_CLEANUP(ThinGuest *, thin_guest_free)
+
+void thin_look_at(ThinGuest *g, uint64_t usec)
+{
+        g->due_usec = g->due_usec > 0 ? MIN(g->due_usec, usec) : usec;
+}
+
+/* --- who has the disks */
+
+/* NULL: out of memory. */
+static ThinGuest *note_guest(ThinWatch *w, json_object *row)
+{
+        AUTO(thin_guest_freep) ThinGuest *fresh = NULL;
+        const char *events = json_get_string(row, "events");
+        uint64_t pid = json_get_uint(row, "pid", 0);
+
+        VEC_EACH (g, &w->guests)
+                if ((*g)->process.pid == pid && str_eq((*g)->process.started, json_get_string(row, "started")))
+                        return *g;
+        fresh = calloc(1, sizeof(*fresh));
+        if (!fresh || guest_from_json(row, &fresh->process) < 0 || guest_set_id(&fresh->process) < 0 ||
+            (events && !(fresh->events = strdup(events))) || VEC_PUSH(&w->guests, fresh) < 0)
+                return NULL;
+        fresh->is_admitted = !guest_process_is_younger(fresh->process.started);
+        return TAKE(fresh);
+}
+
+static void assign(ThinDisk *d, ThinGuest *g)
+{
+        if (d->guest == g)
+                return;
+        d->guest = g;
+        d->fill = (ThinFill) { .size = d->fill.size, .limit = d->listed_limit };
+        d->measured_limit = d->measured_end = 0;
+        d->is_measured = d->is_written = d->is_drive = d->is_policy_known = d->never_pauses = d->is_raw = false;
+        d->is_traced = d->has_shrunk = false;
+        d->alert[0] = '\0';
+        if (g)
+                thin_look_at(g, now_usec());
+}
+
+/* One that is being asked stays until the next search. */
+static void drop_guests_without_disks(ThinWatch *w)
+{
+        size_t n = 0;
+
+        VEC_EACH (g, &w->guests)
+                (*g)->has_disks = false;
+        VEC_EACH (d, &w->disks)
+                if (d->guest)
+                        d->guest->has_disks = true;
+        VEC_EACH (g, &w->guests) {
+                if ((*g)->has_disks || (*g)->is_being_asked)
+                        w->guests.items[n++] = *g;
+                else
+                        thin_guest_free(*g);
+        }
+        w->guests.n = n;
+}
+
+static int search(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        ThinWatch *w = c->thin;
+        AUTO_JSON *users = NULL;
+        int r = w->disks.n > 0 ? job_agent(j, AGENT_QEMU, "device-users", NULL, NULL, &users, err) : 0;
+
+        (void) data;
+        w->searched_usec = now_usec();
+        if (r < 0)
+                return r;
+        VEC_EACH (d, &w->disks) {
+                ThinGuest *g = NULL;
+                json_object *index;
+                char device[24];
+
+                (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
+                index = json_get(json_get(users, "devices"), device);
+                if (index &&
+                    !(g = note_guest(w, json_get_row(json_get(users, "guests"), json_object_get_uint64(index)))))
+                        return error_oom(err);
+                assign(d, g);
+        }
+        drop_guests_without_disks(w);
+        thin_plan(c);
+        return 0;
+}
+
+static const Duty search_duty = {
+        .name = "find",
+        .id = "guests with thin disks",
+        .run = search,
+        .retry_first_usec = AGAIN_USEC,
+        .retry_max_usec = AFTER_FAILURE_USEC,
+        .failure = "can't find the %s",
+        .is_paced = true,
+};
+
+void thin_search_guests(Core *c)
+{
+        duty_want(c, &search_duty, SEARCH_SPACING_USEC - MIN(SEARCH_SPACING_USEC, now_usec() - c->thin->searched_usec));
+}
+
+/* --- asking one guest */
+
+/* {DEVICE: {"threshold", and the counters so far}}; NULL: out of memory. */
+static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
+{
+        AUTO_JSON *question = json_object_new_object();
+        bool sends_events = g->events || thin_guest_get_agent(g) == AGENT_LIBVIRT;
+
+        VEC_EACH (d, &w->disks) {
+                uint64_t threshold;
+                json_object *row;
+                char device[24];
+
+                if (d->guest != g)
+                        continue;
+                threshold = thin_get_threshold(&d->fill, &d->storage->pace);
+                (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
+                row = json_ensure(question, device, json_object_new_object);
+                /* A threshold that is passed already would fire at each write. */
+                if (json_add_uint(row, "threshold", sends_events && threshold > d->fill.end ? threshold : 0) < 0 ||
+                    json_add_bool01(row, "policy", !d->is_policy_known) < 0 ||
+                    json_add_uint(row, "written", d->fill.written) < 0 ||
+                    json_add_uint(row, "writes", d->fill.n_writes) < 0)
+                        return NULL;
+        }
+        return TAKE(question);
+}
+
+/* What was written while we waited still counts, as the answer may not include it. */
+static void note_answer(ThinDisk *d, json_object *question, json_object *answer, uint64_t usec)
+{
+        ThinFill *f = &d->fill;
+        json_object *asked, *row;
+        char device[24];
+        uint64_t end;
+
+        (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
+        asked = json_get(question, device);
+        row = json_get(json_get(answer, "disks"), device);
+        (void) snprintf(d->alert, sizeof(d->alert), "%s", json_get_string(row, "alert") ?: "");
+        f->n_writes -= MIN(f->n_writes, json_get_uint(asked, "writes", 0));
+        f->is_blind = !row;
+        if (!row) { /* it may be in the middle of a hot plug */
+                thin_look_at(d->guest, now_usec() + AFTER_FAILURE_USEC);
+                return;
+        }
+        end = f->highest = json_get_uint(row, "end", 0);
+        if (f->is_exact && end > f->end && f->above == 0)
+                f->rate = thin_raise_rate(f->rate, end - f->end, usec);
+        f->written -= MIN(f->written, json_get_uint(asked, "written", 0));
+        f->is_exact |= d->is_measured && end > f->end;
+        f->end = MAX(f->end, end);
+        if (f->is_exact)
+                thin_note_trend(&f->trend, f->end, now_usec());
+        f->above = json_get_uint(row, "above", 0);
+        d->is_written = d->is_drive = true;
+        d->is_cached = json_get_bool(row, "cached", false);
+        d->is_policy_known |= json_get(row, "never-pauses") != NULL;
+        d->never_pauses = json_get_bool(row, "never-pauses", d->never_pauses);
+        d->is_raw = json_get_bool(row, "raw", d->is_raw);
+}
+
+/* The images have grown on the source since they were measured here. */
+static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
+{
+        VEC_EACH (d, &w->disks)
+                if (d->guest == g && g->is_arriving && !is_arriving)
+                        d->is_measured = false;
+        g->is_arriving = is_arriving;
+        g->is_admitted |= is_arriving;
+}
+
+/* Whether one of its thin disks has no room for what it has tried to write. */
+static bool needs_growth(const ThinWatch *w, const ThinGuest *g)
+{
+        VEC_EACH (d, &w->disks)
+                if (d->guest == g && (d->is_behind || d->fill.end > d->fill.size))
+                        return true;
+        return false;
+}
+
+static void resume(Job *j, const ThinGuest *g)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        char volid[STORAGE_ID_MAX + THIN_NAME_MAX] = "";
+
+        VEC_EACH (d, &job_get_core(j)->thin->disks) {
+                if (d->guest != g)
+                        continue;
+                if (strlist_adds(&names, d->volname) < 0)
+                        return;
+                (void) snprintf(volid, sizeof(volid), "%s:%s", d->storage->id, d->volname);
+        }
+        if (names.n > 0 && job_resume_grown(j, g->process.pid, volid, &names, &err) < 0)
+                log_debug("guest %s stays paused: %s", g->process.id, err.text);
+        else
+                (void) fault_point("thin.resumed");
+}
+
+/* Plain QEMU asks nobody before it starts, so a pause is the only refusal. Whoever continues it accepts the risk. */
+static void refuse_if_unsafe(Job *j, ThinGuest *g)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        bool is_unsafe = false;
+
+        VEC_EACH (d, &job_get_core(j)->thin->disks)
+                is_unsafe |= d->guest == g && thin_disk_is_unsafe(d);
+        if (!is_unsafe || job_qmp(j, NULL, &g->process, "stop", NULL, NULL, &err) < 0)
+                return;
+        g->is_admitted = true;
+        log_warning("guest %s is paused, because it would see the write errors of a thin disk: see `pvesm doctor`",
+                    g->process.id);
+}
+
+static void ask(Job *j, QmpHold *lane, ThinGuest *g)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        AUTO_JSON *question = make_question(c->thin, g), *answer = NULL;
+        bool has_grown = g->has_grown, is_paused, may_resume;
+        const char *state;
+        int r;
+
+        g->is_being_asked = true;
+        g->has_grown = false;
+        g->asked_usec = now_usec();
+        g->due_usec = 0;
+        r = job_agent_held(j, lane, thin_guest_get_agent(g), "fill", &g->process, question, &answer, &err);
+        if (thin_note_failure(&g->failure, r < 0 && r != -ESRCH ? &err : NULL))
+                log_warning("can't watch thin disks: %s", err.text);
+        VEC_EACH (d, &c->thin->disks)
+                if (d->guest == g)
+                        note_answer(d, question, answer, now_usec() - g->answer_usec);
+        if (r >= 0)
+                g->answer_usec = now_usec();
+        if (has_grown)
+                (void) fault_point("thin.armed");
+        thin_plan(c);
+        state = json_get_string(answer, "state");
+        if (state)
+                note_arrival(c->thin, g, str_eq(state, "inmigrate"));
+        is_paused = str_eq(state, "io-error") ||
+                    (guest_state_is_after_save(state) && json_get_bool(answer, "failed", false));
+        may_resume = is_paused && !needs_growth(c->thin, g);
+        g->is_stalled = may_resume && !has_grown;
+        if (may_resume)
+                resume(j, g);
+        if (str_eq(state, "running") && !g->is_admitted && thin_guest_get_agent(g) == AGENT_QEMU)
+                refuse_if_unsafe(j, g);
+        /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */
+        if (has_grown || may_resume || str_eq(state, "inmigrate") || (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))
+                thin_look_at(g, now_usec() + AGAIN_USEC);
+        else if (r < 0 || is_paused)
+                thin_look_at(g, now_usec() + AFTER_FAILURE_USEC);
+        if (r == -ESRCH)
+                thin_search_guests(c);
+        g->is_being_asked = false;
+}
+
+/* --- the lanes */
+
+static ThinGuest *next_guest(const ThinWatch *w, enum guest_agent agent)
+{
+        ThinGuest *best = NULL;
+
+        VEC_EACH (g, &w->guests)
+                if ((*g)->due_usec > 0 && !(*g)->is_being_asked && thin_guest_get_agent(*g) == agent &&
+                    (!best || (*g)->due_usec < best->due_usec))
+                        best = *g;
+        return best && best->due_usec <= now_usec() ? best : NULL;
+}
+
+static int run_lane(Job *j, void *data, struct storaged_error *err)
+{
+        ThinLane *lane = data;
+        ThinGuest *g;
+
+        while (job_check_stop(j, err) == 0 && (g = next_guest(job_get_core(j)->thin, lane->agent)))
+                ask(j, &lane->hold, g);
+        lane->is_busy = false;
+        return 0;
+}
+
+static const Duty lane_duty = { .name = "ask", .run = run_lane };
+
+static void open_lane(Core *c, enum guest_agent agent)
+{
+        const ThinGuest *g = next_guest(c->thin, agent);
+        ThinLane *idle = NULL;
+        bool is_any_busy = false;
+
+        for (ThinLane *lane = c->thin->lanes[agent]; lane < c->thin->lanes[agent] + THIN_LANES; lane++) {
+                is_any_busy |= lane->is_busy;
+                if (!lane->is_busy && c->thin->guests.n == 0)
+                        qmp_hold_deinit(&lane->hold);
+                if (!lane->is_busy && !idle)
+                        idle = lane;
+        }
+        if (!g || !idle || (is_any_busy && g->due_usec + OVERDUE_USEC > now_usec()))
+                return;
+        idle->agent = agent;
+        idle->is_busy = true;
+        if (duty_add(c, &lane_duty, "guests with thin disks", idle) < 0)
+                idle->is_busy = false;
+}
+
+void thin_look(Core *c)
+{
+        open_lane(c, AGENT_QEMU);
+        open_lane(c, AGENT_LIBVIRT);
+}

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What keeps the thin disks of this node from growing. */
+#include <inttypes.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include "cluster/membership.h"
+#include "core/config/traits.h"
+#include "core/job/record.h"
+#include "core/problem/problem.h"
+#include "modules/thin/watch.h"
+#include "wire/vg-record.h"
+
+#define ALARM "thin-disk"
+#define OVERDUE_USEC (30 * USEC_PER_SEC)
+
+static void check_disk(Problems *list, const ThinDisk *d)
+{
+        const char *guest = d->guest->process.id;
+        Problem p = { .storage = d->storage->id, .alarm = { .name = ALARM, .detail = d->volname } };
+
+        if (d->is_raw) {
+                p.code = "THIN_DISK_UNSAFE";
+                p.severity = SEVERITY_ERROR;
+                p.remedy = "detach it before the guest writes to it, and attach it as qcow2";
+                problem_add(list, &p,
+                            "guest %s has thin disk %s:%s as a raw disk, so its first write can destroy the image",
+                            guest, p.storage, d->volname);
+        } else if (thin_disk_is_unsafe(d)) {
+                p.code = "THIN_DISK_UNSAFE";
+                p.severity = SEVERITY_ERROR;
+                p.remedy = "start the guest without werror or error_policy, or move the disk to a raw volume";
+                problem_add(list, &p,
+                            "guest %s can't wait for thin disk %s:%s, so its writes fail if that grows too late", guest,
+                            p.storage, d->volname);
+        }
+        if (d->wanted_usec > 0 && d->failure && !thin_disk_is_for_guest(d)) {
+                p.code = "THIN_DISK_STUCK";
+                p.severity = SEVERITY_WARNING;
+                p.remedy = NULL;
+                problem_add(list, &p, "thin disk %s:%s can't grow, so a merge or copy into it may fail: %s", p.storage,
+                            d->volname, d->failure);
+        } else if (d->wanted_usec > 0 && (d->failure || now_usec() - d->wanted_usec > OVERDUE_USEC)) {
+                p.code = "THIN_DISK_STUCK";
+                p.severity = SEVERITY_ERROR;
+                p.remedy = "remove that cause; the disk then grows, and its guest continues by itself";
+                problem_add(list, &p,
+                            "thin disk %s:%s can't grow, so guest %s is paused when it has used the remaining %" PRIu64
+                            " MiB: %s",
+                            p.storage, d->volname, guest, (d->fill.size - MIN(d->fill.size, d->fill.end)) >> 20,
+                            d->failure ?: "LVM does not answer");
+        } else if (d->guest->failure && d->fill.size < d->fill.limit) {
+                p.code = "THIN_DISK_UNWATCHED";
+                p.remedy = "give storaged access to the guest's monitor, or move the disk to a raw volume";
+                problem_add(list, &p,
+                            "thin disk %s:%s grows, but its guest can't be resumed if that comes too late: %s",
+                            p.storage, d->volname, d->guest->failure);
+        }
+}
+
+static int list_marks(Core *c, void *names, struct storaged_error *err)
+{
+        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+}
+
+static int is_overdue(Core *c, void *name, struct storaged_error *err)
+{
+        AUTO(freep) char *mark = NULL;
+        struct stat st;
+
+        if (record_path(&c->paths, RECORD_VG_WRITER, name, &mark) < 0)
+                return error_oom(err);
+        return stat(mark, &st) == 0 &&
+               (uint64_t) st.st_mtime * USEC_PER_SEC + OVERDUE_USEC < clock_usec(CLOCK_REALTIME);
+}
+
+/* The marks (modules/san/vg-writers.h) of other nodes that were lost or hang in their change. */
+static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
+{
+        AUTO(strlist_deinit) StrList names = STRLIST_INIT;
+        const Core *c = job_get_core(j);
+        int r = membership_check_quorum(c->members, err) ?: job_aside(j, list_marks, &names, err);
+
+        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+                const char *at = strchr(names.items[i], '@');
+                const Member *m = at ? membership_find(c->members, at + 1) : NULL;
+
+                if (!m || m->is_local)
+                        continue;
+                r = m->is_online ? job_aside(j, is_overdue, names.items[i], err) : 1;
+                if (r > 0 && strlist_adds(ret, names.items[i]) < 0)
+                        return error_oom(err);
+        }
+        return r < 0 ? r : 0;
+}
+
+/* It does not wait until a disk needs room, because only the administrator may be able to end this. */
+static void check_mark(Problems *list, const ThinStorage *s, const char *mark)
+{
+        const char *vg = storage_get_volume_group(config_find(list->core->config, s->id));
+        const char *node = vg ? str_skip(str_skip(mark, vg) ?: "", "@") : NULL;
+        Problem p = { "THIN_DISK_STUCK", SEVERITY_ERROR, s->id,
+                      .alarm = { .name = ALARM, .detail = node, .is_immediate = true } };
+        AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
+        AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
+
+        VEC_EACH (d, &list->core->thin->disks)
+                if (node && d->storage == s && d->guest && d->fill.size < d->fill.limit &&
+                    !strlist_has(&guests, d->guest->process.id)) {
+                        strbuf_addf(&names, "%sguest %s", guests.n > 0 ? ", " : "", d->guest->process.id);
+                        list->has_failed |= strlist_adds(&guests, d->guest->process.id) < 0;
+                }
+        if (!names.data)
+                return;
+        p.remedy = problem_text(list,
+                                "bring that node or its paths back, or run `pvesm fence %s`, which cuts its guests "
+                                "off; or power it off and remove " VG_WRITERS_CLUSTER "/%s",
+                                node, mark);
+        problem_add(list, &p,
+                    "node '%s' has not finished a change of volume group %s, so these guests are paused when their "
+                    "thin disks need room: %s",
+                    node, vg, names.data);
+}
+
+void problems_of_thin_disks(Problems *list)
+{
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
+        AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
+        const bool has_disks = list->core->thin && list->core->thin->disks.n > 0;
+        const int r = has_disks ? list_stuck(list->job, &marks, &ignored) : 0;
+        const ThinWatch *w = list->core->thin;
+
+        if (!w)
+                return;
+        VEC_EACH (s, &w->storages) {
+                if (r < 0 || (*s)->failure || (*s)->pace.step == 0)
+                        problem_undecided(list, ALARM, (*s)->id);
+                VEC_EACH (mark, &marks)
+                        check_mark(list, *s, *mark);
+        }
+        VEC_EACH (d, &w->disks)
+                if (d->guest)
+                        check_disk(list, d);
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* docs/internals/thin-disks.md explains these numbers. */
+#include "modules/thin/rules.h"
+
+#include <sys/param.h>
+
+#define IN_FLIGHT (UINT64_C(32) << 20) /* what QEMU may have allocated for requests that have not ended */
+#define HEADROOM_S 600                 /* enough for the reboot of a node that keeps the group from changing */
+#define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
+#define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
+
+/* Without QEMU's answer, each write since the last measurement may have been to new clusters. */
+static uint64_t get_used(const ThinFill *f)
+{
+        return f->above + (f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end);
+}
+
+/* The room that the guest may fill before an extension has ended. */
+static uint64_t get_urgent_margin(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t meanwhile = f->rate * ((p->delay_usec + THIN_POLL_USEC) / USEC_PER_MSEC) / 1000;
+        /* A burst into a nearly empty image says little about what follows. */
+        uint64_t by_rate = 2 * MIN(meanwhile, f->end + f->written) + MIN(IN_FLIGHT, p->step / 4);
+
+        return MAX(p->step / 2, MIN(by_rate, get_used(f) / 4 + p->step));
+}
+
+/*
+ * Returns the room for ten minutes. An extension only adds what the bound leaves beyond that room, and each one costs
+ * a segment. So the room comes close to the bound only if that gives a steadily growing image its full ten minutes:
+ * the extensions then get larger by half each time. Any other disk stays an eighth of its data further away.
+ */
+static uint64_t get_headroom(const ThinFill *f, const ThinPace *p)
+{
+        const uint64_t for_peak = MIN(f->rate * HEADROOM_S, get_used(f) / 8 * 3 + p->step);
+        const uint64_t for_trend = f->trend.rate * HEADROOM_S;
+
+        if (for_trend > get_used(f) / 2 + p->step)
+                return for_peak;
+        return MAX(for_peak, for_trend);
+}
+
+uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p)
+{
+        return MAX(get_urgent_margin(f, p), f->is_space_short ? 0 : get_headroom(f, p));
+}
+
+bool thin_is_urgent(const ThinFill *f, const ThinPace *p)
+{
+        return get_used(f) + get_urgent_margin(f, p) >= f->size;
+}
+
+uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t margin = thin_get_margin(f, p);
+
+        return f->size >= f->limit ? 0 : f->size > margin ? f->size - margin : 1;
+}
+
+static uint64_t get_bound(uint64_t end, const ThinPace *p)
+{
+        return end + end / 2 + 2 * p->step;
+}
+
+/*
+ * Each extension may add a segment, and the cost of every LVM command grows with the square of their number. But at the
+ * bound itself, the smallest trim would cost the guest a pause.
+ */
+uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t most = get_bound(get_used(f), p) - p->step / 3;
+
+        if (f->size >= f->limit || get_used(f) < thin_get_threshold(f, p) || most < f->size + p->step / 2)
+                return 0;
+        return MIN(f->limit, most);
+}
+
+/* Half of the growth stays, or a guest that trims all the time would grow by single steps. */
+uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end)
+{
+        uint64_t cut = MAX(f->highest, image_end + image_end / 4);
+
+        if (image_end == 0 || f->is_blind || f->above > 0 || f->size <= get_bound(image_end, p) + p->extent)
+                return 0;
+        return cut + 2 * p->step + MAX(p->extent, p->step / 4) <= f->size ? cut : 0;
+}
+
+uint64_t thin_get_usec_left(const ThinFill *f)
+{
+        return (f->size - MIN(f->size, get_used(f))) / (f->rate / 1000 + 1) * USEC_PER_MSEC;
+}
+
+bool thin_needs_look(const ThinFill *f, const ThinPace *p)
+{
+        uint64_t threshold = thin_get_threshold(f, p), distance = threshold - MIN(threshold, f->end);
+
+        if (!f->is_exact)
+                distance = MIN(distance, get_urgent_margin(f, p) / 4);
+        return threshold > 0 && f->n_writes > 0 && f->written + f->n_writes * THIN_WRITE_COST >= distance;
+}
+
+bool thin_may_overflow(const ThinFill *f)
+{
+        return f->size >= f->limit && f->end + f->written + f->n_writes * THIN_WRITE_COST + IN_FLIGHT >= f->size;
+}
+
+void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec)
+{
+        if (t->usec == 0 || end < t->end)
+                *t = (ThinTrend) { .usec = usec, .end = end };
+        if (usec - t->usec < RATE_MEMORY_USEC)
+                return;
+        t->rate = (end - t->end) * 1000 / ((usec - t->usec) / USEC_PER_MSEC);
+        t->usec = usec;
+        t->end = end;
+}
+
+uint64_t thin_fade_rate(uint64_t rate, uint64_t usec)
+{
+        return rate * (RATE_MEMORY_USEC / USEC_PER_MSEC) / ((RATE_MEMORY_USEC + usec) / USEC_PER_MSEC);
+}
+
+uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec)
+{
+        return MAX(rate, bytes * 1000 / (MAX(usec, THIN_POLL_USEC) / USEC_PER_MSEC));
+}
+
+uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec)
+{
+        return MIN(DELAY_MAX_USEC, MAX(measured_usec, (7 * delay_usec + measured_usec) / 8));
+}

@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * LVM changes a group one command at a time, so each storage has one job and one worker for its thin disks. The disk
+ * that would be full first goes first; of those that are full, the one that has waited longest.
+ */
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "base/fault.h"
+#include "base/log.h"
+#include "core/config/config.h"
+#include "modules/thin/extend.h"
+#include "modules/thin/watch.h"
+#include "wire/json-rows.h"
+
+#define LIST_INTERVAL_USEC (120 * USEC_PER_SEC) /* for what was changed with LVM's own commands */
+#define LIST_DISK_USEC (USEC_PER_SEC / 2)       /* at least that for each disk, which bounds the cost */
+#define LIST_RETRY_USEC (5 * USEC_PER_SEC)
+#define RETRY_USEC USEC_PER_SEC
+#define REST_FACTOR 4 /* early growth takes at most a fifth of the time, so that other changes get the group's lock */
+
+/* --- which disks there are */
+
+static int insert_disk(ThinWatch *w, uint64_t device)
+{
+        size_t at = w->disks.n;
+
+        if (VEC_PUSH(&w->disks, (ThinDisk) { 0 }) < 0)
+                return -ENOMEM;
+        for (; at > 0 && w->disks.items[at - 1].device > device; at--)
+                w->disks.items[at] = w->disks.items[at - 1];
+        w->disks.items[at] = (ThinDisk) { .device = device };
+        return 0;
+}
+
+static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
+{
+        uint64_t device = json_get_uint(row, "device", 0), size = json_get_uint(row, "size", 0);
+        uint64_t limit = json_get_uint(row, "limit", 0);
+        ThinDisk *d;
+
+        if (!thin_find_disk(w, device) && insert_disk(w, device) < 0)
+                return -ENOMEM;
+        d = thin_find_disk(w, device);
+        if (!d->storage || !str_eq(d->uuid, json_get_string(row, "uuid")) || size < d->fill.size) {
+                uint64_t judged_pid = d->judged_pid; /* or a reduction that fails would be repeated for ever */
+
+                free(d->failure);
+                *d = (ThinDisk) { .device = device, .storage = s, .judged_pid = judged_pid };
+                (void) snprintf(d->uuid, sizeof(d->uuid), "%s", json_get_string(row, "uuid") ?: "");
+        }
+        if (d->guest && (size != d->fill.size || limit != d->listed_limit)) {
+                d->fill.is_exact = false;
+                thin_look_at(d->guest, now_usec());
+        }
+        (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
+        d->storage = s; /* of several on one group, any will do */
+        d->fill.size = size;
+        d->fill.is_space_short = false;
+        d->listed_limit = limit;
+        thin_update_limit(d);
+        d->is_behind = json_get_bool(row, "behind", false);
+        d->is_listed = true;
+        return 0;
+}
+
+static int note_disks(Core *c, ThinStorage *s, json_object *rows)
+{
+        ThinWatch *w = c->thin;
+        size_t n = 0;
+
+        VEC_EACH (d, &w->disks)
+                d->is_listed = d->storage != s;
+        JSON_EACH (row, rows)
+                if (note_disk(w, s, row) < 0)
+                        return -ENOMEM;
+        VEC_EACH (d, &w->disks) {
+                if (d->is_listed)
+                        w->disks.items[n++] = *d;
+                else
+                        free(d->failure);
+        }
+        w->disks.n = n;
+        thin_search_guests(c);
+        return 0;
+}
+
+static void list_disks(Job *j, ThinStorage *s)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Core *c = job_get_core(j);
+        AUTO_JSON *answer = NULL;
+        uint64_t interval;
+        int r;
+
+        s->list_usec = UINT64_MAX;
+        if (s->is_worker_outdated && config_find(c->config, s->id))
+                s->worker = worker_free(s->worker);
+        s->is_worker_outdated = false;
+        r = job_thin_ask(j, &(ThinCall) { &s->worker, s->id }, THIN_ACTION_LIST, &answer, &err);
+        if ((r >= 0 || !config_find(c->config, s->id)) && (r = note_disks(c, s, json_get(answer, "disks"))) < 0)
+                (void) error_oom(&err);
+        if (thin_note_failure(&s->failure, r < 0 ? &err : NULL))
+                log_warning("can't list the thin disks of storage '%s': %s", s->id, err.text);
+        s->pace.step = json_get_uint(answer, "step", s->pace.step);
+        s->pace.extent = json_get_uint(answer, "extent", s->pace.extent);
+        s->wipes = json_get_bool(answer, "wipes", s->wipes);
+        s->has_locks = json_get_bool(answer, "locks", s->has_locks);
+        interval = MAX(LIST_INTERVAL_USEC, c->thin->disks.n * LIST_DISK_USEC);
+        if (r < 0 || json_get_bool(answer, "images", false))
+                s->list_usec = MIN(s->list_usec, now_usec() + (r < 0 ? LIST_RETRY_USEC : interval));
+        else
+                s->worker = worker_free(s->worker);
+}
+
+/* --- one disk; `was` is a copy */
+
+bool thin_disk_is_for_guest(const ThinDisk *d)
+{
+        if (d->fill.above > 0)
+                return false;
+        /* A device that is no drive is the target of a copy, or a backup's scratch image, which can stall its guest. */
+        return d->is_drive || !d->guest || d->guest->answer_usec == 0 || d->guest->is_stalled;
+}
+
+static ThinCall call_for(const ThinDisk *was)
+{
+        ThinStorage *s = was->storage;
+
+        return (ThinCall) { &s->worker,
+                            s->id,
+                            was->volname,
+                            was->uuid,
+                            .is_for_guest = thin_disk_is_for_guest(was),
+                            .is_early = !was->is_behind && !thin_is_urgent(&was->fill, &s->pace),
+                            .is_outgrown = thin_get_wanted(&was->fill, &s->pace) > was->listed_limit,
+                            .has_locks = s->has_locks };
+}
+
+static ThinDisk *find_again(const Job *j, const ThinDisk *was)
+{
+        ThinDisk *d = thin_find_disk(job_get_core(j)->thin, was->device);
+
+        return d && str_eq(d->uuid, was->uuid) ? d : NULL;
+}
+
+/* QEMU knows only what it has written itself. If this fails, its first new cluster tells. */
+static void measure(Job *j, const ThinDisk *was)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const ThinCall call = call_for(was);
+        const JobAction action = { .action = "thin-measure",
+                                   .args = { { "volume", was->volname },
+                                             { "trace", was->fill.is_blind ? "1" : NULL },
+                                             { "anew", was->is_traced ? NULL : "1" } } };
+        AUTO_JSON *answer = NULL;
+        ThinDisk *d;
+        uint64_t end;
+
+        find_again(j, was)->has_changed = false;
+        if (job_thin_act(j, &call, &action, NULL, &answer, &err) < 0)
+                log_debug("%s", err.text);
+        d = find_again(j, was);
+        if (!d || d->guest != was->guest)
+                return;
+        d->is_traced |= was->fill.is_blind;
+        if (json_get_bool(answer, "traced", false)) {
+                d->fill.written -= MIN(d->fill.written, was->fill.written);
+                d->fill.n_writes -= MIN(d->fill.n_writes, was->fill.n_writes);
+        }
+        end = MIN(json_get_uint(answer, "end", 0), d->fill.size);
+        d->fill.end = MAX(d->fill.end, end);
+        d->has_shrunk |= end > 0 && end < d->measured_end;
+        d->measured_end = end ?: d->measured_end;
+        d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
+        if (d->guest && d->measured_limit > d->fill.limit)
+                thin_look_at(d->guest, now_usec());
+        thin_update_limit(d);
+        d->is_measured = true;
+        d->measured_usec = now_usec();
+}
+
+static void note_refusal(ThinWatch *w, ThinDisk *d, const struct storaged_error *err)
+{
+        ThinStorage *s = d->storage;
+
+        if (thin_note_failure(&d->failure, err))
+                log_warning("can't extend thin disk %s:%s: %s", s->id, d->volname, err->text);
+        if (err->code != -ENOSPC || !thin_disk_is_for_guest(d)) {
+                d->retry_usec = now_usec() + RETRY_USEC;
+                s->list_usec = MIN(s->list_usec, d->retry_usec);
+                return;
+        }
+        s->full_until_usec = now_usec() + RETRY_USEC;
+        VEC_EACH (other, &w->disks)
+                if (other->storage == s && other->wanted_usec > 0)
+                        (void) thin_note_failure(&other->failure, err);
+}
+
+static void grow(Job *j, const ThinDisk *was)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        const ThinCall call = call_for(was);
+        ThinStorage *s = was->storage;
+        uint64_t size = 0, usec;
+        ThinDisk *d;
+        int r = fault_point("thin.wanted");
+
+        if (r < 0)
+                (void) error_set(&err, r, "fault point thin.wanted");
+        else
+                r = job_thin_extend(j, &call, thin_get_wanted(&was->fill, &s->pace) ?: was->fill.size, &size, &err);
+        d = find_again(j, was);
+        if (d && r == -ENOSPC && call.is_early) {
+                d->fill.is_space_short = true;
+                d->wanted_usec = 0;
+                return;
+        }
+        if (d && r < 0)
+                note_refusal(job_get_core(j)->thin, d, &err);
+        if (!d || r < 0)
+                return;
+        (void) fault_point("thin.refreshed");
+        usec = now_usec() - was->wanted_usec;
+        if (size > was->fill.size)
+                log_info("extended thin disk %s:%s from %" PRIu64 " to %" PRIu64 " MiB in %" PRIu64 " ms", s->id,
+                         d->volname, was->fill.size >> 20, size >> 20, usec / USEC_PER_MSEC);
+        else
+                d->retry_usec = now_usec() + RETRY_USEC;
+        if (!d->failure)
+                s->pace.delay_usec = thin_note_delay(s->pace.delay_usec, usec);
+        s->rest_until_usec = now_usec() + REST_FACTOR * s->pace.delay_usec;
+        (void) thin_note_failure(&d->failure, NULL);
+        d->fill.size = size;
+        d->is_behind = false;
+        d->wanted_usec = 0;
+        if (d->guest) {
+                d->guest->has_grown = true;
+                thin_look_at(d->guest, now_usec());
+        }
+}
+
+/* An estimate alone takes no space, unless the kernel can't check it. Returns the disk if it still has to grow. */
+static const ThinDisk *confirm_need(Job *j, const ThinDisk *wanting)
+{
+        const ThinDisk was = *wanting;
+        ThinDisk *d;
+
+        if (!was.fill.is_blind || !was.is_traced || was.fill.written == 0 || was.is_behind)
+                return wanting;
+        measure(j, &was);
+        d = find_again(j, &was);
+        if (d && thin_get_wanted(&d->fill, &d->storage->pace) == 0)
+                d->wanted_usec = 0;
+        return d && d->wanted_usec > 0 ? d : NULL;
+}
+
+/* --- the order */
+
+static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
+{
+        uint64_t left_a = thin_get_usec_left(&a->fill), left_b = thin_get_usec_left(&b->fill);
+        uint64_t failed_a = a->failure ? a->retry_usec : 0, failed_b = b->failure ? b->retry_usec : 0;
+
+        if (failed_a != failed_b) /* or two that fail slowly would take all turns */
+                return failed_a < failed_b;
+        if (a->is_behind != b->is_behind)
+                return a->is_behind;
+        return left_a != left_b ? left_a < left_b : a->wanted_usec < b->wanted_usec;
+}
+
+static const ThinDisk *next_to_grow(const ThinWatch *w, const ThinStorage *s)
+{
+        const ThinDisk *best = NULL;
+        uint64_t now = now_usec();
+
+        VEC_EACH (d, &w->disks)
+                if (d->storage == s && d->wanted_usec > 0 && d->retry_usec <= now &&
+                    (s->full_until_usec <= now || d->is_behind) && (!best || is_more_urgent(d, best)))
+                        best = d;
+        return best;
+}
+
+static const ThinDisk *next_to_measure(const ThinWatch *w, const ThinStorage *s)
+{
+        const ThinDisk *best = NULL;
+
+        VEC_EACH (d, &w->disks)
+                if (d->storage == s && d->guest && !d->is_measured && !d->is_behind &&
+                    (!best || d->measured_usec < best->measured_usec))
+                        best = d;
+        return best;
+}
+
+/* One of each kind of work, so that none keeps the others waiting. */
+static int serve_once(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        ThinStorage *s = data;
+        const ThinDisk *d = next_to_grow(c->thin, s);
+        ThinDisk was;
+
+        (void) err;
+        if (d)
+                d = confirm_need(j, d);
+        if (d) {
+                was = *d;
+                grow(j, &was);
+                thin_plan(c);
+        }
+        if (s->list_usec <= now_usec())
+                list_disks(j, s);
+        d = next_to_measure(c->thin, s);
+        if (d) {
+                was = *d;
+                measure(j, &was);
+        }
+        thin_plan(c);
+        return 0;
+}
+
+static const Duty serve_duty = { .name = "grow", .run = serve_once };
+
+void thin_serve(Core *c, ThinStorage *s)
+{
+        if (!duty_has(c, &serve_duty, s->id) &&
+            (s->list_usec <= now_usec() || next_to_grow(c->thin, s) || next_to_measure(c->thin, s)))
+                (void) duty_add(c, &serve_duty, s->id, s); /* the next tick tries again */
+}

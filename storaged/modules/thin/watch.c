@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * An image can only grow by writes to its device, and the kernel counts those. So one read of /proc/diskstats tells
+ * which guests may have come near the end of their devices, and only these are asked. An idle guest never is.
+ */
+#include "modules/thin/watch.h"
+
+#include <glob.h>
+#include <sys/param.h>
+#include <sys/sysmacros.h>
+
+#include "base/fault.h"
+#include "core/config/traits.h"
+#include "host/guest-process.h"
+#include "modules/thin/extend.h"
+#include "modules/thin/loan.h"
+
+#define DISKSTATS "/proc/diskstats"
+#define SECTOR 512
+#define PAGE 4096
+#define FIRST_DELAY_USEC USEC_PER_SEC        /* assumed until an extension was measured */
+#define BUSY_USEC (10 * USEC_PER_SEC)        /* a disk was written to so recently */
+#define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
+#define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
+#define TRIM_SPACING_USEC USEC_PER_SEC /* times the number of disks, which bounds the cost of looking for trims */
+#define OVERFLOW_SPACING_USEC (10 * USEC_PER_SEC)
+#define LATE_ANSWER_USEC (2 * USEC_PER_SEC)
+
+static int by_device(const void *key, const void *item)
+{
+        uint64_t a = *(const uint64_t *) key, b = ((const ThinDisk *) item)->device;
+
+        return a < b ? -1 : a > b;
+}
+
+ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device)
+{
+        return w->disks.n ? bsearch(&device, w->disks.items, w->disks.n, sizeof(ThinDisk), by_device) : NULL;
+}
+
+/* A write beyond both limits has failed, for example because a crash has leaked clusters. */
+void thin_update_limit(ThinDisk *d)
+{
+        d->fill.limit = MAX(d->listed_limit, d->measured_limit);
+        if (d->fill.end > d->fill.limit)
+                d->fill.limit = 2 * d->fill.end;
+}
+
+bool thin_note_failure(char **failure, const struct storaged_error *err)
+{
+        bool is_new = err && err->code != -ECANCELED && !str_eq(*failure, err->text);
+
+        free(*failure);
+        *failure = err ? strdup(err->text) : NULL;
+        return is_new;
+}
+
+/* --- the kernel's counters */
+
+enum { STAT_READS, STAT_WRITES = 4, STAT_SECTORS_WRITTEN = 6, STAT_MAX };
+
+/* The device sees cached writes too late. Each page that the process has written may be a new cluster of this disk. */
+static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
+{
+        uint64_t n_pages = guest_process_get_written((pid_t) d->guest->process.pid) / PAGE;
+
+        if (n_pages > d->n_pages) {
+                d->fill.n_writes += n_pages - d->n_pages;
+                d->has_changed |= d->fill.is_blind;
+                w->busy_usec = now;
+        }
+        d->n_pages = n_pages;
+}
+
+/* During a backup a libvirt guest writes to an overlay. No event tells of that, and the merge can't wait for room. */
+static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
+{
+        uint64_t written;
+
+        if (thin_guest_get_agent(g) != AGENT_LIBVIRT || now - g->counted_usec < OVERLAY_POLL_USEC)
+                return;
+        g->counted_usec = now;
+        written = guest_process_get_written((pid_t) g->process.pid);
+        if ((written - g->written) / PAGE * THIN_WRITE_COST >= step && fault_point("thin.poll") == 0) {
+                g->written = written;
+                thin_look_at(g, now);
+        }
+}
+
+static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MAX], uint64_t now)
+{
+        uint64_t usec = now - c->thin->counted_usec;
+
+        if (!d->guest && (!d->is_counted || stats[STAT_READS] != d->n_reads || stats[STAT_WRITES] != d->n_writes))
+                thin_search_guests(c);
+        d->fill.rate = thin_fade_rate(d->fill.rate, usec);
+        if (d->guest && d->is_counted && stats[STAT_WRITES] > d->n_writes &&
+            stats[STAT_SECTORS_WRITTEN] >= d->n_sectors) {
+                uint64_t bytes = (stats[STAT_SECTORS_WRITTEN] - d->n_sectors) * SECTOR;
+
+                d->fill.n_writes += stats[STAT_WRITES] - d->n_writes;
+                d->fill.written += bytes;
+                if (d->fill.above == 0) /* else it is a merge, whose size is known */
+                        d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
+                d->is_written = d->has_changed = true;
+                c->thin->busy_usec = now;
+        }
+        if (d->guest && (d->is_cached || d->fill.is_blind) && !(d->guest->is_heard && d->alert[0]))
+                count_cached(c->thin, d, now);
+        if (d->guest)
+                count_overlays(d->guest, d->storage->pace.step, now);
+        d->n_reads = stats[STAT_READS];
+        d->n_writes = stats[STAT_WRITES];
+        d->n_sectors = stats[STAT_SECTORS_WRITTEN];
+        d->is_counted = true;
+}
+
+static int count_all(Core *c, uint64_t now, struct storaged_error *err)
+{
+        char line[512], buffer[4096];
+        AUTO(fclosep) FILE *f = fopen(DISKSTATS, "re");
+
+        if (!f)
+                return error_set(err, -errno, "can't read " DISKSTATS ": %s", strerror(errno));
+        (void) setvbuf(f, buffer, _IOFBF, sizeof(buffer)); /* the default would take four times the system calls */
+        while (fgets(line, sizeof(line), f)) {
+                char *at = line;
+                unsigned major = (unsigned) strtoul(at, &at, 10), minor = (unsigned) strtoul(at, &at, 10);
+                ThinDisk *d = thin_find_disk(c->thin, makedev(major, minor));
+                uint64_t stats[STAT_MAX];
+
+                if (!d)
+                        continue;
+                at += strspn(at, " ");
+                at += strcspn(at, " "); /* its name */
+                for (size_t i = 0; i < STAT_MAX; i++)
+                        stats[i] = strtoull(at, &at, 10);
+                count_disk(c, d, stats, now);
+        }
+        c->thin->counted_usec = now;
+        return 0;
+}
+
+/* --- what is due */
+
+/* An image shows its new clusters only after a flush. So if QEMU does not say how far it has written, the kernel does.
+ */
+static bool needs_trace(const ThinDisk *d, uint64_t now)
+{
+        uint64_t spacing = thin_needs_look(&d->fill, &d->storage->pace) ? THIN_POLL_USEC : SLOW_SPACING_USEC;
+
+        if (!d->fill.is_blind || d->fill.size >= d->fill.limit)
+                return false;
+        return !d->is_traced || (d->has_changed && now - d->measured_usec >= spacing);
+}
+
+/*
+ * No counter shows a trim if the array ignores discards, so the image is read again. Its end also lags behind writes
+ * that are not flushed, so it counts only if it has fallen.
+ */
+static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
+{
+        const ThinStorage *s = d->storage;
+        uint64_t spacing = SLOW_SPACING_USEC + c->thin->disks.n * TRIM_SPACING_USEC;
+
+        if (!d->guest || d->guest->is_arriving || !d->is_measured || d->measured_end == 0 || d->fill.is_blind ||
+            !d->is_policy_known || d->never_pauses || d->is_raw || s->wipes)
+                return;
+        if ((d->has_shrunk || d->judged_pid != d->guest->process.pid) &&
+            thin_get_cut(&d->fill, &s->pace, d->has_shrunk ? d->measured_end : d->fill.end) > 0)
+                loan_return_surplus(c, s->id, d->volname, &s->pace);
+        d->has_shrunk = false;
+        d->judged_pid = d->guest->process.pid;
+        if (d->has_changed && d->fill.size > d->fill.highest + 2 * s->pace.step && now - d->measured_usec >= spacing)
+                d->is_measured = false;
+}
+
+/* No event tells of a guest's end, so the writes may be those of a resize or a repair that came after it. */
+static bool needs_room(Core *c, const ThinDisk *d)
+{
+        AUTO(freep) char *started = NULL;
+
+        if (!d->guest || !d->is_written || thin_get_wanted(&d->fill, &d->storage->pace) == 0)
+                return false;
+        if (now_usec() < d->storage->rest_until_usec && !thin_is_urgent(&d->fill, &d->storage->pace))
+                return false;
+        if (guest_process_get_start((pid_t) d->guest->process.pid, &started) != -ESRCH)
+                return true;
+        thin_search_guests(c);
+        return false;
+}
+
+static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
+{
+        ThinGuest *g = d->guest;
+
+        if (g && (g->is_being_asked ? g->asked_usec : g->due_usec ?: now) + LATE_ANSWER_USEC < now)
+                d->fill.is_blind = true;
+        if (g && !g->is_being_asked && thin_needs_look(&d->fill, &d->storage->pace) && fault_point("thin.poll") == 0)
+                thin_look_at(g,
+                             MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
+                                                                                                  : THIN_POLL_USEC)));
+        /* No counter of the kernel shows a write beyond the end of the device. */
+        if (g && !g->is_being_asked && thin_may_overflow(&d->fill))
+                thin_look_at(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
+        /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
+        if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
+                d->is_measured = false;
+        if (needs_trace(d, now))
+                d->is_measured = false;
+        thin_update_limit(d);
+        if (d->is_behind || needs_room(c, d)) {
+                d->wanted_usec = d->wanted_usec ?: now;
+        } else {
+                d->wanted_usec = 0;
+                (void) thin_note_failure(&d->failure, NULL);
+        }
+}
+
+void thin_plan(Core *c)
+{
+        duty_want(c, &thin_duty, 0);
+}
+
+/* Never waits. */
+static int tick(Job *j, void *data, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+        ThinWatch *w = c->thin;
+        uint64_t now = now_usec();
+        int r = w->disks.n > 0 && now - w->counted_usec >= THIN_POLL_USEC / 2 ? count_all(c, now, err) : 0;
+
+        (void) data;
+        VEC_EACH (d, &w->disks) {
+                plan_reduction(c, d, now);
+                plan_disk(c, d, now);
+        }
+        VEC_EACH (s, &w->storages) {
+                thin_serve(c, *s);
+                if ((*s)->list_usec != UINT64_MAX)
+                        duty_want(c, &thin_duty, MAX((*s)->list_usec, now + THIN_POLL_IDLE_USEC) - now);
+        }
+        thin_look(c);
+        thin_listen(c);
+        if (w->disks.n > 0)
+                duty_want(c, &thin_duty, now - w->busy_usec < BUSY_USEC ? THIN_POLL_USEC : THIN_POLL_IDLE_USEC);
+        return r;
+}
+
+/* --- which storages to watch */
+
+/* Not by the property `thin`, as disks stay thin without it. This reads only /dev. */
+static bool has_active_images(const StorageConfig *s)
+{
+        AUTO(freep) char *dir = NULL, *pattern = NULL;
+        glob_t found;
+        int r;
+
+        if (storage_expand(s, storage_get_traits(s)->location, &dir) < 0 || str_printf(&pattern, "%s/*.qcow2", dir) < 0)
+                return true;
+        r = glob(pattern, GLOB_NOSORT, NULL, &found);
+        globfree(&found);
+        return r != GLOB_NOMATCH;
+}
+
+static ThinStorage *find_storage(const Core *c, const char *id)
+{
+        for (size_t i = 0; c->thin && i < c->thin->storages.n; i++)
+                if (str_eq(c->thin->storages.items[i]->id, id))
+                        return c->thin->storages.items[i];
+        return NULL;
+}
+
+/* NULL: it needs no watching. */
+static ThinStorage *add_storage(Core *c, const StorageConfig *s)
+{
+        AUTO(freep) ThinStorage *fresh = NULL;
+
+        if (!s || !s->type || !type_find_action(s->type, THIN_ACTION_LIST) || !has_active_images(s))
+                return NULL;
+        c->thin = c->thin ?: calloc(1, sizeof(*c->thin));
+        fresh = calloc(1, sizeof(*fresh));
+        if (!c->thin || !fresh || VEC_PUSH(&c->thin->storages, fresh) < 0)
+                return NULL;
+        (void) snprintf(fresh->id, sizeof(fresh->id), "%s", s->id);
+        fresh->pace.delay_usec = FIRST_DELAY_USEC;
+        return TAKE(fresh);
+}
+
+static void list_again(Core *c, const char *id)
+{
+        ThinStorage *s = find_storage(c, id) ?: add_storage(c, config_find(c->config, id));
+
+        if (!s || !config_find(c->config, id) ||
+            (!s->worker && !s->failure && s->list_usec == UINT64_MAX && !has_active_images(config_find(c->config, id))))
+                return;
+        s->list_usec = s->full_until_usec = 0;
+        thin_plan(c);
+}
+
+static void on_event(Core *c, const DutyEvent *e)
+{
+        if (!c->config || c->is_stopping)
+                return;
+        if (e->trigger == DUTY_ON_VOLUME || e->trigger == DUTY_ON_STATUS) {
+                if (e->trigger == DUTY_ON_VOLUME || !find_storage(c, e->storage))
+                        list_again(c, e->storage);
+                return;
+        }
+        for (size_t i = 0; c->thin && i < c->thin->storages.n; i++)
+                c->thin->storages.items[i]->is_worker_outdated = true;
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                list_again(c, c->config->storages[i]->id);
+}
+
+const Duty thin_duty = {
+        .name = "watch",
+        .id = "thin disks",
+        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG | DUTY_ON_STATUS | DUTY_ON_VOLUME,
+        .on_event = on_event,
+        .run = tick,
+        .failure = "can't watch the thin disks",
+};
+
+void thin_end_watch(Core *c)
+{
+        AUTO(freep) ThinWatch *w = TAKE(c->thin);
+
+        if (!w)
+                return;
+        VEC_EACH (d, &w->disks)
+                free(d->failure);
+        VEC_EACH (g, &w->guests)
+                thin_guest_free(*g);
+        VEC_EACH (s, &w->storages) {
+                (void) worker_free((*s)->worker);
+                free((*s)->failure);
+                free(*s);
+        }
+        for (size_t agent = 0; agent < AGENT_MAX; agent++) {
+                for (size_t i = 0; i < THIN_LANES; i++)
+                        qmp_hold_deinit(&w->lanes[agent][i].hold);
+                qmp_hold_deinit(&w->listeners[agent].hold);
+        }
+        VEC_DEINIT(&w->disks);
+        VEC_DEINIT(&w->guests);
+        VEC_DEINIT(&w->storages);
+}

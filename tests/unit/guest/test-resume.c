@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which paused guests may continue, in which order, and which disks may migrate. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "modules/guest/inventory.h"
+#include "modules/guest/migration.h"
+#include "modules/guest/namesake.h"
+#include "modules/guest/pauses.h"
+#include "modules/guest/policy.h"
+#include "modules/guest/resume.h"
+
+#define MIB(n) ((uint64_t) (n) << 20)
+
+static struct storaged_error err;
+
+static void the_policy_orders_before_the_guests_and_their_ids(void **state)
+{
+        const ResumePolicy p = { .order = "db, 300" };
+        const Guest sorted[] = {
+                { .id = "400", .name = "db" },
+                { .id = "300", .has_order = true, .order = 9 },
+                { .id = "500", .has_order = true, .order = 0 },
+                { .id = "200", .has_order = true, .order = 1 },
+                { .id = "999" },
+                { .id = "1000" },
+        };
+
+        (void) state;
+        for (size_t i = 1; i < sizeof(sorted) / sizeof(sorted[0]); i++) {
+                assert_true(policy_compare(&p, &sorted[i - 1], &sorted[i]) < 0);
+                assert_true(policy_compare(&p, &sorted[i], &sorted[i - 1]) > 0);
+        }
+}
+
+static void only_whole_names_are_skipped(void **state)
+{
+        const ResumePolicy p = { .skip = "100,my web" };
+
+        (void) state;
+        assert_true(policy_skips(&p, &(Guest) { .id = "100" }));
+        assert_true(policy_skips(&p, &(Guest) { .id = "101", .name = "my web" }));
+        assert_false(policy_skips(&p, &(Guest) { .id = "1000", .name = "web" }));
+        assert_false(policy_skips(&(ResumePolicy) { 0 }, &(Guest) { .id = "100" }));
+}
+
+static int check_storage(enum storage_state state, uint64_t avail, uint64_t total, char *io_status)
+{
+        return resume_check_storage(&(ResumeStorage) { "s", state, avail, total }, &(Need) { .io_status = io_status },
+                                    &err);
+}
+
+static void a_full_storage_stops_only_a_disk_that_lacked_space(void **state)
+{
+        (void) state;
+        assert_int_equal(check_storage(STORAGE_UNRESPONSIVE, MIB(999), MIB(999), "failed"), -EAGAIN);
+        assert_int_equal(check_storage(STORAGE_ACTIVE, 0, MIB(999), "failed"), 0);
+        assert_int_equal(check_storage(STORAGE_ACTIVE, MIB(1), MIB(100), "nospace"), -ENOSPC);
+        assert_int_equal(check_storage(STORAGE_ACTIVE, MIB(2), MIB(100), "nospace"), 0);
+        assert_int_equal(check_storage(STORAGE_ACTIVE, MIB(255), MIB(1000000), "nospace"), -ENOSPC);
+        assert_int_equal(check_storage(STORAGE_ACTIVE, MIB(256), MIB(1000000), "nospace"), 0);
+}
+
+static void a_disk_migrates_only_with_a_lease_to_hand_over(void **state)
+{
+        static VolumeRecords v = { .volid = "s:vm-100-disk-0" };
+        const Guest qemu = { .node = "n1" }, pve = { .node = "n1", .owner = GUEST_PVE };
+        const Need disk = { .is_attached = true }, medium = { .is_attached = true, .is_cdrom = true };
+
+        (void) state;
+        assert_int_equal(migrate_check_lease(&qemu, &disk, &v, "n3", &err), -ENOLCK);
+        assert_int_equal(migrate_check_lease(&pve, &disk, &v, "n3", &err), 0);
+        assert_int_equal(migrate_check_lease(&qemu, &medium, &v, "n3", &err), 0);
+        v.lease = (Lease) { .node = "n2" };
+        assert_true(migrate_check_lease(&pve, &disk, &v, "n3", &err) < 0);
+        assert_true(migrate_check_lease(&(Guest) { .node = "n2" }, &disk, &v, "n3", &err) >= 0);
+        v.is_moving = true;
+        assert_int_equal(migrate_check_lease(&qemu, &medium, &v, "n3", &err), -EBUSY);
+}
+
+static void an_id_goes_before_a_name_and_a_running_guest_before_others(void **state)
+{
+        Guest guests[] = {
+                { .id = "101", .name = "100", .is_running = true },
+                { .id = "100", .name = "web" },
+                { .id = "web2", .name = "web", .is_running = true },
+                { .id = "102", .name = "web" },
+        };
+        const Inventory v = { .guests = { guests, 4, 4 } };
+
+        (void) state;
+        assert_ptr_equal(inventory_find_named(&v, "100"), &guests[1]);
+        assert_ptr_equal(inventory_find_named(&v, "web"), &guests[2]);
+        assert_null(inventory_find_named(&v, "10"));
+}
+
+static void a_name_of_two_guests_is_refused_whether_they_run_or_not(void **state)
+{
+        Guest guests[] = { { .id = "web", .name = "web", .node = "n1", .uuid = "a" },
+                           { .id = "web", .name = "web", .node = "n2", .uuid = "b" } };
+        const Inventory v = { .guests = { guests, 2, 2 } };
+
+        (void) state;
+        for (unsigned running = 0; running < 4; running++) {
+                guests[0].is_running = running & 1;
+                guests[1].is_running = running & 2;
+                assert_int_equal(namesake_check(&v, inventory_find_named(&v, "web"), "web", &err), -ENOTUNIQ);
+                assert_true(strstr(err.text, "n1") && strstr(err.text, "n2"));
+        }
+        assert_int_equal(namesake_check(&v, &guests[1], "b", &err), 0);
+        guests[0] = (Guest) { .id = "web", .name = "web", .node = "n1", .uuid = "b" }; /* an old definition */
+        assert_int_equal(namesake_check(&v, &guests[1], "web", &err), 0);
+}
+
+static size_t count_after_look(Core *c, Guest *g, const char *why, bool is_resumed)
+{
+        AUTO(problems_deinit) Problems list = { c };
+
+        assert_int_equal(pauses_keep(c, &(Inventory) { .guests = { .items = g, .n = 1 } }), 0);
+        if (str_eq(g->state, "io-error"))
+                assert_int_equal(pauses_note(c, g, why, is_resumed), 0);
+        pauses_report(&list);
+        return list.found.n;
+}
+
+static void only_a_pause_that_lasts_is_a_problem(void **state)
+{
+        Need disk = { .volid = "san:vm-1-disk-0.qcow2", .io_status = "nospace" };
+        Guest g = { .id = "1", .is_running = true, .state = "io-error", .needs = { .items = &disk, .n = 1 } };
+        Core c = { .node = "n1", .thin = (void *) state };
+
+        assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0); /* it is about to grow */
+        pauses_forget(&c, &g);
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
+        c.pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 1); /* resuming does not help */
+        g.state = NULL;
+        assert_int_equal(count_after_look(&c, &g, NULL, false), 1); /* its monitor is busy */
+        g.state = "running";
+        assert_int_equal(count_after_look(&c, &g, NULL, false), 0);
+        g.state = "io-error";
+        disk.io_status = "failed";
+        assert_int_equal(count_after_look(&c, &g, "storage 'san' is inactive", false), 1);
+        assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
+        pauses_end(&c);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_a_pause_that_lasts_is_a_problem),
+                cmocka_unit_test(the_policy_orders_before_the_guests_and_their_ids),
+                cmocka_unit_test(only_whole_names_are_skipped),
+                cmocka_unit_test(a_full_storage_stops_only_a_disk_that_lacked_space),
+                cmocka_unit_test(a_disk_migrates_only_with_a_lease_to_hand_over),
+                cmocka_unit_test(an_id_goes_before_a_name_and_a_running_guest_before_others),
+                cmocka_unit_test(a_name_of_two_guests_is_refused_whether_they_run_or_not),
+        };
+
+        return cmocka_run_group_tests_name("resume", tests, NULL, NULL);
+}

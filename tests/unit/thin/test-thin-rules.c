@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a thin disk grows, and by how much. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "modules/thin/rules.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define GIB (UINT64_C(1) << 30)
+
+static const ThinPace pace = { .step = GIB, .delay_usec = 300 * USEC_PER_MSEC };
+
+static void the_margin_follows_the_rate_and_the_delay(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB };
+
+        (void) state;
+        assert_int_equal(thin_get_margin(&f, &pace), 512 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+        f.rate = 1000 * MIB;
+        assert_int_equal(thin_get_margin(&f, &pace), 1408 * MIB);
+        f.is_space_short = true;
+        assert_int_equal(thin_get_margin(&f, &pace), 1032 * MIB);
+        assert_int_equal(thin_get_margin(&f, &(ThinPace) { GIB, 800 * USEC_PER_MSEC }), 1280 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &pace), 3584 * MIB - GIB / 3);
+        f.size = f.end = 40 * GIB;
+        assert_int_equal(thin_get_wanted(&f, &pace), 62 * GIB - GIB / 3);
+}
+
+static void a_guest_always_has_room_for_ten_minutes(void **state)
+{
+        ThinFill f = { .size = 60 * GIB, .limit = 1024 * GIB, .end = 40 * GIB, .rate = 20 * MIB };
+
+        (void) state;
+        for (; f.end < 500 * GIB; f.end += f.rate) {
+                assert_false(thin_is_urgent(&f, &pace));
+                f.size = thin_get_wanted(&f, &pace) ?: f.size;
+                assert_in_range(f.size, f.end + 600 * f.rate, f.end + f.end / 2 + 2 * GIB);
+        }
+        f.end = f.size - 100 * MIB;
+        assert_true(thin_is_urgent(&f, &pace));
+}
+
+static void ten_minutes_are_kept_as_soon_as_they_fit_the_bound(void **state)
+{
+        (void) state;
+        for (uint64_t rate = 2 * MIB; rate <= GIB; rate *= 2) {
+                ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = rate };
+                unsigned n = 0;
+
+                for (uint64_t usec = 1; f.size < f.limit; usec += USEC_PER_SEC / 4, f.end += rate / 4) {
+                        uint64_t wanted;
+
+                        thin_note_trend(&f.trend, f.end, usec);
+                        wanted = thin_get_wanted(&f, &pace);
+                        n += wanted > 0;
+                        f.size = wanted ?: f.size;
+                        if (f.size < f.limit && 600 * rate <= f.end / 2 + GIB)
+                                assert_in_range(f.size, f.end + 600 * rate, f.end + f.end / 2 + 2 * GIB);
+                }
+                assert_in_range(n, 1, 64);
+        }
+}
+
+/* plugins/common-lvm/reserve.c keeps metadata for that many. */
+static void the_fastest_guest_takes_at_most_64_segments(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = 4 * GIB };
+        unsigned n = 0;
+
+        (void) state;
+        for (; f.size < f.limit; f.end += 16 * MIB) {
+                uint64_t wanted = thin_get_wanted(&f, &pace);
+
+                n += wanted > 0;
+                f.size = wanted ?: f.size;
+        }
+        assert_in_range(n, 1, 64);
+}
+
+static void a_full_size_disk_is_watched_only_near_its_end(void **state)
+{
+        ThinFill f = { .size = 8 * GIB, .limit = 8 * GIB, .end = 7 * GIB };
+
+        (void) state;
+        assert_false(thin_may_overflow(&f));
+        f.written = GIB - MIB;
+        assert_true(thin_may_overflow(&f));
+}
+
+static void no_rate_takes_more_than_half_the_data_and_two_steps(void **state)
+{
+        (void) state;
+        for (uint64_t rate = MIB; rate <= 16 * GIB; rate *= 4) {
+                ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = rate };
+
+                while (f.size < f.limit) {
+                        uint64_t wanted = thin_get_wanted(&f, &pace);
+
+                        assert_true(f.end < f.size);
+                        if (wanted > 0 && wanted < f.limit)
+                                assert_in_range(wanted, f.size + GIB / 2, f.end + f.end / 2 + 2 * GIB);
+                        f.size = wanted ?: f.size;
+                        f.end += 128 * MIB;
+                }
+        }
+}
+
+static void a_burst_causes_one_small_extension(void **state)
+{
+        const ThinPace slow = { 32 * MIB, 4 * USEC_PER_SEC };
+        ThinFill f = { .size = 64 * MIB, .limit = 100 * GIB, .end = 30 * MIB, .rate = 150 * MIB };
+
+        (void) state;
+        f.size = thin_get_wanted(&f, &slow);
+        assert_in_range(f.size, 96 * MIB, 256 * MIB);
+        assert_int_equal(thin_get_wanted(&f, &slow), 0);
+}
+
+static void a_terabyte_takes_few_segments(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB };
+        unsigned n = 0;
+
+        (void) state;
+        for (; n < 14 && (f.end = thin_get_threshold(&f, &pace)) > 0; n++)
+                f.size = thin_get_wanted(&f, &pace);
+        assert_int_equal(f.size, f.limit);
+}
+
+static void small_writes_count_as_whole_clusters(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB, .is_exact = true };
+
+        (void) state;
+        f.n_writes = 1000;
+        assert_false(thin_needs_look(&f, &pace));
+        f.n_writes = 4096;
+        assert_true(thin_needs_look(&f, &pace));
+}
+
+static void without_an_answer_all_writes_count_as_new(void **state)
+{
+        ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB, .written = 512 * MIB };
+
+        (void) state;
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+        f.is_blind = true;
+        assert_int_equal(thin_get_wanted(&f, &pace), 4352 * MIB - GIB / 3);
+}
+
+static void unflushed_writes_without_an_answer_count_as_data(void **state)
+{
+        ThinFill f = { .size = 20 * GIB, .limit = 1024 * GIB, .end = 8 * MIB, .written = 20 * GIB, .is_blind = true };
+
+        (void) state;
+        assert_true(thin_get_wanted(&f, &pace) > f.size);
+}
+
+static void a_hundred_slow_guests_rarely_need_the_groups_lock(void **state)
+{
+        const unsigned seconds = 600;
+        uint64_t locked_usec = 0;
+
+        (void) state;
+        for (unsigned guest = 0; guest < 100; guest++) {
+                ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .end = GIB / 2 + guest * GIB / 100, .rate = MIB };
+
+                for (unsigned i = 0; i < seconds; i++, f.end += f.rate) {
+                        uint64_t wanted = thin_get_wanted(&f, &pace);
+
+                        locked_usec += wanted ? pace.delay_usec : 0;
+                        f.size = wanted ?: f.size;
+                }
+        }
+        assert_in_range(locked_usec, 1, seconds * USEC_PER_SEC / 20);
+}
+
+static void only_a_large_trim_reduces_a_volume(void **state)
+{
+        ThinFill f = { .size = 40 * GIB, .limit = 1024 * GIB, .end = 40 * GIB, .highest = 40 * GIB };
+
+        (void) state;
+        f.size = thin_get_wanted(&f, &pace);
+        assert_int_equal(thin_get_cut(&f, &pace, f.end - 200 * MIB), 0);
+        assert_int_equal(thin_get_cut(&f, &pace, 36 * GIB), 45 * GIB);
+        assert_int_equal(thin_get_cut(&f, &pace, GIB), f.end);
+        f.size = f.end + 2 * GIB;
+        assert_int_equal(thin_get_cut(&f, &pace, GIB), 0);
+        assert_int_equal(thin_get_wanted(&f, &pace), 0);
+}
+
+static void room_stays_if_its_need_is_unknown(void **state)
+{
+        (void) state;
+        assert_int_equal(thin_get_cut(&(ThinFill) { .size = 40 * GIB }, &pace, 0), 0);
+        assert_int_equal(thin_get_cut(&(ThinFill) { .size = 40 * GIB, .is_blind = true }, &pace, GIB), 0);
+        assert_int_equal(thin_get_cut(&(ThinFill) { .size = 40 * GIB, .above = MIB }, &pace, GIB), 0);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(the_margin_follows_the_rate_and_the_delay),
+                cmocka_unit_test(a_guest_always_has_room_for_ten_minutes),
+                cmocka_unit_test(ten_minutes_are_kept_as_soon_as_they_fit_the_bound),
+                cmocka_unit_test(the_fastest_guest_takes_at_most_64_segments),
+                cmocka_unit_test(a_full_size_disk_is_watched_only_near_its_end),
+                cmocka_unit_test(no_rate_takes_more_than_half_the_data_and_two_steps),
+                cmocka_unit_test(unflushed_writes_without_an_answer_count_as_data),
+                cmocka_unit_test(a_burst_causes_one_small_extension),
+                cmocka_unit_test(a_terabyte_takes_few_segments),
+                cmocka_unit_test(small_writes_count_as_whole_clusters),
+                cmocka_unit_test(without_an_answer_all_writes_count_as_new),
+                cmocka_unit_test(a_hundred_slow_guests_rarely_need_the_groups_lock),
+                cmocka_unit_test(only_a_large_trim_reduces_a_volume),
+                cmocka_unit_test(room_stays_if_its_need_is_unknown),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
