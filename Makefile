@@ -46,7 +46,7 @@ CLI_OBJ := $(CLI_SRC:%.c=$(B)/obj/%.o)
 PLUGINS := $(patsubst plugins/%/plugin.mk,%,$(wildcard plugins/*/plugin.mk))
 PLUGIN_COMMON_SRC := $(wildcard plugins/common/*.c plugins/common-tree/*.c plugins/common-file/*.c)
 # Our plugins share these parts with the daemon (tools/check-layers); plugins/plugin.map keeps them inside the .so.
-PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/parse base/procfs base/shell base/str base/textfile base/untrusted wire/backup-name wire/image/image-probe wire/image/image-qcow2 wire/image/image-vmdk wire/json wire/json-build wire/json-rows wire/on-remove wire/vg-record wire/wwid)
+PLUGIN_COMMON_OBJ := $(PLUGIN_COMMON_SRC:%.c=$(B)/obj/%.o) $(patsubst %,$(B)/obj/storaged/%.o,base/alloc base/parse base/procfs base/shell base/str base/textfile base/untrusted wire/backup-name wire/image/image-probe wire/image/image-qcow2 wire/image/image-vmdk wire/json wire/json-build wire/json-literal wire/json-rows wire/on-remove wire/vg-record wire/wwid)
 # What the storages of Ceph share: a connection, its limits, monitors' commands. Linked by them alone.
 CEPH_COMMON_SRC := $(wildcard plugins/common-ceph/*.c)
 CEPH_COMMON_OBJ := $(CEPH_COMMON_SRC:%.c=$(B)/obj/%.o)
@@ -102,6 +102,17 @@ $(B)/obj/plugins/%.o: plugins/%.c
 	$(Q)mkdir -p $(@D)
 	$(if $(Q),@echo "  CC      $<")
 	$(Q)$(CC) $(CPPFLAGS_OURS) -Istoraged -Iplugins $(CPPFLAGS) $(CFLAGS_OURS) $(CFLAGS) -c -o $@ $<
+
+# Each folder with a module.c is a module of the daemon: storaged/core/module.h.
+MODULES := $(sort $(patsubst storaged/modules/%/module.c,%,$(wildcard storaged/modules/*/module.c)))
+%/obj/storaged/modules/modules.o: private CPPFLAGS_OURS += -DALL_MODULES='$(foreach m,$(MODULES),MODULE($(subst -,_,$(m))))'
+$(B)/obj/storaged/modules/modules.o: $(MODULES:%=storaged/modules/%/module.c)
+
+# The daemon without any module, for tests/system/daemon/test_core_alone.py. Every object of the core is linked and kept, so a
+# call from the core into a module fails here.
+all: $(B)/storaged-core-alone
+$(B)/storaged-core-alone: storaged/modules/modules.c $(B)/obj/storaged/main.o $(filter-out $(B)/obj/storaged/modules/%,$(LIB_OBJ))
+	$(link) $(CPPFLAGS_OURS) -Istoraged $(filter-out -MMD -MP,$(CFLAGS_OURS)) -Wl,--no-gc-sections $^ $(LIBS_STORAGED) -ldl
 
 $(B)/libstoraged.a: $(LIB_OBJ)
 	$(Q)rm -f $@ && $(AR) rcs $@ $^

@@ -26,11 +26,12 @@
 #include "base/parse.h"
 #include "base/str.h"
 #include "core/daemon.h"
+#include "core/module.h"
+#include "modules/modules.h"
 #include "wire/json.h"
 
 #include "core/config/config.h"
 #include "core/config/foreign.h"
-#include "modules/proxmox/claim-idle.h"
 
 #ifndef STORAGED_LIBDIR
 #define STORAGED_LIBDIR "/usr/lib/storaged"
@@ -421,7 +422,7 @@ static int run_daemon(Core *core, sd_event *event, const HttpsPortOptions *https
         if (stop->is_requested && stop->timeout_usec > 0)
                 shutdown_wait(core, server, stop->timeout_usec);
         if (stop->is_requested)
-                claim_idle_release_at_stop(core);
+                MODULES_NOTIFY(before_stop, core);
         /* The modules expect a finished loop when they are freed. */
         if (sd_event_exit(event, 0) >= 0)
                 (void) sd_event_loop(event);
@@ -450,6 +451,7 @@ static int run(const Arguments *a)
                 r = sd_event_add_signal(event, NULL, SIGINT, on_signal, &stop);
         if (r < 0)
                 return log_error_errno(r, "can't make an event loop");
+        modules_register_all();
         api_serve_core();
         r = routes_verify(&err);
         if (r >= 0)

@@ -10,8 +10,9 @@
 #include <string.h>
 
 #include "core/job/record.h"
+#include "modules/modules.h"
 
-static void print_kind(const RecordKind *kind)
+static void print_kind(const RecordKind *kind, const char *owner)
 {
         static const char *const places[] = {
                 [RECORD_IN_CLUSTER] = "etc/pve",
@@ -26,7 +27,7 @@ static void print_kind(const RecordKind *kind)
                 [RESTORE_ALWAYS] = "yes",
         };
 
-        printf("%s/%s\t%s\t%s\t", places[kind->place], kind->path, kind->about ?: "", kind->owner ?: "");
+        printf("%s/%s\t%s\t%s\t", places[kind->place], kind->path, kind->about ?: "", owner);
         printf("%s", kind->flags & RECORD_OPAQUE ? "its own" : "JSON");
         if (kind->version > 0)
                 printf(", version %u", kind->version);
@@ -34,7 +35,7 @@ static void print_kind(const RecordKind *kind)
         printf("%s\t%s\n", restored[kind->restore], kind->decision ?: "");
 }
 
-static bool can_read(enum record_kind kind, const char *path)
+static bool can_read(const RecordKind *kind, const char *path)
 {
         json_object *record = NULL;
         int r = record_load_file(kind, path, &record);
@@ -47,20 +48,24 @@ static bool can_read(enum record_kind kind, const char *path)
 
 int main(int argc, char **argv)
 {
-        unsigned long number;
+        const RecordKind *const *kind;
 
+        modules_register_all();
         if (argc == 1) {
-                for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
-                        print_kind(&record_kinds[kind]);
+                MODULE_EACH (module)
+                        for (kind = module->records; kind && *kind; kind++)
+                                print_kind(*kind, module->name);
                 return EXIT_SUCCESS;
         }
-        number = strtoul(argv[1], NULL, 10);
-        if (number >= RECORD_KIND_MAX) {
+        kind = modules_get_records();
+        for (unsigned long number = strtoul(argv[1], NULL, 10); *kind && number > 0; number--)
+                kind++;
+        if (!*kind) {
                 fprintf(stderr, "there is no kind %s\n", argv[1]);
                 return EXIT_FAILURE;
         }
         for (int i = 2; i < argc; i++)
-                if (!can_read(number, argv[i]))
+                if (!can_read(*kind, argv[i]))
                         return EXIT_FAILURE;
         return EXIT_SUCCESS;
 }

@@ -7,8 +7,8 @@
 #include "access/access.h"
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
-#include "modules/guest/volume-details.h"
-#include "modules/health/doctor/affects.h"
+#include "core/job/job.h"
+#include "core/module.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 
@@ -52,20 +52,17 @@ void request_on_problems(void *userdata, const Reply *reply, const struct storag
 {
         Request *r = userdata;
 
-        if (!err && params_get_bool(&r->params, "affects", false))
-                affects_add(r->core, reply->data, request_on_guests, r);
+        if (!err && params_get_bool(&r->params, "affects", false) && MODULE_HOOK(add_affected_guests))
+                MODULE_HOOK(add_affected_guests)(r->core, reply->data, request_on_guests, r);
         else
                 request_on_reply(r, reply, err);
 }
 
 /* --- volumes */
 
-static unsigned details_of(const Request *r)
+static const char *details_of(const Request *r)
 {
-        const char *words = request_get(r, "details") ? request_get(r, "details") : "";
-
-        return (strstr(words, "guest") ? DETAILS_GUEST : 0) | (strstr(words, "holders") ? DETAILS_HOLDERS : 0) |
-               (strstr(words, "snapshots") ? DETAILS_SNAPSHOTS : 0);
+        return request_get(r, "details") ?: "";
 }
 
 /* The rows are kept as text, and only a batch at a time is a tree. */
@@ -106,7 +103,8 @@ static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
         while (json_count_rows(rows) < BATCH_ROWS && (more = json_scan_parse_next(s, &row)) > 0)
                 if (json_push(rows, TAKE(row)) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        n = job_add_volume_details(j, request_get(p->request, "storage"), details_of(p->request), rows, err);
+        n = MODULE_CALL(add_volume_details, 0, j, request_get(p->request, "storage"), details_of(p->request), rows,
+                        err);
         if (n < 0)
                 return n;
         hide_names(p->request, rows);
@@ -122,7 +120,7 @@ static int page_run(Job *j, void *page, json_object **ret, struct storaged_error
         int n;
 
         (void) ret;
-        if ((details_of(p->request) & DETAILS_SNAPSHOTS) && p->n_rows > SNAPSHOT_ROWS_MAX)
+        if (strstr(details_of(p->request), "snapshots") && p->n_rows > SNAPSHOT_ROWS_MAX)
                 return error_set_param(err, -EINVAL, "limit",
                                        "snapshots are counted for at most %d volumes at once: use start and limit",
                                        SNAPSHOT_ROWS_MAX);
@@ -182,33 +180,4 @@ void details_list_volumes(Request *r)
                 list_page(r);
         else
                 volume_handle_storage(r);
-}
-
-/* --- uses */
-
-static bool shows_use(const Request *r, json_object *use)
-{
-        if (!guest_is_visible(r, json_get_string(use, "guest"), use)) {
-                json_object_object_del(use, "uuid");
-                json_object_object_del(use, "guest");
-                json_object_object_del(use, "name");
-                json_object_object_del(use, "section");
-        }
-        return volid_is_visible(r, json_get_string(use, "volid"));
-}
-
-static int uses_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
-{
-        int n = job_list_volume_uses(j, request_get(request, "storage"), ret, err);
-
-        if (n >= 0)
-                rows_keep(request, *ret, shows_use);
-        return n;
-}
-
-void details_list_uses(Request *r)
-{
-        const JobSpec spec = { .name = "uses", .id = request_get(r, "storage"), .run = uses_run, .data = r };
-
-        job_begin(r->core, &spec, request_on_reply, r);
 }

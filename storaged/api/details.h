@@ -12,4 +12,3 @@ void request_on_guests(void *userdata, const Reply *reply, const struct storaged
 void request_on_problems(void *userdata, const Reply *reply, const struct storaged_error *err);
 /* The handler of a storage's listing: with `details`, `start` and `limit`. */
 void details_list_volumes(Request *r);
-void details_list_uses(Request *r);

@@ -10,7 +10,5 @@ enum disk_right {
         DISK_RIGHT_DENIED,  /* NoAccess */
 };
 
-/* Looks the owners up, if they can matter to the request. Then calls `fn` with the request. */
-void disk_owners_find(Request *r, reply_fn fn);
 /* `volname` may be NULL. */
 enum disk_right disk_owners_get_right(const Request *r, const char *storage, const char *volname);

@@ -12,7 +12,7 @@
 #include "api/visible.h"
 #include "core/config/config.h"
 #include "core/job/upid.h"
-#include "modules/ha/resident.h"
+#include "core/module.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
@@ -42,7 +42,7 @@ static bool is_hidden_storage(const Request *r, const char *id)
 
 const char *hidden_name_guest(Core *c, const char *user, const char *id, const char *uuid)
 {
-        const char *other = access_name_guest(resident_find_other_id(c, id));
+        const char *other = access_name_guest(MODULE_CALL(find_guest_alias, NULL, c, id));
 
         /* What the other id only inherits from /vms must not undo a right on this one. */
         if (other && access_is_denied(c, user, "/vms", other) && !access_is_denied(c, user, "/vms", NULL))

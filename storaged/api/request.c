@@ -22,6 +22,7 @@
 #include "core/config/config.h"
 #include "core/config/foreign.h"
 #include "core/daemon.h"
+#include "core/module.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "core/nodes/nodes.h"
@@ -795,5 +796,8 @@ void request_dispatch(Request *r, const char *content_type)
                 return;
         }
         r->is_dispatched = true;
-        disk_owners_find(request_ref(r), permit_and_handle);
+        if (MODULE_HOOK(find_disk_owners))
+                MODULE_HOOK(find_disk_owners)(request_ref(r), permit_and_handle);
+        else
+                permit_and_handle(request_ref(r), NULL, NULL);
 }

@@ -10,21 +10,9 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "core/module.h"
 #include "wire/json.h"
 #include "wire/volname.h"
-
-static const Route *const tables[] = { schema_routes,       storage_routes,  node_routes,          move_routes,
-                                       content_routes,      volume_routes,   task_routes,          scan_routes,
-                                       config_routes,       action_routes,   migrate_routes,       lun_routes,
-                                       ceph_routes,         drain_routes,    cluster_routes,       cert_routes,
-                                       vg_routes,           events_routes,   metrics_routes,       alarms_routes,
-                                       login_routes,        realm_routes,    tfa_routes,           keys_routes,
-                                       user_routes,         token_routes,    group_routes,         role_routes,
-                                       acl_routes,          pool_routes,     resource_routes,      machine_routes,
-                                       transfer_routes,     download_routes, separate_routes,      fence_routes,
-                                       fence_device_routes, guest_routes,    guest_migrate_routes, member_routes,
-                                       manage_routes,       chain_routes,    claim_routes,         work_routes,
-                                       ha_routes,           ha_agent_routes, snapshot_routes };
 
 /* The parameters in paths; each means the same in all routes. */
 static const ParamSpec path_params[] = {
@@ -83,7 +71,9 @@ static const ParamSpec path_params[] = {
 
 const Route *route_next(RouteIterator *i)
 {
-        while (i->table < sizeof(tables) / sizeof(tables[0])) {
+        const Route *const *tables = modules_get_routes();
+
+        while (tables[i->table]) {
                 const Route *r = &tables[i->table][i->row];
 
                 if (r->method) {

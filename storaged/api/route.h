@@ -38,24 +38,6 @@ typedef struct Route {
         void (*handler)(Request *r);
 } Route;
 
-/* One table for each file of handlers; ends with method NULL. */
-extern const Route user_routes[], token_routes[], group_routes[], role_routes[], acl_routes[], pool_routes[];
-extern const Route storage_routes[], node_routes[], content_routes[], volume_routes[], task_routes[], scan_routes[],
-        config_routes[], schema_routes[], action_routes[], migrate_routes[], lun_routes[], ceph_routes[],
-        cluster_routes[], cert_routes[], vg_routes[];
-extern const Route guest_routes[], guest_migrate_routes[], snapshot_routes[], ha_agent_routes[];
-extern const Route move_routes[];
-extern const Route chain_routes[], claim_routes[];
-extern const Route drain_routes[], work_routes[];
-extern const Route ha_routes[];
-extern const Route manage_routes[];
-extern const Route login_routes[], realm_routes[], tfa_routes[], keys_routes[];
-extern const Route separate_routes[];
-extern const Route login_routes[], realm_routes[], tfa_routes[];
-extern const Route member_routes[];
-extern const Route events_routes[], metrics_routes[], alarms_routes[], fence_routes[], fence_device_routes[];
-extern const Route resource_routes[], machine_routes[], transfer_routes[], download_routes[];
-
 /* Iterates over all rows. */
 typedef struct RouteIterator {
         size_t table, row;

@@ -2,6 +2,7 @@
 #include "core/core.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "cluster/lock.h"
 #include "core/config/config.h"
@@ -58,4 +59,16 @@ json_object *core_workers_to_json(const Core *c)
         if (r >= 0)
                 r = json_add_new(o, "jobs", jobs_to_json(c));
         return r < 0 ? NULL : TAKE(o);
+}
+
+bool core_has_file(const Core *c, const char *name)
+{
+        AUTO(freep) char *path = NULL;
+
+        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
+}
+
+bool pve_is_host(const Core *c)
+{
+        return core_has_file(c, GUEST_QM) || core_has_file(c, "/usr/bin/pveversion");
 }

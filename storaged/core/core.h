@@ -17,6 +17,9 @@
 #include "base/fs.h"
 #include "base/paths.h"
 
+#define GUEST_QM "/usr/sbin/qm" /* below the root: Proxmox VE is installed */
+#define MODULE_STATES_SIZE 1024
+
 typedef struct Asides Asides;
 typedef struct ClusterLocks ClusterLocks;
 typedef struct Config Config;
@@ -25,8 +28,6 @@ typedef struct Defining Defining;
 typedef struct HttpsCert HttpsCert;
 typedef struct Job Job;
 typedef struct Links Links;
-typedef struct Luns Luns;
-typedef struct MultipathConfig MultipathConfig;
 typedef struct Membership Membership;
 typedef struct Recovery Recovery;
 struct VolumeRecords;
@@ -91,38 +92,16 @@ struct Core {
         Watch *watch;               /* cluster/watch.h: reports changes that other nodes make */
         Links *links;               /* core/nodes/links.h; NULL: passive */
         HttpsCert *https_cert;      /* core/nodes/https-cert.h; NULL: no HTTPS port */
-        MultipathConfig *multipath; /* modules/san/multipath-config.h; NULL: passive */
-        Luns *luns;                 /* modules/san/lun.h; NULL: passive */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
-        const struct Duty *const *duties;           /* core/job/duty.h; NULL ends; NULL: passive */
-        LIST_HEAD(, DutyState) duty_states;         /* core/job/duty.c */
-        Streams *streams;                           /* core/nodes/stream.h */
-        Proofs *proofs;                             /* core/storage/proof.h */
-        struct Monitor *monitor;                    /* modules/health/monitor/monitor.h; NULL: passive */
-        struct GuestAgents *agents;                 /* modules/guest/agent.h; NULL until the first call */
-        struct GuestCache *guests;                  /* modules/guest/inventory.h; NULL until the first call */
-        sd_event_source *definitions_watch;         /* modules/guest/domain/definitions.c */
-        json_object *published_domains;             /* modules/guest/domain/published-domain.c */
-        struct Follower *follower;                  /* modules/guest/follow.h; NULL without libvirt */
-        struct Incident *incidents;                 /* modules/guest/incidents.h; the newest first */
-        struct RunningPublisher *running_publisher; /* modules/guest/publish-running.h */
-        uint64_t resume_looked_usec;                /* modules/guest/resume.h */
-        struct Pauses *pauses;                      /* modules/guest/pauses.h; NULL until the first look */
-        struct ThinWatch *thin;                     /* modules/thin/watch.h; NULL until a thin disk may be active */
-        struct Fencing *fencing;                    /* modules/fencing/upkeep.h; NULL: passive */
-        struct HaPresence *ha;                      /* modules/ha/presence.h; NULL: passive */
-        struct HaAgent *ha_agent;                   /* modules/ha/agent.h */
-        bool is_ha_used;                            /* modules/ha-state/store.h */
-        Gather *gather;                             /* core/nodes/gather.h */
-        json_object *first_seen;                    /* wire/first-seen.h */
-        json_object *pve_state;                     /* modules/proxmox/host.c */
-        json_object *pve_findings;                  /* modules/proxmox/plugin-watch.c */
-        json_object *pve_lost_settings;             /* modules/proxmox/settings.c */
-        bool has_renewal_failed;                    /* modules/members/renewal.c: the last attempt left work to do */
-        VolumeHold *holds;                          /* core/volume/hold.c */
-        json_object *node_records;                  /* each node's RECORD_FENCE_NODE, as modules/fencing read it last */
-        json_object *announced;                     /* modules/libvirt/hook/hook.c: when libvirt has announced a guest, by UUID */
+        const struct Duty *const *duties;   /* core/job/duty.h; NULL ends; NULL: passive */
+        LIST_HEAD(, DutyState) duty_states; /* core/job/duty.c */
+        Streams *streams;                   /* core/nodes/stream.h */
+        Proofs *proofs;                     /* core/storage/proof.h */
+        Gather *gather;                     /* core/nodes/gather.h */
+        json_object *first_seen;            /* wire/first-seen.h */
+        VolumeHold *holds;                  /* core/volume/hold.c */
+        json_object *node_records;          /* each node's fence_node_record_kind, as modules/fencing read it last */
         void (*on_ticket)(Core *c, const struct VolumeRecords *v); /* with `recovery`: one was read or written */
         Recovery *recovery;                                        /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s;                       /* DaemonOptions */
@@ -139,6 +118,7 @@ struct Core {
         int root_lock;       /* only one storaged may run for each root directory */
         uint64_t start_usec; /* CLOCK_REALTIME */
         const CoreEvents *events;
+        max_align_t module_states[MODULE_STATES_SIZE / sizeof(max_align_t)]; /* core/module.h */
 };
 
 /*
@@ -163,3 +143,7 @@ json_object *core_locks_to_json(Core *c);
  * {"running", "abandoned", "max_workers", "max_abandoned", "jobs": jobs_to_json()}; new reference; NULL: out of memory.
  */
 json_object *core_workers_to_json(const Core *c);
+/* Tells whether a file exists. `name` is its absolute path below the daemon's root directory. */
+bool core_has_file(const Core *c, const char *name);
+/* Tells whether Proxmox VE is installed on this node. */
+bool pve_is_host(const Core *c);

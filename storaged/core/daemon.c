@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mounts.h"
 #include "base/proc.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
@@ -33,12 +34,14 @@
 #include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
+#include "core/module.h"
 #include "core/nodes/gather.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
 #include "core/nodes/releases.h"
 #include "core/nodes/running.h"
 #include "core/nodes/stream.h"
+#include "core/storage/definition.h"
 #include "core/storage/group.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
@@ -51,150 +54,14 @@
 #include "core/volume/removal.h"
 #include "core/volume/renamed-node.h"
 #include "core/volume/unleased.h"
+#include "core/volume/volume-job.h"
 #include "core/volume/wipe-leftovers.h"
 #include "host/worker.h"
-#include "modules/ceph/ceph.h"
-#include "modules/ceph/keyrings.h"
-#include "modules/drain/drain.h"
-#include "modules/fencing/auto-fence.h"
-#include "modules/fencing/power.h"
-#include "modules/fencing/roster.h"
-#include "modules/fencing/upkeep.h"
-#include "modules/guest/agent.h"
-#include "modules/guest/claim/claim.h"
-#include "modules/guest/claim/double-use.h"
-#include "modules/guest/domain/ceph-login.h"
-#include "modules/guest/domain/definitions.h"
-#include "modules/guest/domain/published-domain.h"
-#include "modules/guest/domain/superseded.h"
-#include "modules/guest/follow.h"
-#include "modules/guest/in-use.h"
-#include "modules/guest/incidents.h"
-#include "modules/guest/pauses.h"
-#include "modules/guest/publish-running.h"
-#include "modules/guest/renamed.h"
-#include "modules/guest/resume.h"
-#include "modules/ha-state/store.h"
-#include "modules/ha/agent.h"
-#include "modules/ha/can-fence.h"
-#include "modules/ha/disks.h"
-#include "modules/ha/fitness.h"
-#include "modules/ha/manager.h"
-#include "modules/ha/presence.h"
-#include "modules/ha/setup.h"
-#include "modules/ha/suspend.h"
-#include "modules/health/doctor/affects.h"
-#include "modules/health/doctor/problem-checks.h"
-#include "modules/health/monitor/monitor.h"
-#include "modules/libvirt/arrival.h"
-#include "modules/libvirt/bind-rights.h"
-#include "modules/libvirt/checkpoints.h"
-#include "modules/libvirt/export.h"
-#include "modules/libvirt/hook/event.h"
-#include "modules/members/bootstrap.h"
-#include "modules/members/renewal.h"
-#include "modules/migration/autostart.h"
-#include "modules/migration/migration.h"
-#include "modules/move/move.h"
-#include "modules/proxmox/claim-idle.h"
-#include "modules/proxmox/emergency.h"
-#include "modules/proxmox/host.h"
-#include "modules/proxmox/manage.h"
-#include "modules/proxmox/plugin-watch.h"
-#include "modules/proxmox/settings.h"
-#include "modules/proxmox/thin-nodes.h"
-#include "modules/san/lun-dependents.h"
-#include "modules/san/lun-job.h"
-#include "modules/san/lun-parked.h"
-#include "modules/san/lun.h"
-#include "modules/san/multipath-config.h"
-#include "modules/san/multipath-recheck.h"
-#include "modules/san/vg-majority.h"
-#include "modules/san/vg-protect.h"
-#include "modules/san/vg-writers.h"
-#include "modules/separate/separate.h"
-#include "modules/snapshot/snapshot.h"
-#include "modules/thin/loan.h"
-#include "modules/thin/thin.h"
 #include "wire/json.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
 #define DESCRIBE_ALL_TIMEOUT_MS 2000 /* only a shortcut: after it, each plugin still gets its full time */
 #define MEMBERS_FILE_MAX (1u << 20)
-
-static int locate_guest(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err)
-{
-        *ret = TICKET_GUEST_MIGRATING;
-        return migration_has_volume(job_get_core(j), t->volume) ? 0 : job_claim_locate(j, t, ret, err);
-}
-
-/* Every duty that an event wakes (core/job/duty.h). They get each event in this order. */
-static const Duty *const duties[] = {
-        &multipath_config_duty, /* modules/san/multipath-config.c */
-        &cluster_files_duty,    /* core/config/cluster-file.c */
-        &options_duty,          /* core/config/options.c */
-        &links_duty,            /* core/nodes/links.c */
-        &group_duty,            /* core/storage/group.c */
-        &twins_duty,            /* core/storage/twins.c */
-        &hold_duty,             /* core/volume/hold.c */
-        &proof_duty,            /* core/storage/proof.c */
-        &monitor_duty,          /* modules/health/monitor/monitor.c */
-        &fencing_duty,          /* modules/fencing/upkeep.c */
-        &auto_fence_duty,       /* modules/fencing/auto-fence.c */
-        &power_duty,            /* modules/fencing/power.c */
-        &fencing_options_duty,  /* modules/fencing/roster.c */
-        &ha_use_duty,           /* modules/ha-state/store.c */
-        &ha_presence_duty,      /* modules/ha/presence.c */
-        &ha_manager_duty,       /* modules/ha/manager.c */
-        &claim_ha_duty,         /* modules/guest/claim/claim-ha.c */
-        &claim_idle_duty,       /* modules/proxmox/claim-idle.c */
-        &double_use_duty,       /* modules/guest/claim/double-use.c */
-        &pve_emergency_duty,    /* modules/proxmox/emergency.c */
-        &pve_plugin_duty,       /* modules/proxmox/plugin-watch.c */
-        &pve_settings_duty,     /* modules/proxmox/settings.c */
-        &loan_duty,             /* modules/thin/loan.c */
-        &move_settle_duty,      /* modules/move/settle.c */
-        &move_lost_duty,        /* modules/move/lost.c */
-        &snapshot_duty,         /* modules/snapshot/settle.c */
-        &checkpoints_duty,      /* modules/libvirt/checkpoints.c */
-        &removal_duty,          /* core/volume/removal.c */
-        &wipe_leftovers_duty,   /* core/volume/wipe-leftovers.c */
-        &rename_duty,           /* modules/guest/renamed.c */
-        &rollback_duty,         /* modules/snapshot/rollback.c */
-        &hook_events_duty,      /* modules/libvirt/hook/event.c */
-        &migration_duty,        /* modules/migration/migration.c */
-        &autostart_duty,        /* modules/migration/autostart.c */
-        &recovery_duty,         /* core/volume/migrate.c */
-        &login_key_duty,        /* access/login/state.c */
-        &separate_duty,         /* modules/separate/leave.c */
-        &bootstrap_duty,        /* modules/members/bootstrap.c */
-        &renewal_duty,          /* modules/members/renewal.c */
-        &recheck_duty,          /* modules/san/multipath-recheck.c */
-        &lun_parked_duty,       /* modules/san/lun-parked.c */
-        &lun_remove_duty,       /* modules/san/lun-remove.c */
-        &vg_majority_duty,      /* modules/san/vg-majority.c */
-        &vg_writers_duty,       /* modules/san/vg-writers.c */
-        &drain_resume_duty,     /* modules/drain/drain.c */
-        &resume_duty,           /* modules/guest/resume.c */
-        &ceph_keyrings_duty,    /* modules/ceph/keyrings.c */
-        &ceph_login_duty,       /* modules/guest/domain/ceph-login.c */
-        &releases_duty,         /* core/nodes/releases.c */
-        &running_records_duty,  /* core/nodes/running.c */
-        &configs_duty,          /* modules/guest/configs.c */
-        &definitions_duty,
-        &superseded_duty,
-        &bind_rights_duty,
-        &export_duty,          /* modules/guest/domain/definitions.c */
-        &publish_running_duty, /* modules/guest/publish-running.c */
-        &follow_duty,          /* modules/guest/follow.c */
-        &thin_duty,            /* modules/thin/watch.c */
-        &ha_agent_duty,        /* modules/ha/agent.c */
-        &ha_can_fence_duty,    /* modules/ha/can-fence.c */
-        &ha_suspend_duty,      /* modules/ha/suspend.c */
-        &ha_fitness_duty,      /* modules/ha/fitness.c */
-        &ha_tickets_duty,      /* modules/ha/disks.c */
-        NULL,
-};
 
 /* --- plugins */
 
@@ -389,7 +256,7 @@ void daemon_freshen(Core *c)
         membership_refresh(c->members);
         if (is_read_only(c))
                 return;
-        multipath_config_freshen(c);
+        MODULES_NOTIFY(refresh_files, c);
         config_freshen(c);
 }
 
@@ -544,20 +411,18 @@ static void on_luns_changed(Core *c, json_object *inventory)
 
 static int check_change(Job *j, const StorageConfig *next, struct storaged_error *err)
 {
-        int r = job_held_check_new_place(j, next, err) ?: job_check_place_in_use(j, next, err);
-
-        return r ?: job_ceph_login_check_change(j, next, err);
+        TRY(job_held_check_new_place(j, next, err));
+        return MODULES_CHECK(check_storage_change, j, next, err);
 }
 
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
-        int r = job_ha_check_storage(j, d, err) ?: job_lun_check_dependents(j, d, err);
-
-        if (r >= 0 && !d->storage) /* its leases must still be found afterwards */
-                r = job_twins_update(j, d->id, err);
-        if (r >= 0 && d->storage && !d->is_forced)
-                r = d->is_new ? job_held_check_new_id(j, d->storage, err) : check_change(j, d->storage, err);
-        return r ?: thin_on_defining(j, d, err) ?: manage_on_defining(j, d, err);
+        TRY(MODULES_CHECK(check_definition, j, d, err));
+        if (!d->storage) /* its leases must still be found afterwards */
+                TRY(job_twins_update(j, d->id, err));
+        if (d->storage && !d->is_forced)
+                TRY(d->is_new ? job_held_check_new_id(j, d->storage, err) : check_change(j, d->storage, err));
+        return MODULES_CHECK(before_definition, j, d, err);
 }
 
 /* Proxmox VE's own code would never give a lease back. */
@@ -565,9 +430,7 @@ static void on_defined(Job *j, Defining *d, bool is_written)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
-        manage_on_defined(j, d, is_written);
-        if (is_written)
-                vg_protect_on_defined(j, d);
+        MODULES_NOTIFY(after_definition, j, d, is_written);
         if (is_written)
                 (void) job_twins_update(j, d->id, &ignored);
         if (is_written && storage_get_volume_group(d->storage) &&
@@ -581,6 +444,19 @@ static bool may_change_limit(Core *c, const char *user, const char *storage)
                        : access_may(c, user, PRIV_SYS_MODIFY, "/", NULL);
 }
 
+static void check_in_use(VolumeJob *j)
+{
+        if (MODULE_HOOK(check_in_use))
+                MODULE_HOOK(check_in_use)(j);
+        else
+                volume_job_proceed(j);
+}
+
+static void on_repair_offered(Core *c, const StorageConfig *s, const char *codes)
+{
+        MODULES_NOTIFY(repair_offered, c, s, codes);
+}
+
 static const CoreEvents events = {
         .may_change_limit = may_change_limit,
         .check_in_use = check_in_use,
@@ -588,7 +464,7 @@ static const CoreEvents events = {
         .config_changed = on_config_changed,
         .cluster_answers = on_cluster_answers,
         .members_changed = on_members_changed,
-        .repair_offered = ceph_auto_repair,
+        .repair_offered = on_repair_offered,
         .status_known = on_status_known,
         .defining = on_defining,
         .defined = on_defined,
@@ -627,7 +503,9 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 r = login_open(c, o->worker_path);
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        worker_pool_set_group_check(c->workers, vg_majority_check, c);
+        MODULE_EACH (module)
+                if (module->init)
+                        module->init(c);
         r = load_plugins(c, o, err);
         if (r < 0)
                 return r;
@@ -652,20 +530,14 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         if (r < 0)
                 return error_set(err, r, "out of memory");
         storage_table_sync(c->storages);
-        r = luns_new(&c->luns, c);
-        if (r >= 0)
-                r = multipath_config_new(&c->multipath, c);
-        if (r < 0)
-                return error_set(err, r, "out of memory");
         r = proofs_new(&c->proofs);
         if (r >= 0)
                 r = gather_new(&c->gather, c);
         if (r >= 0)
                 r = streams_new(&c->streams, c);
-        if (r >= 0)
-                r = monitor_open(c, o->worker_path, problem_checks, job_affects_tell);
-        if (r >= 0)
-                r = fencing_open(c);
+        MODULE_EACH (module)
+                if (r >= 0 && module->open)
+                        r = module->open(c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = links_new(&c->links, c, o->listen, o->port, err);
@@ -674,9 +546,9 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         r = recovery_new(&c->recovery, c);
         if (r < 0)
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));
-        recovery_set_locator(c->recovery, locate_guest);
-        recovery_set_watcher(c->recovery, arrival_watch);
-        ha_agent_open();
+        MODULE_EACH (module)
+                if (module->start)
+                        module->start(c);
         return 0;
 }
 
@@ -690,7 +562,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         c->events = &events;
         c->event = sd_event_ref(event);
         c->is_passive = o->is_passive;
-        c->duties = o->is_passive ? NULL : duties;
+        c->duties = o->is_passive ? NULL : modules_get_tasks();
         c->gone_after_s = o->gone_after_s > 0 ? o->gone_after_s : GONE_AFTER_S;
         c->node_grace_s = o->node_grace_s;
         c->stall_wait_s = o->stall_wait_s;
@@ -734,6 +606,14 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         return 0;
 }
 
+/* Runs one stage of the daemon's end in each module, before the modules that it needs. */
+#define END_MODULES(stage, c)                                   \
+        do {                                                    \
+                for (size_t i = modules_count(); i-- > 0;)      \
+                        if (modules_get_all()[i]->stage)        \
+                                modules_get_all()[i]->stage(c); \
+        } while (0)
+
 Core *daemon_free(Core *c)
 {
         bool is_hanging;
@@ -751,39 +631,23 @@ Core *daemon_free(Core *c)
         jobs_end(c);
         duties_end(c);
         if (!is_hanging)
-                vg_majority_record_stop(c);
+                MODULES_NOTIFY(after_clean_stop, c);
         if (c->locks)
                 cluster_locks_stop(c->locks); /* ends all waits for locks */
         c->https_cert = https_cert_free(c->https_cert);
-        c->luns = luns_free(c->luns);
-        c->multipath = multipath_config_free(c->multipath);
+        END_MODULES(stop, c);
         (void) links_free(c->links); /* ends all waits for other nodes */
-        monitor_close(c);
-        ha_manager_close(c);
-        fencing_close(c);
+        END_MODULES(close, c);
         c->proofs = proofs_free(c->proofs);
         c->gather = gather_free(c->gather);
         json_object_put(TAKE(c->first_seen));
-        pauses_end(c);
-        json_object_put(TAKE(c->pve_state));
-        json_object_put(TAKE(c->pve_findings));
-        json_object_put(TAKE(c->pve_lost_settings));
         c->streams = streams_free(c->streams);
         (void) storage_table_free(c->storages);
         c->storages = NULL;
         c->recovery = recovery_free(c->recovery); /* after all callbacks that may use it */
         (void) config_free(c->config);
         (void) task_store_free(c->tasks);
-        ha_agent_end(c);
-        c->definitions_watch = sd_event_source_disable_unref(c->definitions_watch);
-        follow_end(c);
-        incidents_end(c);
-        publish_domains_end(c);
-        publish_running_end(c);
-        thin_end_watch(c);
-        guest_agents_end(c);
-        inventory_end(c);
-        json_object_put(TAKE(c->announced));
+        END_MODULES(deinit, c);
         login_close(c);
         cluster_files_close(c);
         ignored_forget_all();

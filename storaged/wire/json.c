@@ -207,7 +207,7 @@ int json_add_new(json_object *o, const char *key, json_object *value)
  * A message may be cut inside a character, or quote a foreign name. json_parse() would refuse the whole record for
  * that, so invalid bytes are replaced, as by the streaming writer.
  */
-static json_object *new_text(const char *text)
+json_object *json_new_text(const char *text)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         size_t len = strlen(text), n;
@@ -223,7 +223,7 @@ static json_object *new_text(const char *text)
 
 int json_add_string(json_object *o, const char *key, const char *value)
 {
-        return value ? json_add_new(o, key, new_text(value)) : 0;
+        return value ? json_add_new(o, key, json_new_text(value)) : 0;
 }
 
 int json_add_text(json_object *o, const char *key, const char *value)

@@ -30,6 +30,8 @@ uint64_t json_get_uint(json_object *o, const char *key, uint64_t dflt);
 bool json_get_bool(json_object *o, const char *key, bool dflt);
 json_object *json_get(json_object *o, const char *key);
 
+/* Creates a string, in which invalid UTF-8 is replaced. NULL: out of memory. */
+json_object *json_new_text(const char *text);
 /* Add a member; a NULL string adds nothing. 0 or -ENOMEM, also if `o` is NULL, so that a row needs only one check. */
 int json_add_string(json_object *o, const char *key, const char *value);
 int json_add_text(json_object *o, const char *key, const char *value); /* "" adds nothing either */

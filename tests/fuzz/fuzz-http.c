@@ -10,6 +10,8 @@
 #include "api/params.h"
 #include "api/http/refusal.h"
 #include "api/route.h"
+#include "core/module.h"
+#include "modules/modules.h"
 #include "wire/protocol/http.h"
 #include "wire/json.h"
 #include "wire/network.h"
@@ -175,6 +177,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         const char *rest = (const char *) data + 1;
         Slice name;
 
+        if (modules_count() == 0)
+                modules_register_all();
         if (size < 1)
                 return 0;
         switch (data[0]) {

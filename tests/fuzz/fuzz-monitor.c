@@ -9,6 +9,7 @@
 #include "modules/health/monitor/notify-edit.h"
 #include "modules/health/monitor/reason.h"
 #include "modules/health/monitor/series.h"
+#include "modules/health/record-kinds.h"
 #include "wire/json.h"
 
 #define NOW 1800000000
@@ -52,7 +53,7 @@ static json_object *ledger_parse(const char *text, size_t len)
 {
         json_object *record = NULL;
 
-        (void) record_parse(RECORD_ALARMS, NULL, text, len, &record); /* a damaged one counts as missing */
+        (void) record_parse(&alarms_record_kind, NULL, text, len, &record); /* a damaged one counts as missing */
         return ledger_from_record(record);
 }
 

@@ -12,17 +12,20 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/job/task.h"
+#include "core/module.h"
 #include "core/nodes/stream.h"
-#include "modules/health/monitor/monitor.h"
-#include "modules/thin/thin.h"
 #include "wire/json.h"
 
 #define RECHECK_USEC (250 * USEC_PER_MSEC) /* a silent connection stops counting without an event */
 
 static unsigned count_requests(const Core *core, const ApiServer *server, uint64_t begun_usec)
 {
-        return api_server_count_requests(server, begun_usec) + streams_count(core->streams) +
-               core->monitor->alarms->is_sending + thin_count_changes(core);
+        unsigned n = api_server_count_requests(server, begun_usec) + streams_count(core->streams);
+
+        MODULE_EACH (module)
+                if (module->hooks.count_operations)
+                        n += module->hooks.count_operations(core);
+        return n;
 }
 
 /* Waits for the work that began at or before begun_usec. */

@@ -3,7 +3,7 @@
 #include "access/names.h"
 #include "access/rights.h"
 #include "api/routes/access-api.h"
-#include "modules/libvirt/bind-rights.h"
+#include "core/module.h"
 #include "wire/json.h"
 
 static int get_path(const Request *r, char ret[ACL_PATH_MAX], struct storaged_error *err)
@@ -159,7 +159,7 @@ static int change(UsersChange *c, struct storaged_error *err)
         if (n >= 0 && roles.n == 0)
                 return error_set_param(err, -EINVAL, "roles", "give at least one role");
         if (n >= 0 && !is_removal(c->request) && str_skip(path, "/vms/"))
-                n = job_bind_rights(c->job, c->users, c->request->user, str_skip(path, "/vms/"), err);
+                n = MODULE_CALL(bind_rights, 0, c->job, c->users, c->request->user, str_skip(path, "/vms/"), err);
         for (size_t i = 0; n >= 0 && i < roles.n; i++)
                 n = set_role(c, path, &subjects, roles.items[i], err);
         return n;

@@ -14,7 +14,6 @@
 #include "core/config/traits.h"
 #include "core/daemon.h"
 #include "core/volume/prune.h"
-#include "modules/move/file.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -204,23 +203,6 @@ static void upload(Request *r)
         volume_handle_args(r, VOLUME_UPLOAD, NULL, TAKE(args));
 }
 
-static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        uint32_t vmid = 0;
-        int r = move_choose_vmid(j, &vmid, err);
-
-        (void) data;
-        if (r < 0)
-                return r;
-        *ret = json_object_new_int64(vmid);
-        return *ret ? 0 : error_oom(err);
-}
-
-static void get_next_id(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "nextid", .id = "", .run = run_next_id }, request_on_reply, r);
-}
-
 /* --- tables */
 
 static const char *const contents[] = { "images", "rootdir", "iso",      "vztmpl", "backup", "snippets",
@@ -369,13 +351,6 @@ const Route content_routes[] = {
         { "DELETE", BASE "/content/{volume}", free_params, .op = VOLUME_FREE,
           .permission = PERMIT_REMOVAL(volume_permit_free), .description = "Removes the volume.",
           .handler = volume_handle },
-        { "GET", BASE "/nextid", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
-          .description =
-                  "The lowest id that no guest, permission or volume has, as this node sees them. It is not reserved.",
-          .handler = get_next_id },
-        { "GET", BASE "/uses", .permission = AUDIT,
-          .description = "Which guests have the volumes, in which slots, and whether they run.",
-          .handler = details_list_uses },
         { "GET", BASE "/prunebackups", prune_params, .permission = AUDIT,
           .description = "Shows which backups pruning would remove.", .handler = prune },
         { "DELETE", BASE "/prunebackups", prune_params, .permission = PERMIT_REMOVAL(volume_permit_prune),

@@ -9,7 +9,7 @@
 #include "core/config/config.h"
 #include "core/config/guest-files.h"
 #include "core/job/job.h"
-#include "modules/libvirt/bind-rights.h"
+#include "core/module.h"
 #include "wire/json.h"
 
 enum { POOL_ADD, POOL_MODIFY, POOL_DELETE, POOL_LIST, POOL_GET };
@@ -236,7 +236,7 @@ static int set_members(const UsersChange *c, const MemberKind *kind, StrList *me
 
                 n = access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY | kind->allocate, kind->path, id, err);
                 if (n >= 0 && joins && str_eq(kind->path, "/vms") && guest_id_is_valid(id))
-                        n = job_bind_rights(c->job, c->users, r->user, id, err);
+                        n = MODULE_CALL(bind_rights, 0, c->job, c->users, r->user, id, err);
                 if (n >= 0 && strlist_has(members, id) == joins)
                         n = error_set_param(err, -EINVAL, kind->param, "'%s' is %s a member of pool '%s'", id,
                                             joins ? "already" : "not", request_get(r, "poolid"));

@@ -6,7 +6,7 @@
 #include "api/route.h"
 #include "core/config/config.h"
 #include "core/config/foreign.h"
-#include "core/problem/doctor.h"
+#include "core/nodes/locks-view.h"
 #include "core/nodes/nodes.h"
 #include "wire/message-codes.h"
 #include "core/nodes/machine.h"

@@ -10,10 +10,10 @@
 #include "api/storage-permission.h"
 #include "core/config/config.h"
 #include "core/config/pairs.h"
+#include "core/module.h"
 #include "core/storage/definition.h"
 #include "core/storage/dry-run.h"
 #include "core/storage/revision.h"
-#include "modules/guest/removal-preview.h"
 #include "wire/json.h"
 
 /* Forms of Proxmox VE's clients send an empty list when no node is selected. */
@@ -112,18 +112,21 @@ static void define_storage(Request *r)
         storage_permit_links(r, on_permitted);
 }
 
+static void preview_removal(Request *r)
+{
+        if (MODULE_HOOK(preview_removal))
+                MODULE_HOOK(preview_removal)(r->core, request_get(r, "storage"), request_on_guests, r);
+        else
+                request_fail(r, -EOPNOTSUPP, NULL);
+}
+
 static void remove_storage(Request *r)
 {
         if (params_get_bool(&r->params, "dry-run", false))
-                removal_preview_query(r->core, request_get(r, "storage"), request_on_guests, r);
+                preview_removal(r);
         else
                 definition_remove_checked(r->core, request_get(r, "storage"), request_get(r, "digest"),
                                           request_on_storage_removed, r);
-}
-
-static void list_guests(Request *r)
-{
-        removal_preview_query_guests(r->core, request_get(r, "storage"), request_on_guests, r);
 }
 
 static void get_revision(Request *r)
@@ -254,9 +257,6 @@ const Route storage_routes[] = {
           .description = "One definition.", .handler = get_storage },
         { "GET", "/storage/{storage}/revision", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
           .description = "One definition with its revision, and who made that.", .handler = get_revision },
-        { "GET", "/storage/{storage}/guests", .permission = ALLOCATE,
-          .description = "The guests whose VMID.conf names a volume of this storage, also after its removal.",
-          .handler = list_guests },
         { "PUT", "/storage/{storage}", update_params, ROUTE_ANY_PROPERTY, .permission = PERMIT_DEFINITION,
           .description = "Changes a storage. All properties of its type that can be changed are accepted, too.",
           .handler = define_storage },

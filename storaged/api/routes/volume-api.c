@@ -11,13 +11,13 @@
 #include "api/volume-permission.h"
 #include "base/parse.h"
 #include "core/config/foreign.h"
-#include "modules/guest/claim/claim.h"
-#include "modules/health/doctor/problem-views.h"
+#include "core/module.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/message-codes.h"
 
-/* For modules/guest/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size itself.
+/* For modules/guest/in-use-volume.c. Proxmox VE, which sends `reclaim`, holds the guest's lock and writes the size
+ * itself.
  */
 static const char *get_size_rule(Request *r, enum volume_op op)
 {
@@ -26,6 +26,14 @@ static const char *get_size_rule(Request *r, enum volume_op op)
         if (request_get(r, "update-guest"))
                 return params_get_bool(&r->params, "update-guest", false) ? "must" : NULL;
         return params_get_bool(&r->params, "reclaim", false) ? NULL : "try";
+}
+
+static void call_volume(Request *r, const VolumeCall *call, reply_fn fn)
+{
+        if (MODULE_HOOK(call_volume))
+                MODULE_HOOK(call_volume)(r, call, fn);
+        else
+                volume_call(r->core, call, fn, r);
 }
 
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args)
@@ -39,15 +47,9 @@ void volume_handle_args(Request *r, enum volume_op op, const char *volname, json
                 .is_patient = op == VOLUME_STAT,
                 .is_sync = params_get_bool(&r->params, "sync", false),
         };
-        ClaimOptions options = {
-                .reclaim = params_get_bool(&r->params, "reclaim", false),
-                .settle = params_get_bool(&r->params, "settle", false),
-                .peer = request_get(r, "migrated-from"),
-                .guest = op == VOLUME_ACTIVATE ? json_get_uint(args, "guest", 0) : 0,
-        };
 
         if (args && json_add_string(args, "follow-size", get_size_rule(r, op)) >= 0)
-                claim_call(r->core, &call, &options, op == VOLUME_LIST ? request_on_volumes : request_on_reply, r);
+                call_volume(r, &call, op == VOLUME_LIST ? request_on_volumes : request_on_reply);
         else
                 request_fail(r, -ENOMEM, NULL);
         (void) json_object_put(args);
@@ -72,25 +74,6 @@ void volume_handle(Request *r)
 void volume_handle_storage(Request *r)
 {
         volume_handle_args(r, (enum volume_op) r->route->op, NULL, params_to_args(&r->params, r->route->params));
-}
-
-static void get_health(Request *r)
-{
-        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
-        AUTO_JSON *rows = NULL;
-        json_object *row;
-
-        if (!s || !storage_is_foreign(r->core->schema, s)) {
-                health_query(r->core, request_get(r, "storage"), request_on_reply, r);
-                return;
-        }
-        rows = json_object_new_array();
-        row = json_push_object(rows);
-        if (json_add_string(row, "severity", "info") < 0 || json_add_string(row, "code", "SERVED_BY_PVE") < 0 ||
-            message_code_add(row, "summary", FOREIGN_REASON) < 0 || json_add_bool01(row, "repairable", false) < 0)
-                request_fail(r, -ENOMEM, NULL);
-        else
-                request_reply(r, rows);
 }
 
 static void get_info(Request *r)
@@ -171,6 +154,22 @@ void volume_handle_resize(Request *r)
                 resize_to(r, 0);
         else
                 volume_call(r->core, &call, on_stat, r);
+}
+
+void volume_handle_without_guest(Request *r)
+{
+        if (r->route->op == VOLUME_RESIZE)
+                volume_handle_resize(r);
+        else
+                volume_handle(r);
+}
+
+static void handle_change(Request *r)
+{
+        if (MODULE_HOOK(handle_live_change))
+                MODULE_HOOK(handle_live_change)(r);
+        else
+                volume_handle_without_guest(r);
 }
 
 /* --- streams */
@@ -412,16 +411,16 @@ const Route volume_routes[] = {
         ROW("GET", "/holders", volume_params, VOLUME_HOLDERS, READ, "Which nodes and processes use the volume.",
             volume_handle),
         ROW("GET", "/snapshot", volume_params, VOLUME_LIST_SNAPSHOTS, READ, "Snapshots of the volume.", volume_handle),
-        ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", volume_handle_live),
+        ROW("POST", "/snapshot", snapshot_params, VOLUME_SNAPSHOT, CHANGE, "Takes a snapshot.", handle_change),
         ROW("DELETE", "/snapshot", removal_params, VOLUME_DELETE_SNAPSHOT, CHANGE, "Removes a snapshot.",
-            volume_handle_live),
+            handle_change),
         ROW("POST", "/rollback", rollback_params, VOLUME_ROLLBACK, CHANGE, "Rolls the volume back to a snapshot.",
             volume_handle),
         ROW("POST", "/prepare-merge", snapshot_params, VOLUME_PREPARE_MERGE, CHANGE,
             "Prepares a thin volume for its running guest to merge a snapshot.", volume_handle),
         ROW("POST", "/reclaim", reclaim_params, VOLUME_RECLAIM, CHANGE,
             "Returns the unused space of a thin volume to its storage. The guest must be stopped.", volume_handle),
-        ROW("PUT", "/resize", resize_params, VOLUME_RESIZE, CHANGE, "Changes the size.", volume_handle_live),
+        ROW("PUT", "/resize", resize_params, VOLUME_RESIZE, CHANGE, "Changes the size.", handle_change),
         ROW("POST", "/clone", clone_params, VOLUME_CLONE, CHANGE, "Creates a linked clone of a template or snapshot.",
             volume_handle),
         ROW("POST", "/template", template_params, VOLUME_TEMPLATE, CHANGE,
@@ -436,8 +435,6 @@ const Route volume_routes[] = {
             volume_handle),
         ROW("POST", "/deactivate", deactivate_params, VOLUME_DEACTIVATE, CHANGE, "Deactivates the volume on this node.",
             volume_handle),
-        ROW("GET", "/health", NULL, VOLUME_HEALTH, AUDIT, "What is wrong with the storage, and what to do.",
-            get_health),
         ROW("POST", "/repair", repair_params, VOLUME_REPAIR, CHANGE, "Repairs what can be repaired safely.",
             volume_handle_storage),
         { 0 },

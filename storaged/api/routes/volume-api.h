@@ -12,8 +12,8 @@ void volume_handle_storage(Request *r);
 void volume_handle_args(Request *r, enum volume_op op, const char *volname, json_object *args);
 void volume_handle_resize(Request *r);
 
-/* snapshot-api.c: adds or removes a snapshot, or resizes, through the guest if one runs on the volume. */
-void volume_handle_live(Request *r);
+/* Adds or removes a snapshot, or resizes, on a volume that no guest runs on. */
+void volume_handle_without_guest(Request *r);
 
 /* content-api.c: whether the request's storage takes a file with that content type and name. */
 int content_check_target(const Request *r, const char *content, const char *name, struct storaged_error *err);

@@ -281,16 +281,22 @@ static bool is_woken_by(const Duty *d, const DutyEvent *e)
         return d->wake_on & e->trigger;
 }
 
-void duties_notify(Core *c, const DutyEvent *e)
+static void notify(Core *c, const DutyEvent *e, bool is_first)
 {
         for (const Duty *const *d = c->duties; d && *d; d++) {
-                if (!is_woken_by(*d, e))
+                if ((*d)->is_first != is_first || !is_woken_by(*d, e))
                         continue;
                 if ((*d)->on_event)
                         (*d)->on_event(c, e);
                 else
                         duty_want(c, *d, (*d)->delay_usec);
         }
+}
+
+void duties_notify(Core *c, const DutyEvent *e)
+{
+        notify(c, e, true);
+        notify(c, e, false);
 }
 
 void duties_end(Core *c)

@@ -4,7 +4,7 @@
  * A duty is background work: a job that runs when something has changed, and never twice at a time. A wake-up that
  * comes during a run leads to one more run. After a failure it runs again, with pauses that double.
  *
- * To add one, define a `const Duty` in its room, and add a row to the table in core/daemon.c:
+ * To add one, define a `const Duty` in its module, and list it in the module's descriptor:
  *
  *      const Duty quota_duty = {
  *              .name = "apply", .id = "quotas",
@@ -13,7 +13,7 @@
  *              .retry_first_usec = 5 * USEC_PER_SEC, .retry_max_usec = 60 * USEC_PER_SEC,
  *      };
  *
- * A duty that only its own room wakes, with duty_want(), needs no row. No duty runs in a passive core.
+ * A duty that only its own module wakes, with duty_want(), need not be listed. No duty runs in a passive core.
  */
 #include "base/clock.h"
 #include "core/job/job.h"
@@ -71,6 +71,8 @@ typedef struct Duty {
          * so that the work which causes them gets done. That delays a run by a second at most.
          */
         bool is_paced;
+        /* Gets each event before the other duties, because it restores operation locks that they must respect. */
+        bool is_first;
         bool is_vital; /* as in JobSpec */
 } Duty;
 

@@ -54,16 +54,15 @@ static bool is_name(const RecordKind *k, const char *name)
         return !slash || ((k->flags & RECORD_NESTED) && slash[1] && slash[1] != '.' && !strchr(slash + 1, '/'));
 }
 
-int record_path(const Paths *p, enum record_kind kind, const char *name, char **ret)
+int record_path(const Paths *p, const RecordKind *kind, const char *name, char **ret)
 {
-        const RecordKind *k = &record_kinds[kind];
-        const char *star = strchr(k->path, '*');
+        const char *star = strchr(kind->path, '*');
         AUTO(freep) char *volid = NULL, *escaped = NULL;
 
         assert(!star == !name);
         if (!star)
-                return str_printf(ret, "%s/%s", get_place(p, k), k->path);
-        if ((k->flags & RECORD_BY_VOLUME) && strchr(name, ':')) {
+                return str_printf(ret, "%s/%s", get_place(p, kind), kind->path);
+        if ((kind->flags & RECORD_BY_VOLUME) && strchr(name, ':')) {
                 int r = volid_canonical(name, &volid);
 
                 if (r >= 0)
@@ -72,29 +71,27 @@ int record_path(const Paths *p, enum record_kind kind, const char *name, char **
                         return r;
                 name = escaped;
         }
-        if (!is_name(k, name))
+        if (!is_name(kind, name))
                 return -EINVAL;
-        return str_printf(ret, "%s/%.*s%s%s", get_place(p, k), (int) (star - k->path), k->path, name, star + 1);
+        return str_printf(ret, "%s/%.*s%s%s", get_place(p, kind), (int) (star - kind->path), kind->path, name,
+                          star + 1);
 }
 
-int record_directory(const Paths *p, enum record_kind kind, char **ret)
+int record_directory(const Paths *p, const RecordKind *kind, char **ret)
 {
-        const RecordKind *k = &record_kinds[kind];
-        int r = str_printf(ret, "%s/%s", get_place(p, k), k->path);
+        int r = str_printf(ret, "%s/%s", get_place(p, kind), kind->path);
 
         if (r >= 0)
                 *strrchr(*ret, '/') = '\0';
         return r;
 }
 
-enum record_kind record_find_kind(enum record_place place, const char *path)
+const RecordKind *record_find_kind(enum record_place place, const char *path)
 {
-        enum record_kind kind = 0;
-
-        while (kind < RECORD_KIND_MAX &&
-               (record_kinds[kind].place != place || fnmatch(record_kinds[kind].path, path, 0) != 0))
-                kind++;
-        return kind;
+        RECORD_KIND_EACH (kind)
+                if (kind->place == place && fnmatch(kind->path, path, 0) == 0)
+                        return kind;
+        return NULL;
 }
 
 /* --- errors */
@@ -112,17 +109,16 @@ void record_expand(StrBuf *b, const char *text, const char *name, const char *pa
         }
 }
 
-int record_damaged(const Paths *p, enum record_kind kind, const char *name, struct storaged_error *err)
+int record_damaged(const Paths *p, const RecordKind *kind, const char *name, struct storaged_error *err)
 {
-        const RecordKind *k = &record_kinds[kind];
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         AUTO(freep) char *path = NULL;
 
         if (record_path(p, kind, name, &path) < 0)
                 return error_oom(err);
-        record_expand(&b, k->damage ?: "{path} is damaged", name, path);
+        record_expand(&b, kind->damage ?: "{path} is damaged", name, path);
         strbuf_adds(&b, ": ");
-        record_expand(&b, k->remedy ?: "remove it", name, path);
+        record_expand(&b, kind->remedy ?: "remove it", name, path);
         if (strbuf_error(&b) >= 0 && !strstr(b.data, path))
                 strbuf_addf(&b, " (%s)", path);
         return strbuf_error(&b) < 0 ? error_oom(err) : error_set(err, -EBADMSG, "%s", b.data);
@@ -152,18 +148,17 @@ static bool is_valid(const RecordKind *k, const char *name, json_object *o)
                (!k->is_valid || k->is_valid(o));
 }
 
-int record_parse(enum record_kind kind, const char *name, const char *text, size_t len, json_object **ret)
+int record_parse(const RecordKind *kind, const char *name, const char *text, size_t len, json_object **ret)
 {
-        const RecordKind *k = &record_kinds[kind];
         AUTO(strbuf_deinit) StrBuf repaired = STRBUF_INIT;
         AUTO_JSON *o = NULL;
         int r = json_parse(text, len, &o);
 
-        if (r == -EINVAL && (k->flags & RECORD_HAS_MESSAGES) && len > 0 && !memchr(text, '\0', len)) {
+        if (r == -EINVAL && (kind->flags & RECORD_HAS_MESSAGES) && len > 0 && !memchr(text, '\0', len)) {
                 jsonw_repaired(&repaired, (Slice) { text, len });
                 r = strbuf_error(&repaired) ?: json_parse(repaired.data, repaired.len, &o);
         }
-        if (r < 0 || !is_valid(k, name, o))
+        if (r < 0 || !is_valid(kind, name, o))
                 return r == -ENOMEM ? r : -EBADMSG;
         *ret = TAKE(o);
         return 0;
@@ -176,7 +171,7 @@ static int read_file(const char *path, char **ret, size_t *ret_len)
         return r == -ENOTDIR ? -ENOENT : r == -EFBIG ? -EBADMSG : r;
 }
 
-static int load_file(enum record_kind kind, const char *name, const char *path, json_object **ret)
+static int load_file(const RecordKind *kind, const char *name, const char *path, json_object **ret)
 {
         AUTO(freep) char *text = NULL;
         size_t len = 0;
@@ -184,16 +179,16 @@ static int load_file(enum record_kind kind, const char *name, const char *path, 
 
         if (r >= 0)
                 r = record_parse(kind, name, text, len, ret);
-        return r == -EBADMSG && (record_kinds[kind].flags & RECORD_DISPOSABLE) ? -ENOENT : r;
+        return r == -EBADMSG && (kind->flags & RECORD_DISPOSABLE) ? -ENOENT : r;
 }
 
-int record_load_file(enum record_kind kind, const char *path, json_object **ret)
+int record_load_file(const RecordKind *kind, const char *path, json_object **ret)
 {
         return load_file(kind, NULL, path, ret);
 }
 
 /* Into one of the two. */
-static int load(const Paths *p, enum record_kind kind, const char *name, json_object **ret, char **ret_text,
+static int load(const Paths *p, const RecordKind *kind, const char *name, json_object **ret, char **ret_text,
                 struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -207,19 +202,19 @@ static int load(const Paths *p, enum record_kind kind, const char *name, json_ob
         return report(r == -ENOENT ? 0 : r, "read", path, name, err);
 }
 
-int record_load(const Paths *p, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err)
+int record_load(const Paths *p, const RecordKind *kind, const char *name, json_object **ret, struct storaged_error *err)
 {
         *ret = NULL;
         return load(p, kind, name, ret, NULL, err);
 }
 
-int record_load_text(const Paths *p, enum record_kind kind, const char *name, char **ret, struct storaged_error *err)
+int record_load_text(const Paths *p, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err)
 {
         *ret = NULL;
         return load(p, kind, name, NULL, ret, err);
 }
 
-int record_exists(const Paths *p, enum record_kind kind, const char *name)
+int record_exists(const Paths *p, const RecordKind *kind, const char *name)
 {
         AUTO(freep) char *path = NULL;
         int r = record_path(p, kind, name, &path);
@@ -243,27 +238,27 @@ static int write_file(const char *path, const char *text, const Fence *fence)
 }
 
 /* NULL: out of memory. */
-static char *format(enum record_kind kind, json_object *record)
+static char *format(const RecordKind *kind, json_object *record)
 {
-        const RecordKind *k = &record_kinds[kind];
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        if (!record || (k->version && !json_get(record, "version") && json_add_int(record, "version", k->version) < 0))
+        if (!record ||
+            (kind->version && !json_get(record, "version") && json_add_int(record, "version", kind->version) < 0))
                 return NULL;
         jsonw_tree(&b, record);
-        if (k->flags & RECORD_NEWLINE)
+        if (kind->flags & RECORD_NEWLINE)
                 strbuf_addc(&b, '\n');
         return strbuf_take(&b);
 }
 
-int record_store_file(enum record_kind kind, const char *path, json_object *record, const Fence *fence)
+int record_store_file(const RecordKind *kind, const char *path, json_object *record, const Fence *fence)
 {
         AUTO(freep) char *text = format(kind, record);
 
         return text ? write_file(path, text, fence) : -ENOMEM;
 }
 
-int record_store_text(const Paths *p, enum record_kind kind, const char *name, const char *text, const Fence *fence,
+int record_store_text(const Paths *p, const RecordKind *kind, const char *name, const char *text, const Fence *fence,
                       struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -274,7 +269,7 @@ int record_store_text(const Paths *p, enum record_kind kind, const char *name, c
         return report(r, "write", path, name, err);
 }
 
-int record_store(const Paths *p, enum record_kind kind, const char *name, json_object *record, const Fence *fence,
+int record_store(const Paths *p, const RecordKind *kind, const char *name, json_object *record, const Fence *fence,
                  struct storaged_error *err)
 {
         AUTO(freep) char *text = format(kind, record);
@@ -282,7 +277,7 @@ int record_store(const Paths *p, enum record_kind kind, const char *name, json_o
         return text ? record_store_text(p, kind, name, text, fence, err) : error_oom(err);
 }
 
-int record_remove(const Paths *p, enum record_kind kind, const char *name, const Fence *fence,
+int record_remove(const Paths *p, const RecordKind *kind, const char *name, const Fence *fence,
                   struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -330,17 +325,16 @@ static int add_nested(const RecordKind *k, const char *dir, const char *part, St
         return r;
 }
 
-int record_list_names(const Paths *p, enum record_kind kind, StrList *ret, struct storaged_error *err)
+int record_list_names(const Paths *p, const RecordKind *kind, StrList *ret, struct storaged_error *err)
 {
-        const RecordKind *k = &record_kinds[kind];
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
         int r = record_directory(p, kind, &dir) ?: list_dir(dir, &files);
 
-        assert(strchr(k->path, '*'));
+        assert(strchr(kind->path, '*'));
         for (size_t i = 0; r >= 0 && i < files.n; i++)
-                r = k->flags & RECORD_NESTED ? add_nested(k, dir, files.items[i], ret)
-                                             : add_name(k, files.items[i], ret);
+                r = kind->flags & RECORD_NESTED ? add_nested(kind, dir, files.items[i], ret)
+                                                : add_name(kind, files.items[i], ret);
         strlist_sort(ret);
         return report(r, "list", dir ?: "", NULL, err);
 }
@@ -367,13 +361,13 @@ void record_list_deinit(RecordList *list)
         VEC_DEINIT(list);
 }
 
-static int add_record(const Paths *p, enum record_kind kind, const char *name, RecordList *ret,
+static int add_record(const Paths *p, const RecordKind *kind, const char *name, RecordList *ret,
                       struct storaged_error *err)
 {
         AUTO(record_deinit) RecordEntry record = { .name = name ? strdup(name) : NULL };
         int r = name && !record.name ? -ENOMEM : record_path(p, kind, name, &record.path);
 
-        if (r >= 0 && !(record_kinds[kind].flags & RECORD_OPAQUE))
+        if (r >= 0 && !(kind->flags & RECORD_OPAQUE))
                 r = load_file(kind, name, record.path, &record.data);
         else if (r >= 0 && !name)
                 r = fs_exists(record.path) ?: -ENOENT;
@@ -385,7 +379,7 @@ static int add_record(const Paths *p, enum record_kind kind, const char *name, R
         return 0;
 }
 
-static int add_records(const Paths *p, enum record_kind kind, const StrList *names, RecordList *ret,
+static int add_records(const Paths *p, const RecordKind *kind, const StrList *names, RecordList *ret,
                        struct storaged_error *err)
 {
         int first = 0;
@@ -398,29 +392,29 @@ static int add_records(const Paths *p, enum record_kind kind, const StrList *nam
         return first;
 }
 
-static FileScan begin_scan(enum record_kind kind)
+static FileScan begin_scan(const RecordKind *kind)
 {
-        return record_kinds[kind].place == RECORD_IN_CLUSTER ? file_scan_begin() : (FileScan) { 0 };
+        return kind->place == RECORD_IN_CLUSTER ? file_scan_begin() : (FileScan) { 0 };
 }
 
-int record_list_below(const Paths *p, enum record_kind kind, const char *directory, RecordList *ret,
+int record_list_below(const Paths *p, const RecordKind *kind, const char *directory, RecordList *ret,
                       struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(file_scan_end) FileScan scan = begin_scan(kind);
         AUTO(freep) char *dir = NULL;
-        int r = record_directory(p, kind, &dir) ?: add_nested(&record_kinds[kind], dir, directory, &names);
+        int r = record_directory(p, kind, &dir) ?: add_nested(kind, dir, directory, &names);
 
         strlist_sort(&names);
         return report(r, "list", dir ?: "", NULL, err) ?: add_records(p, kind, &names, ret, err);
 }
 
-int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err)
+int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = begin_scan(kind);
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
-        if (!strchr(record_kinds[kind].path, '*'))
+        if (!strchr(kind->path, '*'))
                 return add_record(p, kind, NULL, ret, err);
         return record_list_names(p, kind, &names, err) ?: add_records(p, kind, &names, ret, err);
 }
@@ -428,7 +422,7 @@ int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct s
 /* --- from a job */
 
 typedef struct RecordAccess {
-        enum record_kind kind;
+        const RecordKind *kind;
         const char *name;
         json_object **ret; /* a read has one of these three */
         char **ret_text;
@@ -447,17 +441,17 @@ static int read_aside(Core *c, void *data, struct storaged_error *err)
                       : record_load_text(&c->paths, a->kind, a->name, a->ret_text, err);
 }
 
-int job_record_read(Job *j, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err)
+int job_record_read(Job *j, const RecordKind *kind, const char *name, json_object **ret, struct storaged_error *err)
 {
         return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret = ret }, err);
 }
 
-int job_record_read_text(Job *j, enum record_kind kind, const char *name, char **ret, struct storaged_error *err)
+int job_record_read_text(Job *j, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err)
 {
         return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret_text = ret }, err);
 }
 
-int job_record_list(Job *j, enum record_kind kind, RecordList *ret, struct storaged_error *err)
+int job_record_list(Job *j, const RecordKind *kind, RecordList *ret, struct storaged_error *err)
 {
         return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .list = ret }, err);
 }
@@ -477,11 +471,10 @@ static bool may_pass(const RecordKind *k, int r)
                (r == -EACCES || r == -EROFS || r == -EAGAIN || (r == -ETIMEDOUT && k->patience_s > 0));
 }
 
-static int change(Job *j, enum record_kind kind, const char *name, const char *text, const ClusterLock *lock,
+static int change(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,
                   struct storaged_error *err)
 {
-        const RecordKind *k = &record_kinds[kind];
-        uint64_t end = now_usec() + (k->patience_s ?: PATIENCE_S) * USEC_PER_SEC;
+        uint64_t end = now_usec() + (kind->patience_s ?: PATIENCE_S) * USEC_PER_SEC;
 
         for (;;) {
                 RecordAccess a = { .kind = kind, .name = name, .text = text };
@@ -490,7 +483,7 @@ static int change(Job *j, enum record_kind kind, const char *name, const char *t
                 if (r >= 0)
                         r = job_aside(j, change_aside, &a, err);
                 fence_deinit(&a.fence);
-                if (!may_pass(k, r) || now_usec() > end)
+                if (!may_pass(kind, r) || now_usec() > end)
                         return r;
                 r = job_sleep(j, PAUSE_USEC, err);
                 if (r < 0)
@@ -498,7 +491,7 @@ static int change(Job *j, enum record_kind kind, const char *name, const char *t
         }
 }
 
-int job_record_write(Job *j, enum record_kind kind, const char *name, json_object *record, const ClusterLock *lock,
+int job_record_write(Job *j, const RecordKind *kind, const char *name, json_object *record, const ClusterLock *lock,
                      struct storaged_error *err)
 {
         AUTO(freep) char *text = format(kind, record);
@@ -506,14 +499,14 @@ int job_record_write(Job *j, enum record_kind kind, const char *name, json_objec
         return text ? change(j, kind, name, text, lock, err) : error_oom(err);
 }
 
-int job_record_write_text(Job *j, enum record_kind kind, const char *name, const char *text, const ClusterLock *lock,
+int job_record_write_text(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,
                           struct storaged_error *err)
 {
         assert(text);
         return change(j, kind, name, text, lock, err);
 }
 
-int job_record_remove(Job *j, enum record_kind kind, const char *name, const ClusterLock *lock,
+int job_record_remove(Job *j, const RecordKind *kind, const char *name, const ClusterLock *lock,
                       struct storaged_error *err)
 {
         return change(j, kind, name, NULL, lock, err);

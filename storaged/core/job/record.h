@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Records: all state that storaged itself stores in files. record-kinds.c has a row for each kind: where it is, what
- * makes it valid, and what a restore, a separation, a join and the list of unfinished work do with it.
+ * Records: all state that storaged itself stores in files. Each module's record-kinds.c describes its kinds: where it
+ * is, what makes it valid, and what a restore, a separation, a join and the list of unfinished work do with it.
  *
  * A record is a JSON object unless its kind says otherwise. It has mode 0600 and is replaced atomically. `name` says
  * which one of a kind is meant; it is NULL if the kind is a single file. A damaged record is -EBADMSG, with a message
@@ -11,104 +11,10 @@
 #include "base/macro.h"
 #include "base/vec.h"
 #include "core/job/job.h"
+#include "core/module.h"
 #include "wire/json-rows.h"
 
 #define RECORD_SIZE_MAX (4u << 20)
-
-enum record_kind {
-        RECORD_LEASE,
-        RECORD_LOCAL_LEASE,
-        RECORD_TICKET,
-        RECORD_SHARED_DISK,
-        RECORD_DOUBLE_USE,
-        RECORD_HOLD,
-        RECORD_TWINS,
-        RECORD_MANAGED,
-        RECORD_PVE_SETTINGS,
-        RECORD_LOAN,
-        RECORD_SAVED_GUEST,
-        RECORD_HOOK_EVENT,
-        RECORD_UNLEASED_GUESTS,
-        RECORD_STORED_DEFINITION,
-        RECORD_GUEST_RUN,
-        RECORD_OLD_FILE,
-        RECORD_OLD_SHARED_FILE,
-        RECORD_MIGRATION,
-        RECORD_AUTOSTART,
-        RECORD_EXPORT,
-        RECORD_DEFINITIONS,
-        RECORD_DOMAIN,
-        RECORD_SUPERSEDED,
-        RECORD_RUNNING,
-        RECORD_SNAPSHOT,
-        RECORD_REMOVAL,
-        RECORD_RENAME,
-        RECORD_MOVE,
-        RECORD_MARK,
-        RECORD_LOCAL_MARK,
-        RECORD_DRAIN,
-        RECORD_CHANGE,
-        RECORD_POLICY,
-        RECORD_SETUP,
-        RECORD_LUN_REMOVAL,
-        RECORD_HOST_IDS,
-        RECORD_VG,
-        RECORD_LOCAL_VG,
-        RECORD_FORMER_VG,
-        RECORD_VG_WRITER,
-        RECORD_LOCAL_VG_WRITER,
-        RECORD_STOPPED_NODE,
-        RECORD_ACTIVATION_SKIP,
-        RECORD_MULTIPATH_APPLIED,
-        RECORD_MULTIPATH_WWIDS,
-        RECORD_LVM_DEVICES,
-        RECORD_NEW_POOL,
-        RECORD_SEPARATION,
-        RECORD_SEPARATION_COPY,
-        RECORD_ISOLATION,
-        RECORD_LOCAL_ISOLATION,
-        RECORD_ARCHIVE,
-        RECORD_FENCED,
-        RECORD_FENCE_NODE,
-        RECORD_BLOCKLIST,
-        RECORD_RESERVATION_KEY,
-        RECORD_IDLE_WATCHDOG,
-        RECORD_FENCE_DEVICES,
-        RECORD_DEVICE_FAILURES,
-        RECORD_HA_GUEST,
-        RECORD_HA_DEFINITION,
-        RECORD_HA_PROFILE,
-        RECORD_HA_NODE,
-        RECORD_HA_REPORT,
-        RECORD_HA_BEAT,
-        RECORD_HA_MODE,
-        RECORD_HA_SYNCED,
-        RECORD_JOIN,
-        RECORD_JOIN_TOKEN,
-        RECORD_LEAVING,
-        RECORD_RENEWAL,
-        RECORD_RING_KEY,
-        RECORD_REMOVED_NODES,
-        RECORD_CLUSTER_ID,
-        RECORD_AUTHORITY,
-        RECORD_NODE_CERT,
-        RECORD_NODE_KEY,
-        RECORD_HTTPS,
-        RECORD_HTTPS_FINGERPRINT,
-        RECORD_TICKET_KEYS,
-        RECORD_SESSIONS,
-        RECORD_NOTIFICATIONS,
-        RECORD_ALARMS,
-        RECORD_LOCAL_ALARMS,
-        RECORD_HISTORY,
-        RECORD_LOST_PATHS,
-        RECORD_ABANDONED,
-        RECORD_TASK,
-        RECORD_TASK_RESULTS,
-        RECORD_LOCK,
-        RECORD_OWN_LOCK,
-        RECORD_KIND_MAX,
-};
 
 enum record_place {
         RECORD_IN_CLUSTER, /* /etc/pve */
@@ -161,7 +67,6 @@ typedef int record_describe_fn(json_object *record, struct Work work, struct Wor
 typedef struct RecordKind {
         enum record_place place;
         const char *path;     /* below the place; '*' stands for the name */
-        const char *owner;    /* the feature that writes these records */
         const char *since;    /* the first release that wrote them */
         const char *about;    /* what a record says and when it is written, for the manual */
         const char *decision; /* the number of the page that gives the reason for a kind after 0.4.0 */
@@ -172,6 +77,7 @@ typedef struct RecordKind {
         const char *lock; /* the cluster lock that a restore takes for it; or NULL */
         const char *work; /* its kind in the list of unfinished work; NULL: it is none */
         record_describe_fn *describe;
+        unsigned work_order;         /* the place of that work in the list; no two kinds have the same */
         unsigned version;            /* of the member "version"; 0: it has none */
         const char *name_key;        /* a member that repeats the name */
         const char *const *required; /* members that must be strings; NULL ends */
@@ -181,7 +87,9 @@ typedef struct RecordKind {
         unsigned patience_s; /* how long a write waits for the cluster directory; 0: a moment */
 } RecordKind;
 
-extern const RecordKind record_kinds[RECORD_KIND_MAX];
+/* Declares `kind`, and runs the next statement for each kind of each registered module. */
+#define RECORD_KIND_EACH(kind) \
+        for (const RecordKind *const *kind##_at = modules_get_records(), *kind; (kind = *kind##_at); kind##_at++)
 
 typedef struct RecordEntry {
         char *name, *path;
@@ -199,62 +107,63 @@ bool record_is_temporary(const RecordEntry *entry);
 /* --- from a job */
 
 /* *ret is a new reference, or NULL if there is no such record. */
-int job_record_read(Job *j, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err);
+int job_record_read(Job *j, const RecordKind *kind, const char *name, json_object **ret, struct storaged_error *err);
 /*
  * Writes only while `lock` is held; NULL: no lock is needed. Adds "version" if it is missing. Tries again while the
  * cluster directory is briefly read-only, as it is when members or votes change.
  */
-int job_record_write(Job *j, enum record_kind kind, const char *name, json_object *record, const ClusterLock *lock,
+int job_record_write(Job *j, const RecordKind *kind, const char *name, json_object *record, const ClusterLock *lock,
                      struct storaged_error *err);
 /* The same; a missing record is no failure. */
-int job_record_remove(Job *j, enum record_kind kind, const char *name, const ClusterLock *lock,
+int job_record_remove(Job *j, const RecordKind *kind, const char *name, const ClusterLock *lock,
                       struct storaged_error *err);
 /*
  * Appends all of that kind, sorted by name. Damaged ones are included, unless they are disposable. One that can't be
  * read is an error, but the others are still appended.
  */
-int job_record_list(Job *j, enum record_kind kind, RecordList *ret, struct storaged_error *err);
+int job_record_list(Job *j, const RecordKind *kind, RecordList *ret, struct storaged_error *err);
 /* For opaque kinds. The caller frees *ret, which is NULL if there is no such record. */
-int job_record_read_text(Job *j, enum record_kind kind, const char *name, char **ret, struct storaged_error *err);
+int job_record_read_text(Job *j, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err);
 /* As job_record_write(), for opaque kinds. */
-int job_record_write_text(Job *j, enum record_kind kind, const char *name, const char *text, const ClusterLock *lock,
+int job_record_write_text(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,
                           struct storaged_error *err);
 
 /* --- the same, blocking: in job_aside(), or for records on the node. These don't try again. `err` may be NULL. */
 
-int record_load(const Paths *p, enum record_kind kind, const char *name, json_object **ret, struct storaged_error *err);
-int record_load_text(const Paths *p, enum record_kind kind, const char *name, char **ret, struct storaged_error *err);
-int record_store(const Paths *p, enum record_kind kind, const char *name, json_object *record, const Fence *fence,
+int record_load(const Paths *p, const RecordKind *kind, const char *name, json_object **ret,
+                struct storaged_error *err);
+int record_load_text(const Paths *p, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err);
+int record_store(const Paths *p, const RecordKind *kind, const char *name, json_object *record, const Fence *fence,
                  struct storaged_error *err);
-int record_store_text(const Paths *p, enum record_kind kind, const char *name, const char *text, const Fence *fence,
+int record_store_text(const Paths *p, const RecordKind *kind, const char *name, const char *text, const Fence *fence,
                       struct storaged_error *err);
-int record_remove(const Paths *p, enum record_kind kind, const char *name, const Fence *fence,
+int record_remove(const Paths *p, const RecordKind *kind, const char *name, const Fence *fence,
                   struct storaged_error *err);
-int record_list(const Paths *p, enum record_kind kind, RecordList *ret, struct storaged_error *err);
+int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct storaged_error *err);
 /* Of a nested kind: those whose name begins with this directory. */
-int record_list_below(const Paths *p, enum record_kind kind, const char *directory, RecordList *ret,
+int record_list_below(const Paths *p, const RecordKind *kind, const char *directory, RecordList *ret,
                       struct storaged_error *err);
 /* Only the names, without reading the records. */
-int record_list_names(const Paths *p, enum record_kind kind, StrList *ret, struct storaged_error *err);
+int record_list_names(const Paths *p, const RecordKind *kind, StrList *ret, struct storaged_error *err);
 /* 1, 0, or the error of the file system. */
-int record_exists(const Paths *p, enum record_kind kind, const char *name);
+int record_exists(const Paths *p, const RecordKind *kind, const char *name);
 /* By path, for callers that word their own errors: -ENOENT, -EBADMSG, or the error of the file system. */
-int record_load_file(enum record_kind kind, const char *path, json_object **ret);
-int record_store_file(enum record_kind kind, const char *path, json_object *record, const Fence *fence);
+int record_load_file(const RecordKind *kind, const char *path, json_object **ret);
+int record_store_file(const RecordKind *kind, const char *path, json_object *record, const Fence *fence);
 
 /* --- these don't touch the disk */
 
 /* The caller frees *ret. -EINVAL: no record can have that name. */
-int record_path(const Paths *p, enum record_kind kind, const char *name, char **ret);
+int record_path(const Paths *p, const RecordKind *kind, const char *name, char **ret);
 /* The directory that the kind's records are in. The caller frees *ret. */
-int record_directory(const Paths *p, enum record_kind kind, char **ret);
+int record_directory(const Paths *p, const RecordKind *kind, char **ret);
 /* Escapes any text to a file name. The caller frees *ret. */
 int record_name(const char *text, char **ret);
 /* Parses and checks the content of a file; -EBADMSG. `name` NULL: it is not compared. */
-int record_parse(enum record_kind kind, const char *name, const char *text, size_t len, json_object **ret);
+int record_parse(const RecordKind *kind, const char *name, const char *text, size_t len, json_object **ret);
 /* Returns -EBADMSG with the kind's message, for a caller that has found more damage than the table can. */
-int record_damaged(const Paths *p, enum record_kind kind, const char *name, struct storaged_error *err);
+int record_damaged(const Paths *p, const RecordKind *kind, const char *name, struct storaged_error *err);
 /* Appends one of a kind's texts, with {name} and {path} filled in. */
 void record_expand(StrBuf *b, const char *text, const char *name, const char *path);
-/* The kind of a file, by its path below that place; RECORD_KIND_MAX: it is no record. */
-enum record_kind record_find_kind(enum record_place place, const char *path);
+/* The kind of a file, by its path below that place; NULL: it is no record. */
+const RecordKind *record_find_kind(enum record_place place, const char *path);

@@ -43,7 +43,10 @@ json_object *work_list_to_json(const WorkList *list);
 int work_list_load(WorkList *list, const Paths *p, enum record_place place, const char *here,
                    struct storaged_error *err);
 
-/* --- `describe` of the kinds. `work` has defaults: the kind, the record's name, and the time of its file. Pure. */
-record_describe_fn work_of_ticket, work_of_migration, work_of_move, work_of_mark, work_of_drain, work_of_setup,
-        work_of_lun_removal, work_of_new_pool, work_of_separation, work_of_fences, work_of_join, work_of_leaving,
-        work_of_renewal, work_of_removal;
+/* --- for the `describe` function of a kind. Its `work` has defaults: the kind, the record's name, and the file's time.
+ */
+
+/* Borrows a string of the record for a member of Work. work_list_add() copies it. */
+#define WORK_TEXT(record, key) ((char *) json_get_string(record, key))
+/* Sets the task, error, state and start time of `w` from a record that names its task. */
+void work_take_task(json_object *record, Work *w);

@@ -3,11 +3,12 @@
 #include "core/nodes/fenced.h"
 
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *file = NULL;
-        int r = record_load(p, RECORD_FENCED, NULL, &file, err);
+        int r = record_load(p, &fenced_record_kind, NULL, &file, err);
 
         if (r < 0)
                 return r;

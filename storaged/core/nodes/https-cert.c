@@ -14,6 +14,7 @@
 #include "cluster/membership.h"
 #include "core/job/duty.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "wire/json.h"
 
 #define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
@@ -128,7 +129,7 @@ int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)
 
         if (!h || str_printf(&h->dir, HTTPS_CERT_DIR, core->paths.lib) < 0 ||
             str_printf(&h->shared, "%s/storaged", core->paths.priv) < 0 ||
-            record_path(&core->paths, RECORD_HTTPS_FINGERPRINT, core->node, &h->published) < 0 ||
+            record_path(&core->paths, &https_fingerprint_record_kind, core->node, &h->published) < 0 ||
             strlist_adds(&h->names, core->node) < 0 || (is_specific && strlist_adds(&h->names, address) < 0))
                 return -ENOMEM;
         h->core = core;
@@ -181,7 +182,7 @@ int https_cert_add_fingerprint(const Core *c, const char *node, json_object *row
 
         if (m && m->is_local)
                 return json_add_string(row, "ssl_fingerprint", https_cert_get_fingerprint(c->https_cert));
-        if (record_path(&c->paths, RECORD_HTTPS_FINGERPRINT, node, &path) < 0)
+        if (record_path(&c->paths, &https_fingerprint_record_kind, node, &path) < 0)
                 return -ENOMEM;
         if (fs_glance_file(path, HTTPS_FINGERPRINT_SIZE, &text, NULL) < 0 ||
             strspn(text, "0123456789ABCDEF:") != strlen(text))

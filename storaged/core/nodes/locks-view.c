@@ -3,12 +3,13 @@
  * Locks of the whole cluster: each node reports the locks that it holds or waits for, and all reports of one lock
  * become one row. A lock that no node reports as its own belongs to another program, or to a node that does not answer.
  */
-#include "core/problem/doctor.h"
+#include "core/nodes/locks-view.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
 #include "cluster/lock.h"
+#include "core/job/job.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json.h"
 

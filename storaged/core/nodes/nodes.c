@@ -17,6 +17,7 @@
 #include "core/nodes/fenced.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/removed.h"
+#include "core/record-kinds.h"
 #include "wire/json.h"
 
 #define SILENCE_MAX_USEC USEC_PER_SEC /* without an answer of the cluster file system, before requests say so */
@@ -75,7 +76,7 @@ int node_has_own_name(const Core *c, const Member *m)
 
         if (m->is_local)
                 return str_eq(m->name, c->node);
-        if (record_path(&c->paths, RECORD_FENCE_NODE, m->name, &record) < 0 ||
+        if (record_path(&c->paths, &fence_node_record_kind, m->name, &record) < 0 ||
             str_printf(&dir, "%s/nodes/%s", c->paths.cluster, m->name) < 0)
                 return -ENOMEM;
         return fs_glance_exists(record) ?: fs_glance_exists(dir);

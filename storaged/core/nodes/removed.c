@@ -9,6 +9,7 @@
 #include "base/parse.h"
 #include "cluster/file-cache.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 
 void removed_deinit(RemovedNodes *list)
 {
@@ -31,7 +32,7 @@ static int add_line(RemovedNodes *list, const char *line)
 
 typedef int (*read_fn)(const char *path, size_t max, char **ret, size_t *ret_len);
 
-static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, enum record_kind kind, const char *name)
+static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, const RecordKind *kind, const char *name)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
         int r = record_path(p, kind, name, &path) ?: read_file(path, RECORD_SIZE_MAX, &text, NULL);
@@ -46,12 +47,13 @@ int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked(); /* only the listing comes from memory */
         AUTO(removed_deinit) RemovedNodes leaving = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(p, RECORD_LEAVING, &names, NULL); /* first, because a line may be moving from there */
+        int r = record_list_names(p, &leaving_record_kind, &names,
+                                  NULL); /* first, because a line may be moving from there */
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = add_file(&leaving, fs_read_file, p, RECORD_LEAVING, names.items[i]);
+                r = add_file(&leaving, fs_read_file, p, &leaving_record_kind, names.items[i]);
         if (r >= 0)
-                r = add_file(ret, fs_read_file, p, RECORD_REMOVED_NODES, NULL);
+                r = add_file(ret, fs_read_file, p, &removed_nodes_record_kind, NULL);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 r = VEC_PUSH(ret, leaving.items[i]);
         return r < 0 ? error_set(err, r, "can't read the removed nodes in %s: %s", p->cluster, fs_strerror(r)) : 0;
@@ -68,7 +70,7 @@ const RemovedNode *removed_find(const RemovedNodes *list, const char *name)
 int removed_glance(const Paths *p, const char *name)
 {
         AUTO(removed_deinit) RemovedNodes list = { 0 };
-        int r = add_file(&list, fs_glance_file, p, RECORD_REMOVED_NODES, NULL);
+        int r = add_file(&list, fs_glance_file, p, &removed_nodes_record_kind, NULL);
 
         return r < 0 ? r : removed_find(&list, name) != NULL;
 }

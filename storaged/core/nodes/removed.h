@@ -2,7 +2,7 @@
 #pragma once
 /*
  * Former members. modules/members/renewal.c writes a line "NODEID TOKEN NAME[ clean]" for each: first to a
- * RECORD_LEAVING, while the node may still be a member, and then to RECORD_REMOVED_NODES.
+ * leaving_record_kind, while the node may still be a member, and then to removed_nodes_record_kind.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -10,6 +10,7 @@
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/releases.h"
+#include "core/record-kinds.h"
 #include "wire/guest.h"
 
 static int probe(Job *j, void *node, struct storaged_error *err)
@@ -50,7 +51,7 @@ json_object *job_running_stand_in(Job *j, const char *node, int error)
         /* With any other error its storaged runs, and may be unable to see its guests. */
         if (error != -ETIMEDOUT && error != -EHOSTDOWN)
                 return NULL;
-        if (job_record_read(j, RECORD_RUNNING, node, &record, &ignored) < 0 || !is_current(c, node, record))
+        if (job_record_read(j, &running_record_kind, node, &record, &ignored) < 0 || !is_current(c, node, record))
                 return NULL;
         if (error == -ETIMEDOUT && !running_is_late(c, node) && (name = strdup(node)))
                 (void) duty_add(c, &late_duty, node, name); /* else the next question waits, too */
@@ -78,7 +79,7 @@ static int list_records(Core *c, void *records, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
 
-        return record_list(&c->paths, RECORD_RUNNING, records, err);
+        return record_list(&c->paths, &running_record_kind, records, err);
 }
 
 static int read_ahead(Job *j, void *data, struct storaged_error *err)

@@ -4,7 +4,7 @@
  * The list of what is wrong, as this node sees it. A storage's status and health, the doctor, the alarms and the API
  * all show this list.
  *
- * To add a problem, write a check and give it a row in doctor/problem-checks.c. A check has three answers:
+ * To add a problem, write a check and give it a row in your module's descriptor. A check has three answers:
  * problem_add(), problem_undecided(), or silence, which means that all is well. It must not be silent about what it
  * could not examine, because that ends the alarm. Describe the code in docs/codes.md, and the alarm in
  * docs/api.md.
@@ -63,6 +63,7 @@ typedef struct Problems {
 typedef struct ProblemCheck {
         const char *name;
         void (*run)(Problems *list); /* may wait in list->job */
+        int order;                   /* checks run, and are shown, in ascending order */
 } ProblemCheck;
 
 #define PROBLEMS_EACH(p, list)                                                                                         \

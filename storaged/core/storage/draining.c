@@ -5,13 +5,14 @@
 
 #include "base/guard.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 
 /* If the cluster file system is slow, the storage counts as open: a drain also moves what arrives late. */
 int draining_check(const Core *c, const char *storage, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
 
-        if (guard_get_silence_usec() > 0 || record_path(&c->paths, RECORD_DRAIN, storage, &path) < 0 ||
+        if (guard_get_silence_usec() > 0 || record_path(&c->paths, &drain_record_kind, storage, &path) < 0 ||
             fs_glance_exists(path) <= 0)
                 return 0;
         return error_set(
@@ -22,7 +23,7 @@ int draining_check(const Core *c, const char *storage, struct storaged_error *er
 
 int draining_remove(const Core *c, const char *storage, const Fence *fence)
 {
-        int r = record_exists(&c->paths, RECORD_DRAIN, storage);
+        int r = record_exists(&c->paths, &drain_record_kind, storage);
 
-        return r <= 0 ? r : record_remove(&c->paths, RECORD_DRAIN, storage, fence, NULL);
+        return r <= 0 ? r : record_remove(&c->paths, &drain_record_kind, storage, fence, NULL);
 }

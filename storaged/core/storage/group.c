@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
 
@@ -35,7 +36,7 @@ int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_er
         return 0;
 }
 
-static bool read_in(const Core *c, enum record_kind kind, const StorageConfig *s, VgRecord *ret)
+static bool read_in(const Core *c, const RecordKind *kind, const StorageConfig *s, VgRecord *ret)
 {
         AUTO(freep) char *path = NULL;
         AUTO(freep) char *text = NULL;
@@ -54,11 +55,11 @@ void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret)
 {
         bool is_cluster_first = s->is_shared && !storage_config_is_enabled_on(s, c->node);
 
-        if (!read_in(c, is_cluster_first ? RECORD_VG : RECORD_LOCAL_VG, s, ret) && s->is_shared)
-                (void) read_in(c, is_cluster_first ? RECORD_LOCAL_VG : RECORD_VG, s, ret);
+        if (!read_in(c, is_cluster_first ? &vg_record_kind : &local_vg_record_kind, s, ret) && s->is_shared)
+                (void) read_in(c, is_cluster_first ? &local_vg_record_kind : &vg_record_kind, s, ret);
 }
 
-static int remove_in(const Core *c, enum record_kind kind, const char *storage)
+static int remove_in(const Core *c, const RecordKind *kind, const char *storage)
 {
         int r = record_exists(&c->paths, kind, storage);
 
@@ -75,12 +76,12 @@ static int keep_former(const Core *c, const char *storage)
         AUTO(freep) char *text = NULL;
         size_t len = 0;
 
-        if (record_path(&c->paths, RECORD_LOCAL_VG, storage, &from) < 0 ||
+        if (record_path(&c->paths, &local_vg_record_kind, storage, &from) < 0 ||
             fs_read_file(from, VG_RECORD_BYTES_MAX, &text, &len) < 0 || vg_record_parse(text, len, &record) < 0 ||
             strchr(record.uuid, '/'))
                 return 0;
-        if (record_directory(&c->paths, RECORD_FORMER_VG, &dir) < 0 ||
-            record_path(&c->paths, RECORD_FORMER_VG, record.uuid, &to) < 0)
+        if (record_directory(&c->paths, &former_vg_record_kind, &dir) < 0 ||
+            record_path(&c->paths, &former_vg_record_kind, record.uuid, &to) < 0)
                 return -ENOMEM;
         (void) mkdir(dir, 0700); /* if this fails, so does the rest */
         return rename(from, to) < 0 ? -errno : 0;
@@ -93,9 +94,9 @@ static int remove_records(Core *c, void *storage, struct storaged_error *err)
         if (r < 0)
                 log_warning("storage '%s': can't keep the record of its volume group: %s", (const char *) storage,
                             fs_strerror(r));
-        r = remove_in(c, RECORD_LOCAL_VG, storage);
+        r = remove_in(c, &local_vg_record_kind, storage);
         if (r >= 0)
-                r = remove_in(c, RECORD_VG, storage);
+                r = remove_in(c, &vg_record_kind, storage);
         return r < 0 ? error_set(err, r, "storage '%s': can't remove the record of its volume group: %s",
                                  (const char *) storage, fs_strerror(r))
                      : 0;
@@ -128,7 +129,7 @@ static void on_config(Core *c, const DutyEvent *e)
 
         (void) e;
         if (c->is_passive || c->is_stopping || c->is_config_unknown || !c->storages ||
-            record_list_names(&c->paths, RECORD_LOCAL_VG, &names, NULL) < 0)
+            record_list_names(&c->paths, &local_vg_record_kind, &names, NULL) < 0)
                 return;
         for (size_t i = 0; i < names.n; i++) {
                 const char *id = names.items[i];

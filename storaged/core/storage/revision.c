@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 
 static int add_revision(json_object *o, const StorageConfig *s)
 {
@@ -31,12 +32,12 @@ void job_note_revision(Job *j, const char *storage, const StorageConfig *s, cons
         int r;
 
         if (!s)
-                r = job_record_remove(j, RECORD_CHANGE, storage, job_get_lock(j), &why);
+                r = job_record_remove(j, &change_record_kind, storage, job_get_lock(j), &why);
         else if (add_revision(note, s) < 0 || json_add_string(note, "user", user) < 0 ||
                  json_add_string(note, "node", job_get_core(j)->node) < 0 || json_add_int(note, "time", time(NULL)) < 0)
                 r = error_oom(&why);
         else
-                r = job_record_write(j, RECORD_CHANGE, storage, note, job_get_lock(j), &why);
+                r = job_record_write(j, &change_record_kind, storage, note, job_get_lock(j), &why);
         if (r < 0)
                 log_warning("storage '%s': can't note who changed it: %s", storage, why.text);
 }
@@ -51,7 +52,7 @@ static int describe(Job *j, const char *storage, json_object **ret, struct stora
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", storage);
         if (add_revision(o, s) < 0 || json_add_new(o, "config", storage_config_to_api(s, config->digest)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        (void) job_record_read(j, RECORD_CHANGE, storage, &note, err); /* without it the author is unknown */
+        (void) job_record_read(j, &change_record_kind, storage, &note, err); /* without it the author is unknown */
         if (str_eq(json_get_string(note, "revision"), json_get_string(o, "revision")))
                 (void) json_copy_members(o, note, (const char *const[]) { "user", "node", "time", NULL });
         *ret = TAKE(o);

@@ -14,6 +14,8 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
+#include "core/module.h"
+#include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
@@ -21,7 +23,6 @@
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
 #include "host/guest-process.h"
-#include "modules/ha-state/fenceable.h"
 #include "wire/json-build.h"
 #include "wire/wwid.h"
 
@@ -167,7 +168,7 @@ static int set_mode(Job *j, VolumeJob *v, const char *mode, bool *ret_is_unchang
         int r = 0;
 
         if (mode && !v->records->is_local && lease_holds(lease, v->core->node))
-                r = job_fenceable_check(j, v->storage, err);
+                r = MODULES_CHECK(check_activation, j, v->storage, err);
         *ret_is_unchanged = r < 0 || is_unreachable(v);
         if (r >= 0)
                 r = call_after_rollback(j, v, mode, &reply, err);
@@ -291,7 +292,7 @@ static int find_rival_lun(Core *c, void *data, struct storaged_error *err)
 static int adopt_lun_mark(Job *j, VolumeRecords *v, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList marks = { 0 };
-        int r = v->mark.state == MARK_NONE ? job_record_list(j, RECORD_MARK, &marks, err) : 0;
+        int r = v->mark.state == MARK_NONE ? job_record_list(j, &mark_record_kind, &marks, err) : 0;
 
         VEC_EACH (record, &marks) {
                 const char *other = json_get_string(record->data, "volume") ?: "", *volname;
@@ -336,7 +337,8 @@ static int follow(Job *j, VolumeJob *v, enum access_step step, struct storaged_e
         else if (!note_process(v) && volume_find_activator(records, v->core->node) != pid)
                 return 0;
         records->lease.is_followed = true;
-        return job_store_records(j, records, RECORDS_LEASE, v->lock, err) ?: job_fenceable_check(j, v->storage, err);
+        return job_store_records(j, records, RECORDS_LEASE, v->lock, err)
+                       ?: MODULES_CHECK(check_activation, j, v->storage, err);
 }
 
 static int activate(Job *j, VolumeJob *v, struct storaged_error *err)

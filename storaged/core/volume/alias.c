@@ -13,6 +13,7 @@
 #include "base/fs.h"
 #include "cluster/file-cache.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 
 void alias_files_deinit(AliasFiles *f)
 {
@@ -22,9 +23,9 @@ void alias_files_deinit(AliasFiles *f)
         free(f->damaged);
 }
 
-static enum record_kind get_kind(enum alias_naming naming)
+static const RecordKind *get_kind(enum alias_naming naming)
 {
-        return naming == ALIAS_BY_ID ? RECORD_TICKET : RECORD_LEASE;
+        return naming == ALIAS_BY_ID ? &ticket_record_kind : &lease_record_kind;
 }
 
 static int locate(const char *path, enum alias_naming naming, const char *volume, char **ret)

@@ -5,6 +5,7 @@
 
 #include "cluster/file-cache.h"
 #include "core/config/traits.h"
+#include "core/record-kinds.h"
 #include "core/storage/twins.h"
 #include "core/volume/lease.h"
 #include "wire/json-rows.h"
@@ -31,7 +32,7 @@ static int call_for_holders(json_object *record, const char *name, held_fn fn, v
 static int read_lease(const Paths *p, const Search *s, const char *name)
 {
         AUTO_JSON *record = NULL;
-        int r = record_load(p, RECORD_LEASE, name, &record, NULL);
+        int r = record_load(p, &lease_record_kind, name, &record, NULL);
         AUTO(freep) char *volid = NULL;
 
         if (r == -EBADMSG && s->suspect)
@@ -46,7 +47,7 @@ static int search(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(&c->paths, RECORD_LEASE, &names, NULL);
+        int r = record_list_names(&c->paths, &lease_record_kind, &names, NULL);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = read_lease(&c->paths, data, names.items[i]);
@@ -67,7 +68,7 @@ int held_list_storages(const Paths *p, StrList *ret)
 {
         AUTO(freep) char *dir = NULL;
 
-        return record_directory(p, RECORD_LEASE, &dir) ?: file_cache_list(dir, ret);
+        return record_directory(p, &lease_record_kind, &dir) ?: file_cache_list(dir, ret);
 }
 
 int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,

@@ -6,6 +6,7 @@
 
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
+#include "core/record-kinds.h"
 #include "core/storage/twins.h"
 #include "wire/json-build.h"
 
@@ -66,13 +67,13 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Search *s = data;
-        int r = record_list_names(&c->paths, RECORD_HOLD, &names, err);
+        int r = record_list_names(&c->paths, &hold_record_kind, &names, err);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 AUTO_JSON *o = NULL;
 
                 if (str_skip(names.items[i], s->digest))
-                        r = record_load(&c->paths, RECORD_HOLD, names.items[i], &o, err);
+                        r = record_load(&c->paths, &hold_record_kind, names.items[i], &o, err);
                 if (!o || str_eq(json_get_string(o, "node"), c->node) ||
                     !search_matches(s, json_get_string(o, "volume")))
                         continue;
@@ -149,7 +150,7 @@ int job_holds_void(Job *j, const char *volid, unsigned kinds, const ClusterLock 
 
         VEC_EACH (e, &s.records)
                 if (r >= 0 && ((kinds & 1u << get_kind(e->data)) || is_abandoned(c, e->data)))
-                        r = job_record_remove(j, RECORD_HOLD, e->name, lock, err);
+                        r = job_record_remove(j, &hold_record_kind, e->name, lock, err);
         for (VolumeHold *h = c->holds; r >= 0 && h; h = h->next)
                 h->is_void |= (kinds & 1u << h->kind) && search_matches(&s, h->volid);
         return r;
@@ -200,7 +201,7 @@ int job_hold_publish(Job *j, VolumeHold *h, const ClusterLock *lock, struct stor
                 return 0;
         if (str_printf(&h->record, "%s-%s-%" PRIu64, s.digest, h->core->node, clock_usec(CLOCK_REALTIME)) < 0)
                 return error_oom(err);
-        r = job_record_write(j, RECORD_HOLD, h->record, o, lock, err);
+        r = job_record_write(j, &hold_record_kind, h->record, o, lock, err);
         if (r < 0) {
                 free(TAKE(h->record));
                 duty_want(h->core, &hold_duty, 0); /* it may have been written all the same */
@@ -220,8 +221,8 @@ int job_hold_finish(Job *j, VolumeHold *h, struct storaged_error *err)
         if (h->record) {
                 AUTO_JSON *o = NULL;
                 /* The removal needs quorum, so it shows that what was read is current. */
-                int r = job_record_read(j, RECORD_HOLD, h->record, &o, err)
-                                ?: job_record_remove(j, RECORD_HOLD, h->record, NULL, err);
+                int r = job_record_read(j, &hold_record_kind, h->record, &o, err)
+                                ?: job_record_remove(j, &hold_record_kind, h->record, NULL, err);
 
                 if (r < 0)
                         return h->is_void ? hold_report_void(h, err) : r;
@@ -245,12 +246,12 @@ static int remove_leftovers(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         const Core *c = job_get_core(j);
-        int r = job_record_list(j, RECORD_HOLD, &records, err);
+        int r = job_record_list(j, &hold_record_kind, &records, err);
 
         (void) data;
         VEC_EACH (e, &records)
                 if (r >= 0 && str_eq(json_get_string(e->data, "node"), c->node) && !is_in_use(c, e->name))
-                        r = job_record_remove(j, RECORD_HOLD, e->name, NULL, err);
+                        r = job_record_remove(j, &hold_record_kind, e->name, NULL, err);
         return r;
 }
 

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
+#include "core/record-kinds.h"
 #include "core/volume/lock.h"
 #include "core/volume/state.h"
 #include "wire/volname.h"
@@ -27,7 +28,7 @@ int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
         call.node = volume_get_holder(v);
         if (volume_get_place(v, c->node) != HELD_ELSEWHERE)
                 return 0;
-        (void) job_record_read(j, RECORD_FENCE_NODE, call.node, &holder, &why); /* without it, the lease stays */
+        (void) job_record_read(j, &fence_node_record_kind, call.node, &holder, &why); /* without it, the lease stays */
         if (!volume_may_have_lapsed(v, json_get_string(holder, "boot")))
                 return 0;
         if (job_node_call(j, &call, NULL, &why) >= 0)

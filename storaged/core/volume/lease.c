@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "core/record-kinds.h"
 #include "core/volume/alias.h"
 #include "wire/json.h"
 
@@ -184,7 +185,7 @@ int lease_path(const Paths *p, const char *storage, const char *volname, bool is
 {
         AUTO(freep) char *all = NULL, *dir = NULL, *name = NULL;
 
-        return record_directory(p, is_local ? RECORD_LOCAL_LEASE : RECORD_LEASE, &all) ?: record_name(storage, &dir) ?:
+        return record_directory(p, is_local ? &local_lease_record_kind : &lease_record_kind, &all) ?: record_name(storage, &dir) ?:
                record_name(volname_canonical(volname), &name) ?: str_printf(ret, "%s/%s/%s", all, dir, name);
 }
 
@@ -194,7 +195,7 @@ int lease_list(const Paths *p, const char *storage, bool is_local, RecordList *r
 
         if (record_name(storage, &dir) < 0)
                 return error_oom(err);
-        return record_list_below(p, is_local ? RECORD_LOCAL_LEASE : RECORD_LEASE, dir, ret, err);
+        return record_list_below(p, is_local ? &local_lease_record_kind : &lease_record_kind, dir, ret, err);
 }
 
 int record_get_text(json_object *o, const char *key, bool is_required, char *ret, size_t size)

@@ -6,13 +6,15 @@
 #include <string.h>
 
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "wire/volname.h"
 
 #define TEXT "Proxmox VE asks storaged for this storage; see storaged-leases(7).\n"
 
 static int look(const Paths *p, const char *storage)
 {
-        return storage_id_is_valid(storage, strlen(storage)) ? record_exists(p, RECORD_MANAGED, storage) : -EINVAL;
+        return storage_id_is_valid(storage, strlen(storage)) ? record_exists(p, &managed_record_kind, storage)
+                                                             : -EINVAL;
 }
 
 int managed_get(const Paths *p, const char *storage, struct storaged_error *err)
@@ -28,8 +30,8 @@ int managed_set(const Paths *p, const char *storage, bool is_managed, const Fenc
         int r = look(p, storage);
 
         if (r >= 0 && (r > 0) != is_managed)
-                r = is_managed ? record_store_text(p, RECORD_MANAGED, storage, TEXT, fence, NULL)
-                               : record_remove(p, RECORD_MANAGED, storage, fence, NULL);
+                r = is_managed ? record_store_text(p, &managed_record_kind, storage, TEXT, fence, NULL)
+                               : record_remove(p, &managed_record_kind, storage, fence, NULL);
         return r < 0 ? error_set(err, r, "storage '%s': can't mark it as %s: %s", storage,
                                  is_managed ? "managed" : "not managed", fs_strerror(r))
                      : 0;
@@ -38,7 +40,7 @@ int managed_set(const Paths *p, const char *storage, bool is_managed, const Fenc
 int managed_list(const Paths *p, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(p, RECORD_MANAGED, &names, NULL);
+        int r = record_list_names(p, &managed_record_kind, &names, NULL);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 if (storage_id_is_valid(names.items[i], strlen(names.items[i])))

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/fs.h"
+#include "core/record-kinds.h"
 #include "wire/json-struct.h"
 
 static const char *const states[] = { NULL, "moving", "incomplete", "switching", "moved", "rolling-back" };
@@ -53,7 +54,7 @@ int mark_load(const char *path, Mark *ret, struct storaged_error *err)
 {
         AUTO_JSON *o = NULL;
         Mark mark = { 0 };
-        int r = record_load_file(RECORD_MARK, path, &o) ?: mark_from_json(o, &mark);
+        int r = record_load_file(&mark_record_kind, path, &o) ?: mark_from_json(o, &mark);
 
         if (r == -EBADMSG)
                 return error_set(err, r, "the mark %s is damaged: remove it if its volume is the live copy", path);

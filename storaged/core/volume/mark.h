@@ -6,6 +6,7 @@
  * the live one.
  */
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "core/volume/lease.h"
 
 enum mark_state {
@@ -30,9 +31,9 @@ typedef struct Mark {
         int64_t copy_identity; /* the ctime of a template's copy; 0: unknown */
 } Mark;
 
-static inline enum record_kind mark_get_kind(bool is_local)
+static inline const RecordKind *mark_get_kind(bool is_local)
 {
-        return is_local ? RECORD_LOCAL_MARK : RECORD_MARK;
+        return is_local ? &local_mark_record_kind : &mark_record_kind;
 }
 
 /* Frees its texts, and leaves it zeroed. */

@@ -21,6 +21,7 @@
 #include "core/config/config.h"
 #include "core/job/job.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "core/volume/held.h"
 #include "core/volume/records.h"
 #include "core/config/guest-files.h"
@@ -401,7 +402,7 @@ static int watch_tickets(Recovery *r)
 {
         AUTO(freep) char *dir = NULL;
         int n = guard_covers(r->core->paths.priv) ? -EOPNOTSUPP
-                                                  : record_directory(&r->core->paths, RECORD_TICKET, &dir);
+                                                  : record_directory(&r->core->paths, &ticket_record_kind, &dir);
 
         if (n >= 0)
                 n = fs_mkdir_p(dir, 0700);

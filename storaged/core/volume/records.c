@@ -9,6 +9,7 @@
 
 #include "cluster/file-cache.h"
 #include "core/nodes/fenced.h"
+#include "core/record-kinds.h"
 #include "core/storage/twins.h"
 #include "core/volume/alias.h"
 #include "core/volume/lock.h"
@@ -268,11 +269,11 @@ int job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct stor
         return job_read(j, volid, recall_leases, ret, err);
 }
 
-bool volume_record_is_valid(enum record_kind kind, json_object *record)
+bool volume_record_is_valid(const RecordKind *kind, json_object *record)
 {
-        if (kind == RECORD_LEASE || kind == RECORD_LOCAL_LEASE)
+        if (kind == &lease_record_kind || kind == &local_lease_record_kind)
                 return lease_is_valid(record);
-        return kind != RECORD_TICKET || ticket_is_valid(record);
+        return kind != &ticket_record_kind || ticket_is_valid(record);
 }
 
 int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)

@@ -55,4 +55,4 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
                       struct storaged_error *err);
 
 /* For a record of any kind: false if it is a lease or a ticket whose content makes no sense. */
-bool volume_record_is_valid(enum record_kind kind, json_object *record);
+bool volume_record_is_valid(const RecordKind *kind, json_object *record);

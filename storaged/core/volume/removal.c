@@ -12,6 +12,7 @@
 #include "core/config/traits.h"
 #include "core/job/task-record.h"
 #include "core/nodes/node-call.h"
+#include "core/record-kinds.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "wire/json-build.h"
@@ -43,7 +44,7 @@ void job_removal_note(Job *j, Removal *m)
 
         m->since = m->since ?: clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         o = json_struct_new(fields, m);
-        if (job_record_write(j, RECORD_REMOVAL, m->volume, o, NULL, &why) < 0)
+        if (job_record_write(j, &removal_record_kind, m->volume, o, NULL, &why) < 0)
                 log_warning("%s", why.text);
 }
 
@@ -86,7 +87,7 @@ static int read_record(Attempt *a, const char *volid)
         AUTO_JSON *record = NULL;
         int r = volid_split(volid, a->storage, &a->volname, a->err);
 
-        r = r ?: job_record_read(a->job, RECORD_REMOVAL, volid, &record, a->err);
+        r = r ?: job_record_read(a->job, &removal_record_kind, volid, &record, a->err);
         json_struct_deinit(fields, &a->removal);
         return r ?: json_struct_read(fields, record, &a->removal, NULL) < 0 ? -ENOENT : 0;
 }
@@ -132,7 +133,7 @@ static int hold(Attempt *a, const char *volid)
 
 static int forget(const Attempt *a, const char *volid)
 {
-        return job_record_remove(a->job, RECORD_REMOVAL, volid, NULL, a->err);
+        return job_record_remove(a->job, &removal_record_kind, volid, NULL, a->err);
 }
 
 /* --- before a start */
@@ -323,7 +324,7 @@ void job_removal_end(Job *j, const char *volid, int result)
 
         if (result == -ECONNRESET || result == -ESRCH || job_get_core(j)->is_stopping)
                 repeat_later(job_get_core(j), volid);
-        else if (job_record_remove(j, RECORD_REMOVAL, volid, NULL, &why) < 0)
+        else if (job_record_remove(j, &removal_record_kind, volid, NULL, &why) < 0)
                 log_warning("%s", why.text);
 }
 
@@ -334,7 +335,7 @@ static void on_start(Core *c, const DutyEvent *e)
         AUTO(record_list_deinit) RecordList records = { 0 };
 
         (void) e;
-        if (record_list(&c->paths, RECORD_REMOVAL, &records, &err) < 0)
+        if (record_list(&c->paths, &removal_record_kind, &records, &err) < 0)
                 log_warning("%s", err.text);
         VEC_EACH (record, &records)
                 repeat_later(c, json_get_string(record->data, "volume"));

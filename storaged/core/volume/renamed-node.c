@@ -3,6 +3,7 @@
 #include "core/volume/renamed-node.h"
 
 #include "base/log.h"
+#include "core/record-kinds.h"
 #include "core/volume/lease.h"
 
 static int take_lease(const Core *c, const RecordEntry *lease)
@@ -16,14 +17,15 @@ static int take_lease(const Core *c, const RecordEntry *lease)
                  holder);
         if (json_add_string(lease->data, "node", c->node) < 0)
                 return -ENOMEM;
-        return record_store_file(RECORD_LOCAL_LEASE, lease->path, lease->data, FENCE_NONE);
+        return record_store_file(&local_lease_record_kind, lease->path, lease->data, FENCE_NONE);
 }
 
 void renamed_node_take_leases(const Core *c)
 {
         AUTO(record_list_deinit) RecordList leases = { 0 };
 
-        (void) record_list(&c->paths, RECORD_LOCAL_LEASE, &leases, NULL); /* `doctor` reports those that are damaged */
+        (void) record_list(&c->paths, &local_lease_record_kind, &leases,
+                           NULL); /* `doctor` reports those that are damaged */
         VEC_EACH (lease, &leases) {
                 int r = take_lease(c, lease);
 

@@ -6,11 +6,12 @@
 
 #include "base/fs.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "wire/json.h"
 
 int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *err)
 {
-        int r = record_exists(p, RECORD_SHARED_DISK, volid);
+        int r = record_exists(p, &shared_disk_record_kind, volid);
 
         return r < 0 ? error_set(err, r, "volume '%s': can't read whether it is a shared disk: %s", volid,
                                  fs_strerror(r))
@@ -24,8 +25,8 @@ int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fen
 
         if (json_add_string(o, "volume", volid) < 0)
                 return error_oom(err);
-        r = is_shared ? record_store(p, RECORD_SHARED_DISK, volid, o, fence, NULL)
-                      : record_remove(p, RECORD_SHARED_DISK, volid, fence, NULL);
+        r = is_shared ? record_store(p, &shared_disk_record_kind, volid, o, fence, NULL)
+                      : record_remove(p, &shared_disk_record_kind, volid, fence, NULL);
         return r < 0 ? error_set(err, r, "can't %s volume '%s': %s", is_shared ? "share" : "unshare", volid,
                                  fs_strerror(r))
                      : 0;
@@ -35,7 +36,7 @@ int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fen
 int shared_disk_list(const Paths *p, StrList *ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList disks = { 0 };
-        int r = record_list(p, RECORD_SHARED_DISK, &disks, NULL);
+        int r = record_list(p, &shared_disk_record_kind, &disks, NULL);
 
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
                 r = strlist_adds(ret, json_get_string(disks.items[i].data, "volume") ?: disks.items[i].path);

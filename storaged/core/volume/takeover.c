@@ -9,6 +9,7 @@
  * array may have lost its reservations, or somebody may have changed an export. One confirmation serves all the
  * volumes that are taken over soon after it.
  */
+#include "core/module.h"
 #include "core/volume/activation.h"
 
 #include <errno.h>
@@ -22,7 +23,6 @@
 #include "core/config/foreign.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
-#include "modules/ha-state/survivor.h"
 #include "wire/command-name.h"
 #include "wire/json-build.h"
 
@@ -67,7 +67,7 @@ static int load(Core *c, void *data, struct storaged_error *err)
                 if (!*nodes[i] || str_eq(nodes[i], c->node))
                         continue;
                 (void) snprintf(h->node, sizeof(h->node), "%s", nodes[i]);
-                (void) ha_check_no_survivor(&c->paths, h->node, t->request->storage, &h->survivor);
+                (void) MODULES_CHECK(check_node_is_reset, &c->paths, h->node, t->request->storage, &h->survivor);
                 t->n_holders++;
         }
         return 0;
@@ -84,8 +84,8 @@ static json_object *find_fence(const Takeover *t, const char *node)
 }
 
 /*
- * Proxmox VE's HA (modules/guest/claim/claim-ha.c) or ours has shown that it was reset or is off, or `guest recover --force` says
- * so. No parameter of a volume's routes sets this.
+ * Proxmox VE's HA (modules/guest/claim/claim-ha.c) or ours has shown that it was reset or is off, or `guest recover
+ * --force` says so. No parameter of a volume's routes sets this.
  */
 static bool was_reset(const Takeover *t, const char *node)
 {

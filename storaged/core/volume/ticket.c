@@ -16,6 +16,7 @@
 #include "base/fault.h"
 #include "base/fs.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "core/volume/alias.h"
 #include "wire/json.h"
 
@@ -139,7 +140,7 @@ int ticket_check_done(const Lease *l, enum ticket_state decision, const char *ta
 
 int ticket_path(const Paths *p, const char *volume, char **ret)
 {
-        return record_path(p, RECORD_TICKET, volume, ret);
+        return record_path(p, &ticket_record_kind, volume, ret);
 }
 
 static int state_from_string(const char *s, enum ticket_state *ret)
@@ -294,11 +295,11 @@ static int list_one(const Paths *p, const char *name, StrList *ret)
         AUTO(freep) char *path = NULL, *expected = NULL;
         AUTO_JSON *o = NULL;
         Ticket t = TICKET_INIT;
-        int r = record_path(p, RECORD_TICKET, name, &path);
+        int r = record_path(p, &ticket_record_kind, name, &path);
 
         if (r < 0)
                 return r;
-        if (record_load_file(RECORD_TICKET, path, &o) < 0 || ticket_from_json(o, &t) < 0)
+        if (record_load_file(&ticket_record_kind, path, &o) < 0 || ticket_from_json(o, &t) < 0)
                 return 0;
         r = record_name(t.volume, &expected);
         if (r < 0)
@@ -312,7 +313,7 @@ static int list_one(const Paths *p, const char *name, StrList *ret)
 int ticket_list(const Paths *p, StrList *ret)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(p, RECORD_TICKET, &names, NULL);
+        int r = record_list_names(p, &ticket_record_kind, &names, NULL);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = ret->n >= TICKETS_MAX ? -E2BIG : list_one(p, names.items[i], ret);

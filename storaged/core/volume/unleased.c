@@ -13,6 +13,7 @@
 #include "core/config/traits.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/running.h"
+#include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/activation.h"
@@ -169,7 +170,7 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
         AUTO_JSON *record = NULL;
 
         return schema_is_beside_pve(v->core->schema) &&
-               job_record_read(j, RECORD_RUNNING, other, &record, &ignored) >= 0 &&
+               job_record_read(j, &running_record_kind, other, &record, &ignored) >= 0 &&
                !running_has_name(json_get(record, "guests"), v->volname, true) &&
                job_aside(j, is_in_a_config, &(ConfigSearch) { other, volname_canonical(v->volname) }, &ignored) == 0;
 }

@@ -1,19 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What follows from the table of records: the list of unfinished work, and backup and restore of the configuration. */
+/* The routes that back up and restore the cluster's configuration. */
 #include "api/request.h"
 #include "api/route.h"
-#include "core/problem/doctor.h"
 #include "modules/backup/backup.h"
-
-static void list_cluster(Request *r)
-{
-        work_query(r->core, true, request_on_reply, r);
-}
-
-static void list_node(Request *r)
-{
-        work_query(r->core, false, request_on_reply, r);
-}
 
 static void on_packed(void *r, const Reply *reply, const struct storaged_error *err)
 {
@@ -46,12 +35,7 @@ static const ParamSpec restore_params[] = {
         { 0 },
 };
 
-const Route work_routes[] = {
-        { "GET", "/cluster/work", .permission = PERMIT("/", PRIV_SYS_AUDIT),
-          .description = "Unfinished work of all nodes, and the commands that continue or undo it.",
-          .handler = list_cluster },
-        { "GET", "/nodes/{node}/work", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
-          .description = "Unfinished work whose journals are on this node.", .handler = list_node },
+const Route backup_routes[] = {
         { "GET", "/cluster/config-backup", .permission = PERMIT_ROOT,
           .description = "A backup of the cluster's configuration, with its secrets.", .handler = back_up },
         { "POST", "/cluster/config-backup", restore_params, ROUTE_BYTES | ROUTE_LARGE, .permission = PERMIT_ROOT,

@@ -3,6 +3,7 @@
 #include "modules/backup/guests.h"
 
 #include "cluster/membership.h"
+#include "core/record-kinds.h"
 #include "wire/config/guestconf.h"
 #include "wire/volname.h"
 
@@ -82,7 +83,7 @@ typedef struct Search {
 } Search;
 
 /* 1 if the volume has such a record, in the backup or now. */
-static int has_record(const Core *c, const Tar *backup, enum record_kind kind, const char *volid)
+static int has_record(const Core *c, const Tar *backup, const RecordKind *kind, const char *volid)
 {
         AUTO(freep) char *path = NULL;
         int r = record_path(&c->paths, kind, volid, &path);
@@ -99,7 +100,7 @@ static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
 
         (void) err;
         GUEST_EACH_NEED (n, s->guest)
-                n->is_shareable |= n->volid && has_record(c, s->backup, RECORD_SHARED_DISK, n->volid) > 0;
+                n->is_shareable |= n->volid && has_record(c, s->backup, &shared_disk_record_kind, n->volid) > 0;
         return 0;
 }
 
@@ -107,7 +108,7 @@ static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
 static int has_local_mark(const Core *c, const Search *s, const char *volid)
 {
         if (str_eq(s->guest->node, c->node))
-                return record_exists(&c->paths, RECORD_LOCAL_MARK, volid);
+                return record_exists(&c->paths, &local_mark_record_kind, volid);
         for (size_t i = 0; i < s->now->marks.n; i++) {
                 const NodeAnswer *answer = &s->now->marks.items[i];
 
@@ -128,7 +129,7 @@ static int find_mark(Core *c, void *data, struct storaged_error *err)
 
                 if (!n->volid || n->role == NEED_BACKING) /* a template never changes, so it is never outdated */
                         continue;
-                r = has_record(c, s->backup, RECORD_MARK, n->volid) ?: has_local_mark(c, s, n->volid);
+                r = has_record(c, s->backup, &mark_record_kind, n->volid) ?: has_local_mark(c, s, n->volid);
                 if (r < 0)
                         return error_set(err, r, "can't read the mark of volume '%s': %s", n->volid, fs_strerror(r));
                 if (r > 0) {

@@ -4,6 +4,7 @@
  * each file under its lock, and replaces it atomically. It removes nothing. storage.cfg comes last, so that a storage
  * appears with its secrets and records, and a restore that has failed half-way can be repeated.
  */
+#include "core/record-kinds.h"
 #include "modules/backup/backup.h"
 
 #include <time.h>
@@ -16,6 +17,7 @@
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
 #include "modules/backup/guests.h"
+#include "modules/backup/record-kinds.h"
 #include "modules/backup/rules.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory.h"
@@ -98,9 +100,8 @@ static bool has_storage(const Core *c, const Restore *x, const BackupRule *rule,
                 return false;
         name = strrchr(file, '/') + 1;
         (void) snprintf(id, sizeof(id), "%.*s",
-                        (int) (strchr(name, '%')
-                                       ? strcspn(name, "%")
-                                       : strlen(name) - strlen(strchr(record_kinds[rule->kind].path, '*') + 1)),
+                        (int) (strchr(name, '%') ? strcspn(name, "%")
+                                                 : strlen(name) - strlen(strchr(rule->kind->path, '*') + 1)),
                         name);
         return config_find(c->config, id);
 }
@@ -109,9 +110,8 @@ static bool is_damaged(const BackupRule *rule, const TarMember *m)
 {
         AUTO_JSON *record = NULL;
 
-        return m->len > BACKUP_FILE_MAX ||
-               (rule->kind < RECORD_KIND_MAX && !(record_kinds[rule->kind].flags & RECORD_OPAQUE) &&
-                record_parse(rule->kind, NULL, m->data, m->len, &record) < 0);
+        return m->len > BACKUP_FILE_MAX || (rule->kind && !(rule->kind->flags & RECORD_OPAQUE) &&
+                                            record_parse(rule->kind, NULL, m->data, m->len, &record) < 0);
 }
 
 /* The id of a removed node may be a member's by now, and the record would shut that one out. */
@@ -139,7 +139,7 @@ static int get_content(const Core *c, const BackupRule *rule, const TarMember *m
         strbuf_adds(ret, "");
         if (rule->is_guest)
                 restore_unlock_guest(m->data, m->len, ret);
-        else if (rule->kind == RECORD_REMOVED_NODES)
+        else if (rule->kind == &removed_nodes_record_kind)
                 drop_members(c, m, ret);
         else
                 strbuf_add(ret, m->data, m->len);
@@ -156,8 +156,8 @@ static int find_separations(Job *j, Restore *x, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
         uint64_t made = 0;
-        int r = job_record_list(j, RECORD_SEPARATION, &journals, err)
-                        ?: job_record_list(j, RECORD_SEPARATION_COPY, &journals, err);
+        int r = job_record_list(j, &separation_record_kind, &journals, err)
+                        ?: job_record_list(j, &separation_copy_record_kind, &journals, err);
 
         x->separating[0] = x->separated[0] = '\0';
         VEC_EACH (m, &x->tar.members)
@@ -273,7 +273,7 @@ static int check_unused(Core *c, void *data, struct storaged_error *err)
                             ?: held_each_on(&c->paths, loss->id, true, stop_at_lease, NULL, err);
                 if (r < 0 && r != -EEXIST && r != -EBADMSG)
                         return r;
-                if (r < 0 || record_exists(&c->paths, RECORD_DRAIN, loss->id) != 0)
+                if (r < 0 || record_exists(&c->paths, &drain_record_kind, loss->id) != 0)
                         return refuse_loss(loss, NULL, err);
         }
         return 0;
@@ -555,10 +555,10 @@ static int save_previous(Job *j, json_object *result, struct storaged_error *err
                 return r;
         for (long long second = time(NULL); r >= 0; second++) {
                 (void) snprintf(name, sizeof(name), "before-restore-%lld", second);
-                r = record_exists(p, RECORD_ARCHIVE, name) ?: -ENOENT;
+                r = record_exists(p, &archive_record_kind, name) ?: -ENOENT;
         }
-        if (record_directory(p, RECORD_ARCHIVE, &dir) < 0 || record_path(p, RECORD_ARCHIVE, name, &path) < 0 ||
-            json_add_string(result, "previous", path) < 0)
+        if (record_directory(p, &archive_record_kind, &dir) < 0 ||
+            record_path(p, &archive_record_kind, name, &path) < 0 || json_add_string(result, "previous", path) < 0)
                 return error_oom(err);
         r = fs_mkdir_p(dir, 0700) ?: fs_write_atomic(path, packed.data, packed.len, 0600);
         if (r < 0)

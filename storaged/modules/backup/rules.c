@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 
 #include "base/parse.h"
+#include "core/record-kinds.h"
 
 #define TRANSIENT "it describes what was going on during the backup, or is made anew"
 /* Properties that matter only for new volumes, transfers and backups. */
@@ -54,16 +55,16 @@ static bool matches(const char *patterns, const char *file)
 
 BackupRule backup_get_rule(const char *file)
 {
-        enum record_kind kind = record_find_kind(RECORD_IN_CLUSTER, file);
+        const RecordKind *kind = record_find_kind(RECORD_IN_CLUSTER, file);
         BackupRule rule = { .restore = RESTORE_ALWAYS, .is_saved = true };
 
-        if (kind < RECORD_KIND_MAX) {
-                rule.restore = record_kinds[kind].restore;
-                rule.is_saved = rule.restore != RESTORE_NEVER || kind == RECORD_MARK; /* as evidence */
+        if (kind) {
+                rule.restore = kind->restore;
+                rule.is_saved = rule.restore != RESTORE_NEVER || kind == &mark_record_kind; /* as evidence */
                 rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
                 rule.reason = TRANSIENT;
         }
-        for (size_t i = 0; kind == RECORD_KIND_MAX && i < ELEMENTSOF(foreign); i++)
+        for (size_t i = 0; !kind && i < ELEMENTSOF(foreign); i++)
                 if (matches(foreign[i].patterns, file)) {
                         rule = foreign[i].rule;
                         break;
@@ -79,10 +80,10 @@ unsigned backup_get_mode(const char *file)
 
 bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX])
 {
-        enum record_kind kind = record_find_kind(RECORD_IN_CLUSTER, file);
+        const RecordKind *kind = record_find_kind(RECORD_IN_CLUSTER, file);
 
-        if (kind < RECORD_KIND_MAX)
-                return snprintf(ret, BACKUP_LOCK_MAX, "%s", record_kinds[kind].lock ?: "") > 0;
+        if (kind)
+                return snprintf(ret, BACKUP_LOCK_MAX, "%s", kind->lock ?: "") > 0;
         if (matches("ha/*.cfg", file))
                 return snprintf(ret, BACKUP_LOCK_MAX, "storaged-ha") > 0;
         if (!str_ends_with(file, ".cfg") || file[strspn(file, "abcdefghijklmnopqrstuvwxyz-_./")] ||

@@ -15,11 +15,11 @@
 
 typedef struct BackupRule {
         enum record_restore restore;
-        enum record_kind kind; /* RECORD_KIND_MAX: it is no record */
-        bool is_saved;         /* a backup holds it */
-        bool is_of_storage;    /* whoever asks for storage.cfg needs it, too */
-        bool is_guest;         /* nodes/NODE/TYPE/VMID.conf */
-        const char *reason;    /* why it is left out */
+        const RecordKind *kind; /* NULL: it is no record */
+        bool is_saved;          /* a backup holds it */
+        bool is_of_storage;     /* whoever asks for storage.cfg needs it, too */
+        bool is_guest;          /* nodes/NODE/TYPE/VMID.conf */
+        const char *reason;     /* why it is left out */
 } BackupRule;
 
 /* `file` is relative to the cluster directory. */

@@ -18,6 +18,7 @@
 #include "core/job/record.h"
 #include "core/storage/action.h"
 #include "core/storage/definition.h"
+#include "modules/ceph/record-kinds.h"
 
 typedef struct NewPool {
         Pairs args; /* of the action */
@@ -179,7 +180,7 @@ static int new_pool_init(Core *c, NewPool *p, const CephPoolCreate *create, stru
         if (r >= 0)
                 r = str_printf(&p->pool, "%s", create->pool);
         if (r >= 0)
-                r = record_path(&c->paths, RECORD_NEW_POOL, create->pool, &p->note);
+                r = record_path(&c->paths, &new_pool_record_kind, create->pool, &p->note);
         if (r >= 0 && create->is_erasure)
                 r = str_printf(&p->data_pool, "%s-data", create->pool);
         return r < 0 ? r : prepare_storage(c, p, create, err);

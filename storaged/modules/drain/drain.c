@@ -8,6 +8,7 @@
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/nodes/nodes.h"
+#include "core/record-kinds.h"
 #include "modules/drain/parts.h"
 
 static void drain_free(void *data)
@@ -346,7 +347,7 @@ static int resume_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
         Core *c = job_get_core(j);
-        int r = job_record_list(j, RECORD_DRAIN, &list, err);
+        int r = job_record_list(j, &drain_record_kind, &list, err);
 
         (void) data;
         for (size_t i = 0; i < list.n; i++) {

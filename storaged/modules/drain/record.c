@@ -9,6 +9,7 @@
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "core/storage/definition.h"
 #include "modules/drain/parts.h"
 
@@ -50,13 +51,13 @@ void drain_record_deinit(DrainRecord *record)
 int drain_read(Job *j, const char *storage, DrainRecord *ret, struct storaged_error *err)
 {
         AUTO_JSON *stored = NULL;
-        int r = job_record_read(j, RECORD_DRAIN, storage, &stored, err);
+        int r = job_record_read(j, &drain_record_kind, storage, &stored, err);
 
         if (r < 0 || !stored)
                 return r;
         r = drain_record_from_json(stored, ret);
         if (r == -EBADMSG)
-                return record_damaged(&job_get_core(j)->paths, RECORD_DRAIN, storage, err);
+                return record_damaged(&job_get_core(j)->paths, &drain_record_kind, storage, err);
         return r < 0 ? error_oom(err) : 0;
 }
 
@@ -65,7 +66,7 @@ static int store(Job *j, const ClusterLock *lock, const DrainRecord *record, str
         AUTO_JSON *o = drain_record_to_json(record);
 
         assert(lock && record->state != DRAIN_UNRECORDED && str_eq(record->upid, job_get_upid(j)));
-        return o ? job_record_write(j, RECORD_DRAIN, record->storage, o, lock, err) : error_oom(err);
+        return o ? job_record_write(j, &drain_record_kind, record->storage, o, lock, err) : error_oom(err);
 }
 
 static int check_owner(Job *j, const Drain *d, const char *upid, struct storaged_error *err)
@@ -154,7 +155,7 @@ int drain_finish(Job *j, Drain *d, struct storaged_error *err)
         if (r < 0)
                 return r;
         (void) fault_point("drain.disabled");
-        return job_record_remove(j, RECORD_DRAIN, d->storage, lock, err);
+        return job_record_remove(j, &drain_record_kind, d->storage, lock, err);
 }
 
 int drain_reopen(Job *j, const Drain *d, struct storaged_error *err)
@@ -166,5 +167,5 @@ int drain_reopen(Job *j, const Drain *d, struct storaged_error *err)
                 r = job_read_config(j, err);
         if (r >= 0)
                 r = set_disabled(j, d, false, err);
-        return r < 0 ? r : job_record_remove(j, RECORD_DRAIN, d->storage, lock, err);
+        return r < 0 ? r : job_record_remove(j, &drain_record_kind, d->storage, lock, err);
 }

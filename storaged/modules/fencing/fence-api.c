@@ -9,7 +9,7 @@
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/fence-status.h"
 #include "modules/fencing/step.h"
-#include "modules/ha/setup.h"
+#include "core/module.h"
 #include "wire/json.h"
 
 static void get_state(Request *r)
@@ -22,7 +22,7 @@ static int run_set_mode(Job *j, void *data, json_object **ret, struct storaged_e
         const Request *r = data;
 
         (void) ret;
-        return node_check_quorum(r->core, NULL, err) ?: job_ha_check_fencing_mode(j, request_get(r, "mode"), err) ?: job_set_fencing_mode(j, request_get(r, "mode"), err);
+        return node_check_quorum(r->core, NULL, err) ?: MODULES_CHECK(check_fencing_mode, j, request_get(r, "mode"), err) ?: job_set_fencing_mode(j, request_get(r, "mode"), err);
 }
 
 static void set_mode(Request *r)

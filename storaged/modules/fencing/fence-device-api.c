@@ -4,7 +4,6 @@
 #include "api/route.h"
 #include "base/macro.h"
 #include "modules/fencing/power.h"
-#include "modules/ha/setup.h"
 
 enum { OP_SHOW = DEVICE_REMOVE + 1, OP_TEST };
 
@@ -43,7 +42,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return job_power_describe(j, node, ret, err);
         if (r->route->op == OP_TEST)
                 return job_power_test(j, node, ret, err);
-        if (r->route->op == DEVICE_ADD && ha_check_host(r->core, NULL) < 0)
+        if (r->route->op == DEVICE_ADD && pve_is_host(r->core))
                 return error_set(err, -EOPNOTSUPP, "this node runs Proxmox VE, whose HA would not use a fence device");
         return collect_pairs(r, pairs, err) ?: job_power_edit(j, &(DeviceEdit) { r->route->op, node, pairs }, err);
 }

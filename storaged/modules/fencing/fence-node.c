@@ -16,6 +16,7 @@
 #include "core/config/traits.h"
 #include "core/job/each.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/volume/held.h"
@@ -344,7 +345,7 @@ static int check_rejoined(Job *j, const Roster *roster, const char *node, struct
                                  "node '%s' was cut off by a separation: use --force only if it can no longer "
                                  "reach the storages",
                                  node);
-        r = job_record_read(j, RECORD_SEPARATION, node, &journal, err);
+        r = job_record_read(j, &separation_record_kind, node, &journal, err);
         if (journal && !str_eq(json_get_string(journal, "state"), "done"))
                 return error_set(err, -EBUSY, "node '%s' is being separated: finish or abort that first", node);
         return r;
@@ -373,7 +374,7 @@ static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret,
         r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, roster, node, ret, err);
         if (r >= 0 && roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
                 json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
-                r = job_record_write(j, RECORD_FENCE_NODE, node, record, NULL, err);
+                r = job_record_write(j, &fence_node_record_kind, node, record, NULL, err);
         }
         return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
 }

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/watchdog-timeout.h"
 #include "core/job/record.h"
+#include "modules/fencing/record-kinds.h"
 
 #define FEED_USEC USEC_PER_SEC
 
@@ -27,7 +28,7 @@ void idle_watchdog_record(const Core *c, const char *device)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (record_store_text(&c->paths, RECORD_IDLE_WATCHDOG, NULL, device, NULL, &err) < 0)
+        if (record_store_text(&c->paths, &idle_watchdog_record_kind, NULL, device, NULL, &err) < 0)
                 log_error("the watchdog %s may reset this node: %s", device, err.text);
 }
 
@@ -60,7 +61,7 @@ void idle_watchdog_adopt(IdleWatchdog *w, Core *c)
 
         if (w->device)
                 return;
-        if (record_load_text(&c->paths, RECORD_IDLE_WATCHDOG, NULL, &w->device, &err) < 0)
+        if (record_load_text(&c->paths, &idle_watchdog_record_kind, NULL, &w->device, &err) < 0)
                 log_error("%s", err.text);
         if (!w->device)
                 return;
@@ -75,7 +76,7 @@ void idle_watchdog_hand_over(IdleWatchdog *w, const Core *c)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (record_remove(&c->paths, RECORD_IDLE_WATCHDOG, NULL, NULL, &err) < 0)
+        if (record_remove(&c->paths, &idle_watchdog_record_kind, NULL, NULL, &err) < 0)
                 log_error("%s", err.text);
         idle_watchdog_deinit(w);
 }

@@ -13,6 +13,7 @@
 #include "core/job/each.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
+#include "modules/fencing/record-kinds.h"
 
 #define AGENT_TIMEOUT_S 90u
 #define STATUS_OFF 2 /* the exit status of `status` */
@@ -279,8 +280,8 @@ static int check_all(Job *j, void *data, struct storaged_error *err)
         if (json_object_object_length(k.devices) > 0)
                 duty_want(c, &power_duty, CHECK_PERIOD_USEC);
         if (json_object_object_length(k.failures) == 0)
-                return record_remove(&c->paths, RECORD_DEVICE_FAILURES, NULL, NULL, err);
-        return record_store(&c->paths, RECORD_DEVICE_FAILURES, NULL, k.failures, NULL, err) ?: DUTY_E_AGAIN;
+                return record_remove(&c->paths, &device_failures_record_kind, NULL, NULL, err);
+        return record_store(&c->paths, &device_failures_record_kind, NULL, k.failures, NULL, err) ?: DUTY_E_AGAIN;
 }
 
 static void on_event(Core *c, const DutyEvent *e)
@@ -305,7 +306,7 @@ void problems_of_fence_devices(Problems *list)
 {
         AUTO_JSON *failures = NULL;
 
-        if (record_load(&list->core->paths, RECORD_DEVICE_FAILURES, NULL, &failures, NULL) < 0)
+        if (record_load(&list->core->paths, &device_failures_record_kind, NULL, &failures, NULL) < 0)
                 problem_undecided(list, "fence-device", NULL);
         if (!failures)
                 return;

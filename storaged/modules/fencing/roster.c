@@ -17,6 +17,8 @@
 #include "core/config/oversize.h"
 #include "core/job/aside.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
+#include "modules/fencing/record-kinds.h"
 #include "modules/fencing/rules.h"
 #include "modules/ha-state/store.h"
 #include "wire/config/datacenter.h"
@@ -125,7 +127,7 @@ static int load_records(const Paths *p, Roster *r)
         for (size_t i = 0; i < r->nodes.n + r->removed.n; i++) {
                 const char *node = i < r->nodes.n ? r->nodes.items[i] : r->removed.items[i - r->nodes.n].name;
                 json_object *record = NULL;
-                int e = record_load(p, RECORD_FENCE_NODE, node, &record, NULL);
+                int e = record_load(p, &fence_node_record_kind, node, &record, NULL);
 
                 if (record)
                         e = json_add(r->records, node, record);
@@ -140,7 +142,7 @@ static int load_nodes(Core *c, Roster *r, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(freep) char *nodes = NULL;
-        int e = record_load(&c->paths, RECORD_HOST_IDS, NULL, &r->host_ids, err);
+        int e = record_load(&c->paths, &host_ids_record_kind, NULL, &r->host_ids, err);
 
         if (e < 0)
                 return e;
@@ -221,10 +223,10 @@ int job_roster_save(Job *j, const Roster *r, struct storaged_error *err)
 {
         AUTO_JSON *file = json_object_new_object();
 
-        if (json_add_int(file, "version", record_kinds[RECORD_FENCED].version) < 0 ||
+        if (json_add_int(file, "version", fenced_record_kind.version) < 0 ||
             json_add(file, "nodes", json_object_get(r->fenced)) < 0)
                 return error_oom(err);
-        return job_record_write(j, RECORD_FENCED, NULL, file, r->lock, err);
+        return job_record_write(j, &fenced_record_kind, NULL, file, r->lock, err);
 }
 
 /* --- questions */

@@ -17,12 +17,15 @@
 #include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/nodes/releases.h"
+#include "core/record-kinds.h"
 #include "core/storage/action.h"
 #include "host/uevents.h"
 #include "modules/fencing/auto-fence.h"
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/follow-up.h"
 #include "modules/fencing/idle-watchdog.h"
+#include "modules/fencing/module-state.h"
+#include "modules/fencing/record-kinds.h"
 #include "modules/fencing/roster.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
@@ -80,7 +83,7 @@ static bool has_fences(const Fencing *f)
  */
 static int serve_dlm(Job *j, void *data, struct storaged_error *err)
 {
-        Fencing *f = job_get_core(j)->fencing;
+        Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
         int r = dlm_wait_is_possible(f->core) ? job_dlm_wait_end(j, err) : 0;
 
         (void) data;
@@ -158,7 +161,7 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(roster_deinit) Roster roster = { 0 };
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
-        Fencing *f = job_get_core(j)->fencing;
+        Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
         int r = load_roster(j, &roster, err);
         const Config *config = f->core->config;
 
@@ -202,8 +205,8 @@ static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
 
         if (f->fenced && str_eq(key, f->key))
                 return 0;
-        r = *key ? record_store_text(p, RECORD_RESERVATION_KEY, NULL, key, NULL, err)
-                 : record_remove(p, RECORD_RESERVATION_KEY, NULL, NULL, err);
+        r = *key ? record_store_text(p, &reservation_key_record_kind, NULL, key, NULL, err)
+                 : record_remove(p, &reservation_key_record_kind, NULL, NULL, err);
         if (r < 0)
                 return r;
         (void) snprintf(f->key, sizeof(f->key), "%s", key);
@@ -214,7 +217,7 @@ static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
 
 static int restore_dropped(Job *j, void *data, struct storaged_error *err)
 {
-        Fencing *f = job_get_core(j)->fencing;
+        Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
         int r = 0;
 
         (void) data;
@@ -282,7 +285,7 @@ static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
 static int retry_fences(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        Fencing *f = job_get_core(j)->fencing;
+        Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
         int r = f->n_unfinished > 0 ? list_unfinished(j, &nodes, err) : 0;
 
         (void) data;
@@ -314,7 +317,7 @@ static void plan_retries(Fencing *f, const Roster *roster)
 /* A member keeps its record even if no storage can fence, because unfence needs it as proof of a reboot. */
 static void look(Core *c)
 {
-        bool is_needed = c->fencing->watchdog || c->fencing->is_guarded;
+        bool is_needed = fencing_module_state(c)->upkeep->watchdog || fencing_module_state(c)->upkeep->is_guarded;
 
         for (size_t i = 0; !is_needed && i < c->config->n_storages; i++)
                 is_needed =
@@ -393,7 +396,7 @@ static int probe_files(Core *c, void *data, struct storaged_error *err)
 /* A node learns from the cluster file system that it is fenced, so that must be in step. The watchdog logs failures. */
 static int keep_in_step(Job *j, void *data, struct storaged_error *err)
 {
-        Fencing *f = job_get_core(j)->fencing;
+        Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
         Probe p = { 0 };
         int r = f->watchdog ? job_aside(j, probe_files, &p, err) : 0;
 
@@ -506,7 +509,7 @@ static int update_record(Job *j, Fencing *f, const Roster *roster, struct storag
         if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (job_record_write(j, RECORD_FENCE_NODE, c->node, record, NULL, &why) < 0)
+                if (job_record_write(j, &fence_node_record_kind, c->node, record, NULL, &why) < 0)
                         return error_set(err, why.code, "%s", why.text);
         }
         f->is_recorded = r >= 0 && is_quorate && is_member && roster->is_cluster;
@@ -524,7 +527,7 @@ static int keep_record(Job *j, void *data, struct storaged_error *err)
         c->node_records = r < 0 ? NULL : json_object_get(roster.records);
         if (r >= 0 && !releases_are_announced(c))
                 duty_want(c, &releases_duty, releases_duty.delay_usec);
-        return r < 0 ? r : update_record(j, c->fencing, &roster, err);
+        return r < 0 ? r : update_record(j, fencing_module_state(c)->upkeep, &roster, err);
 }
 
 /* --- lost nodes */
@@ -575,7 +578,7 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const DutyEvent *e)
 {
-        Fencing *f = c->fencing;
+        Fencing *f = fencing_module_state(c)->upkeep;
 
         if (!f || c->is_stopping)
                 return;
@@ -602,12 +605,12 @@ static const Duty retries_duty = { FENCING_DUTY("retries", retry_fences) };
 
 bool fencing_is_automatic(const Core *c)
 {
-        return c->fencing && c->fencing->options.is_automatic;
+        return fencing_module_state(c)->upkeep && fencing_module_state(c)->upkeep->options.is_automatic;
 }
 
 bool fencing_is_watchdog_busy(Core *c)
 {
-        if (!c->fencing || !c->fencing->is_watchdog_busy)
+        if (!fencing_module_state(c)->upkeep || !fencing_module_state(c)->upkeep->is_watchdog_busy)
                 return false;
         duty_want(c, &fencing_duty, 0);
         return true;
@@ -615,38 +618,41 @@ bool fencing_is_watchdog_busy(Core *c)
 
 int fencing_get_watchdog_fd(const Core *c)
 {
-        return c->fencing && c->fencing->watchdog ? watchdog_get_fd(c->fencing->watchdog) : -EBADF;
+        return fencing_module_state(c)->upkeep && fencing_module_state(c)->upkeep->watchdog
+                       ? watchdog_get_fd(fencing_module_state(c)->upkeep->watchdog)
+                       : -EBADF;
 }
 
 int fencing_get_fd_for_guard(const Core *c)
 {
-        if (c->fencing && c->fencing->idle.device)
-                return c->fencing->idle.fd;
+        if (fencing_module_state(c)->upkeep && fencing_module_state(c)->upkeep->idle.device)
+                return fencing_module_state(c)->upkeep->idle.fd;
         return fencing_get_watchdog_fd(c);
 }
 
 void fencing_follow_guard(Core *c)
 {
-        if (!c->fencing || c->is_stopping)
+        if (!fencing_module_state(c)->upkeep || c->is_stopping)
                 return;
-        (void) follow_guard(c->fencing, NULL); /* the duty reports it */
+        (void) follow_guard(fencing_module_state(c)->upkeep, NULL); /* the duty reports it */
         duty_want(c, &fencing_duty, 0);
 }
 
 int fencing_open(Core *c)
 {
-        c->fencing = calloc(1, sizeof(*c->fencing));
-        if (!c->fencing)
+        fencing_module_state(c)->upkeep = calloc(1, sizeof(*fencing_module_state(c)->upkeep));
+        if (!fencing_module_state(c)->upkeep)
                 return -ENOMEM;
-        c->fencing->core = c;
-        c->fencing->idle = IDLE_WATCHDOG_INIT;
-        (void) follow_guard(c->fencing, NULL); /* an idle watchdog can't wait for the duty, which reports failures */
+        fencing_module_state(c)->upkeep->core = c;
+        fencing_module_state(c)->upkeep->idle = IDLE_WATCHDOG_INIT;
+        (void) follow_guard(fencing_module_state(c)->upkeep,
+                            NULL); /* an idle watchdog can't wait for the duty, which reports failures */
         return 0;
 }
 
 void fencing_close(Core *c)
 {
-        Fencing *f = TAKE(c->fencing);
+        Fencing *f = TAKE(fencing_module_state(c)->upkeep);
         AUTO_JSON *record = NULL;
 
         if (!f)
@@ -654,7 +660,7 @@ void fencing_close(Core *c)
         (void) follow_guard(f, NULL);
         if ((f->watchdog || (f->is_guarded && !f->is_guard_armed)) &&
             (roster_make_record(false, &record) < 0 ||
-             record_store(&c->paths, RECORD_FENCE_NODE, c->node, record, FENCE_NONE, NULL) < 0))
+             record_store(&c->paths, &fence_node_record_kind, c->node, record, FENCE_NONE, NULL) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);
         idle_watchdog_deinit(&f->idle);

@@ -7,6 +7,7 @@
 #include "base/macro.h"
 #include "core/job/helper.h"
 #include "core/nodes/releases.h"
+#include "modules/guest/module-state.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
@@ -25,23 +26,25 @@ static int open_agent(Core *c, enum guest_agent agent, struct storaged_error *er
         AUTO(freep) char *program = NULL;
         int r;
 
-        c->agents = c->agents ?: calloc(1, sizeof(*c->agents));
-        if (!c->agents)
+        guest_module_state(c)->agents =
+                guest_module_state(c)->agents ?: calloc(1, sizeof(*guest_module_state(c)->agents));
+        if (!guest_module_state(c)->agents)
                 return error_oom(err);
-        if (c->agents->of[agent].pool)
+        if (guest_module_state(c)->agents->of[agent].pool)
                 return 0;
         program = core_locate_file(c, programs[agent]);
         if (program && access(program, X_OK) < 0)
                 return error_set(err, -ENOPKG, "%s is not installed", programs[agent]);
-        r = program ? helper_init(&c->agents->of[agent], c->event, program, &limits, IDLE_USEC) : -ENOMEM;
+        r = program ? helper_init(&guest_module_state(c)->agents->of[agent], c->event, program, &limits, IDLE_USEC)
+                    : -ENOMEM;
         return r < 0 ? error_set(err, r, "can't start %s: %s", programs[agent], strerror(-r)) : 0;
 }
 
 void guest_agents_end(Core *c)
 {
-        for (size_t i = 0; c->agents && i < AGENT_MAX; i++)
-                helper_deinit(&c->agents->of[i]);
-        free(TAKE(c->agents));
+        for (size_t i = 0; guest_module_state(c)->agents && i < AGENT_MAX; i++)
+                helper_deinit(&guest_module_state(c)->agents->of[i]);
+        free(TAKE(guest_module_state(c)->agents));
 }
 
 /* Its needs are left out: they may be many, and the agents know them best. */
@@ -83,7 +86,7 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
         call.subject = subject;
         call.args = all;
         call.is_stoppable = only_reads(agent, call.op);
-        return job_helper_call(j, &c->agents->of[agent], &call, ret, err);
+        return job_helper_call(j, &guest_module_state(c)->agents->of[agent], &call, ret, err);
 }
 
 int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,

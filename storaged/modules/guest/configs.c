@@ -13,6 +13,7 @@
 #include "base/macro.h"
 #include "base/strmap.h"
 #include "core/config/guest-files.h"
+#include "modules/guest/module-state.h"
 #include "wire/config/guestconf.h"
 
 #define BATCH 32
@@ -100,12 +101,12 @@ static void forget_unused(struct GuestCache *cache, uint64_t before_usec)
 
 void inventory_end(Core *c)
 {
-        if (!c->guests)
+        if (!guest_module_state(c)->guests)
                 return;
-        forget_unused(c->guests, UINT64_MAX);
-        strmap_deinit(&c->guests->by_key);
-        list_release(c->guests->list);
-        free(TAKE(c->guests));
+        forget_unused(guest_module_state(c)->guests, UINT64_MAX);
+        strmap_deinit(&guest_module_state(c)->guests->by_key);
+        list_release(guest_module_state(c)->guests->list);
+        free(TAKE(guest_module_state(c)->guests));
 }
 
 static Cached *find(struct GuestCache *cache, const GuestFile *file, char key[static KEY_SIZE])
@@ -241,7 +242,7 @@ static void batch_freep(Batch **b)
 static int read_batch(Job *j, const Reading *g, size_t *next, struct storaged_error *err)
 {
         AUTO(batch_freep) Batch *b = calloc(1, sizeof(*b));
-        struct GuestCache *cache = job_get_core(j)->guests;
+        struct GuestCache *cache = guest_module_state(job_get_core(j))->guests;
         uint64_t now = now_usec();
         int r;
 
@@ -314,7 +315,7 @@ static int add_guests(Core *c, const Reading *g, const char *volid, Inventory *r
 
                 if (!is_wanted(g, file->node))
                         continue;
-                e = find(c->guests, file, key);
+                e = find(guest_module_state(c)->guests, file, key);
                 if (e && (!e->text.data || !is_wanted(g, e->node) || (volid && !may_name(&e->text, volid))))
                         continue;
                 r = e ? add_guest(&g->mappings, file, e, is_pve, ret) : -ETIMEDOUT; /* unused for too long */
@@ -337,24 +338,25 @@ int job_read_configs_naming(Job *j, const char *node, const char *volid, Invento
         Core *c = job_get_core(j);
         int r;
 
-        if (!c->guests && !(c->guests = calloc(1, sizeof(*c->guests))))
+        if (!guest_module_state(c)->guests &&
+            !(guest_module_state(c)->guests = calloc(1, sizeof(*guest_module_state(c)->guests))))
                 return error_oom(err);
-        g.list = list_share(c->guests->list);
+        g.list = list_share(guest_module_state(c)->guests->list);
         r = job_aside(j, list_run, &g, err);
         if (r < 0)
                 return r;
         if (g.newer) {
                 list_release(g.list);
                 g.list = TAKE(g.newer);
-                list_release(c->guests->list);
-                c->guests->list = g.list->stamp.changes > 0 ? list_share(g.list) : NULL;
+                list_release(guest_module_state(c)->guests->list);
+                guest_module_state(c)->guests->list = g.list->stamp.changes > 0 ? list_share(g.list) : NULL;
         }
         for (size_t next = 0; r >= 0 && next < g.list->files.files.n;)
                 r = read_batch(j, &g, &next, err);
         if (r >= 0 && ret)
                 r = add_guests(c, &g, volid, ret, err);
         if (!node)
-                forget_unused(c->guests, now_usec());
+                forget_unused(guest_module_state(c)->guests, now_usec());
         return r;
 }
 

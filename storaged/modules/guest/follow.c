@@ -20,6 +20,7 @@
 #include "modules/guest/domain/saved.h"
 #include "modules/guest/domain/unsaved.h"
 #include "modules/guest/incidents.h"
+#include "modules/guest/module-state.h"
 #include "modules/guest/places.h"
 #include "modules/guest/publish-running.h"
 #include "modules/guest/volumes.h"
@@ -56,13 +57,13 @@ static void drop(Follower *all, size_t i)
 
 void follow_end(Core *c)
 {
-        if (!c->follower)
+        if (!guest_module_state(c)->follower)
                 return;
-        while (c->follower->guests.n > 0)
-                drop(c->follower, 0);
-        VEC_DEINIT(&c->follower->guests);
-        (void) sd_event_source_disable_unref(c->follower->watch);
-        free(TAKE(c->follower));
+        while (guest_module_state(c)->follower->guests.n > 0)
+                drop(guest_module_state(c)->follower, 0);
+        VEC_DEINIT(&guest_module_state(c)->follower->guests);
+        (void) sd_event_source_disable_unref(guest_module_state(c)->follower->watch);
+        free(TAKE(guest_module_state(c)->follower));
 }
 
 int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err)
@@ -268,15 +269,15 @@ static int list_names(Core *c, StrList *ret)
                 r = sd_event_add_inotify(c->event, &watch, dir, IN_MOVED_TO, on_status, c);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        (void) sd_event_source_disable_unref(c->follower->watch);
-        c->follower->watch = watch;
+        (void) sd_event_source_disable_unref(guest_module_state(c)->follower->watch);
+        guest_module_state(c)->follower->watch = watch;
         return domain_list_names(c, "run", ret, NULL);
 }
 
 static int update_guests(Core *c)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT, known = STRLIST_INIT;
-        Follower *all = c->follower;
+        Follower *all = guest_module_state(c)->follower;
         int r = list_names(c, &names);
 
         for (size_t i = all->guests.n; r >= 0 && i-- > 0;) {
@@ -307,11 +308,11 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (!domain_has_hook(c)) /* without the hook, no lease would end */
                 return 0;
-        c->follower = c->follower ?: calloc(1, sizeof(Follower));
-        r = c->follower ? update_guests(c) : -ENOMEM;
+        guest_module_state(c)->follower = guest_module_state(c)->follower ?: calloc(1, sizeof(Follower));
+        r = guest_module_state(c)->follower ? update_guests(c) : -ENOMEM;
         if (r < 0)
                 return error_set(err, r, "%s: %s", "/run/libvirt/qemu", strerror(-r));
-        VEC_EACH (f, &c->follower->guests) {
+        VEC_EACH (f, &guest_module_state(c)->follower->guests) {
                 int n = r == -ECANCELED ? 0 : follow_if_changed(j, f, &why);
 
                 r = n < 0 ? error_set(err, why.code, "%s", why.text) : r ?: n;
@@ -322,8 +323,8 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
 static void on_event(Core *c, const DutyEvent *e)
 {
         (void) e;
-        if (c->follower)
-                c->follower->doubts_all = true;
+        if (guest_module_state(c)->follower)
+                guest_module_state(c)->follower->doubts_all = true;
         if (!c->is_stopping && domain_has_hook(c))
                 duty_want(c, &follow_duty, 0);
 }
@@ -341,9 +342,9 @@ const Duty follow_duty = {
 
 void follow_report_conflicts(Problems *list)
 {
-        if (!list->core->follower)
+        if (!guest_module_state(list->core)->follower)
                 return;
-        VEC_EACH (f, &list->core->follower->guests) {
+        VEC_EACH (f, &guest_module_state(list->core)->follower->guests) {
                 const Problem p = { "GUEST_WITHOUT_LEASE",
                                     SEVERITY_ERROR,
                                     .object = f->name,

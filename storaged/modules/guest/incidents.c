@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/guest/module-state.h"
 #include "wire/domain-xml.h"
 
 #define REPORT_USEC (3600 * USEC_PER_SEC)
@@ -26,13 +27,13 @@ static void add(Core *c, const char *guest, const Incident *incident)
         *copy = *incident;
         (void) snprintf(copy->guest, sizeof(copy->guest), "%s", guest);
         copy->end_usec = now_usec() + REPORT_USEC;
-        copy->next = c->incidents;
-        c->incidents = copy;
+        copy->next = guest_module_state(c)->incidents;
+        guest_module_state(c)->incidents = copy;
 }
 
 static bool is_reported(const Core *c, const char *summary)
 {
-        for (const Incident *i = c->incidents; i && now_usec() < i->end_usec; i = i->next)
+        for (const Incident *i = guest_module_state(c)->incidents; i && now_usec() < i->end_usec; i = i->next)
                 if (str_eq(i->summary, summary))
                         return true;
         return false;
@@ -74,7 +75,8 @@ void incidents_check_takeover(Core *c, const char *guest, const char *recorded)
 
 void incidents_report(Problems *list)
 {
-        for (const Incident *i = list->core->incidents; i && now_usec() < i->end_usec; i = i->next) {
+        for (const Incident *i = guest_module_state(list->core)->incidents; i && now_usec() < i->end_usec;
+             i = i->next) {
                 const Problem p = { i->code, SEVERITY_ERROR, .object = i->guest, .remedy = i->remedy,
                                     .alarm = { GUEST_DATA_ALARM, .is_immediate = true } };
 
@@ -84,10 +86,10 @@ void incidents_report(Problems *list)
 
 void incidents_end(Core *c)
 {
-        while (c->incidents) {
-                Incident *first = c->incidents;
+        while (guest_module_state(c)->incidents) {
+                Incident *first = guest_module_state(c)->incidents;
 
-                c->incidents = first->next;
+                guest_module_state(c)->incidents = first->next;
                 free(first);
         }
 }

@@ -8,7 +8,6 @@
 #include "core/job/duty.h"
 #include "wire/guest.h"
 
-#define GUEST_QM "/usr/sbin/qm" /* below the root: Proxmox VE is installed */
 #define GUEST_HAS_PATH "its configuration has the path: change that to the volume id"
 
 /* A volume that an HA resource needs (ha-volumes.h). */

@@ -6,15 +6,16 @@
 
 #include "base/clock.h"
 #include "base/macro.h"
+#include "modules/guest/module-state.h"
 
 #define ALARM "guest-paused"
 #define MOMENT_USEC (5 * USEC_PER_SEC)
 
 static Pause *find(const Core *c, const Guest *g)
 {
-        for (size_t i = 0; c->pauses && i < c->pauses->all.n; i++)
-                if (str_eq(c->pauses->all.items[i].guest, g->id))
-                        return &c->pauses->all.items[i];
+        for (size_t i = 0; guest_module_state(c)->pauses && i < guest_module_state(c)->pauses->all.n; i++)
+                if (str_eq(guest_module_state(c)->pauses->all.items[i].guest, g->id))
+                        return &guest_module_state(c)->pauses->all.items[i];
         return NULL;
 }
 
@@ -45,24 +46,25 @@ static Pause *add(Pauses *pauses, const Guest *g)
 
 int pauses_keep(Core *c, const Inventory *guests)
 {
-        if (!c->pauses && !(c->pauses = calloc(1, sizeof(Pauses))))
+        if (!guest_module_state(c)->pauses && !(guest_module_state(c)->pauses = calloc(1, sizeof(Pauses))))
                 return -ENOMEM;
-        for (size_t i = c->pauses->all.n; i-- > 0;)
-                if (!may_be_paused(guests, c->pauses->all.items[i].guest))
-                        drop(c->pauses, i);
+        for (size_t i = guest_module_state(c)->pauses->all.n; i-- > 0;)
+                if (!may_be_paused(guests, guest_module_state(c)->pauses->all.items[i].guest))
+                        drop(guest_module_state(c)->pauses, i);
         /* Until pauses_note() has judged it, an alarm from before a restart must not end. */
         INVENTORY_EACH (g, guests)
-                if (guest_is_stalled(g) && !find(c, g) && !add(c->pauses, g))
+                if (guest_is_stalled(g) && !find(c, g) && !add(guest_module_state(c)->pauses, g))
                         return -ENOMEM;
         return 0;
 }
 
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
 {
-        Pause *p = find(c, g) ?: add(c->pauses, g);
+        Pause *p = find(c, g) ?: add(guest_module_state(c)->pauses, g);
         const Need *disk = guest_find_failed_disk(g);
         /* A thin disk is about to grow, and a migration brings a pause without a cause. */
-        bool may_pass = !why || !disk || (c->thin && str_eq(disk->io_status, "nospace"));
+        bool may_pass =
+                !why || !disk || (MODULE_CALL(grows_thin_disks, false, c) && str_eq(disk->io_status, "nospace"));
         const char *volname;
 
         if (!p)
@@ -82,24 +84,24 @@ void pauses_forget(Core *c, const Guest *g)
         const Pause *p = find(c, g);
 
         if (p)
-                drop(c->pauses, (size_t) (p - c->pauses->all.items));
+                drop(guest_module_state(c)->pauses, (size_t) (p - guest_module_state(c)->pauses->all.items));
 }
 
 void pauses_end(Core *c)
 {
-        if (!c->pauses)
+        if (!guest_module_state(c)->pauses)
                 return;
-        while (c->pauses->all.n > 0)
-                drop(c->pauses, c->pauses->all.n - 1);
-        VEC_DEINIT(&c->pauses->all);
-        strlist_deinit(&c->pauses->lost_locks);
-        json_object_put(c->pauses->readings);
-        free(TAKE(c->pauses));
+        while (guest_module_state(c)->pauses->all.n > 0)
+                drop(guest_module_state(c)->pauses, guest_module_state(c)->pauses->all.n - 1);
+        VEC_DEINIT(&guest_module_state(c)->pauses->all);
+        strlist_deinit(&guest_module_state(c)->pauses->lost_locks);
+        json_object_put(guest_module_state(c)->pauses->readings);
+        free(TAKE(guest_module_state(c)->pauses));
 }
 
 bool pauses_has_lost_lock(const Core *c, const char *guest)
 {
-        return c->pauses && strlist_has(&c->pauses->lost_locks, guest);
+        return guest_module_state(c)->pauses && strlist_has(&guest_module_state(c)->pauses->lost_locks, guest);
 }
 
 static void report_lost_lock(Problems *list, const char *guest)
@@ -114,13 +116,13 @@ static void report_lost_lock(Problems *list, const char *guest)
 
 void pauses_report(Problems *list)
 {
-        if (!list->core->pauses) {
+        if (!guest_module_state(list->core)->pauses) {
                 problem_undecided(list, ALARM, NULL);
                 return;
         }
-        VEC_EACH (guest, &list->core->pauses->lost_locks)
+        VEC_EACH (guest, &guest_module_state(list->core)->pauses->lost_locks)
                 report_lost_lock(list, *guest);
-        VEC_EACH (pause, &list->core->pauses->all) {
+        VEC_EACH (pause, &guest_module_state(list->core)->pauses->all) {
                 const Problem p = {
                         "GUEST_PAUSED",
                         SEVERITY_ERROR,

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "core/job/record.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-struct.h"
 
 #define NOT_LISTED UINT64_MAX
@@ -61,7 +62,7 @@ int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
 {
         AUTO_JSON *stored = NULL;
-        int r = job_record_read(j, RECORD_POLICY, NULL, &stored, err);
+        int r = job_record_read(j, &policy_record_kind, NULL, &stored, err);
 
         if (r < 0)
                 return r;
@@ -97,7 +98,7 @@ static int store_change(Job *j, ResumePolicy *p, const PolicyChange *change, str
         if (str_set(&p->order, change->order ?: p->order) < 0 || str_set(&p->skip, change->skip ?: p->skip) < 0 ||
             !(record = json_struct_new(policy_fields, p)))
                 return error_oom(err);
-        return job_record_write(j, RECORD_POLICY, NULL, record, job_get_lock(j), err);
+        return job_record_write(j, &policy_record_kind, NULL, record, job_get_lock(j), err);
 }
 
 static int update_run(Job *j, void *data, json_object **ret, struct storaged_error *err)

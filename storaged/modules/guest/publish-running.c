@@ -16,10 +16,12 @@
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
+#include "core/record-kinds.h"
 #include "host/guest-process.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/follow.h"
 #include "modules/guest/inventory.h"
+#include "modules/guest/module-state.h"
 #include "modules/guest/volumes.h"
 #include "wire/json-build.h"
 
@@ -42,13 +44,13 @@ typedef struct RunningPublisher {
 
 void publish_running_end(Core *c)
 {
-        if (!c->running_publisher)
+        if (!guest_module_state(c)->running_publisher)
                 return;
-        (void) sd_event_source_disable_unref(c->running_publisher->watch);
-        free(c->running_publisher->published);
-        free(c->running_publisher->others);
-        strlist_deinit(&c->running_publisher->leased);
-        free(TAKE(c->running_publisher));
+        (void) sd_event_source_disable_unref(guest_module_state(c)->running_publisher->watch);
+        free(guest_module_state(c)->running_publisher->published);
+        free(guest_module_state(c)->running_publisher->others);
+        strlist_deinit(&guest_module_state(c)->running_publisher->leased);
+        free(TAKE(guest_module_state(c)->running_publisher));
 }
 
 /* --- has anything changed? */
@@ -152,8 +154,8 @@ static void watch_qemu(Core *c)
 
         if (uname(&host) == 0 && str_printf(&path, "%s/usr/bin/qemu-system-%s", c->paths.root, host.machine) >= 0)
                 (void) sd_event_add_inotify(c->event, &watch, path, IN_OPEN, on_opened, c);
-        (void) sd_event_source_disable_unref(c->running_publisher->watch);
-        c->running_publisher->watch = watch;
+        (void) sd_event_source_disable_unref(guest_module_state(c)->running_publisher->watch);
+        guest_module_state(c)->running_publisher->watch = watch;
 }
 
 /* --- the record */
@@ -178,7 +180,7 @@ static int has_lease(Job *j, const Guest *g, const Need *n, StrList *leased, str
 
         if (str_printf(&key, "%ju %s", (uintmax_t) g->pid, n->volid) < 0)
                 return error_oom(err);
-        state.is_held = strlist_has(&job_get_core(j)->running_publisher->leased, key);
+        state.is_held = strlist_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
         if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
                 return job_check_stop(j, err);
         return state.is_held && strlist_adds(leased, key) < 0 ? error_oom(err) : state.is_held;
@@ -217,7 +219,7 @@ static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, s
 
 static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, struct storaged_error *err)
 {
-        RunningPublisher *p = job_get_core(j)->running_publisher;
+        RunningPublisher *p = guest_module_state(job_get_core(j))->running_publisher;
         AUTO(strlist_deinit) StrList leased = STRLIST_INIT;
         const bool is_due = p->follow_usec > 0 && now_usec() >= p->follow_usec;
         const size_t n_followed = followed->n;
@@ -260,7 +262,7 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
         if (has_guests)
                 r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err);
         if (r >= 0)
-                r = job_record_read(j, RECORD_RUNNING, c->node, &old, err);
+                r = job_record_read(j, &running_record_kind, c->node, &old, err);
         if (r >= 0)
                 r = job_follow_ends(j, &v, json_get(old, "followed"), &followed, err)
                             ?: add_rows(j, &v, rows, &followed, err);
@@ -271,7 +273,8 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
                         return error_oom(err);
         if (old)
                 json_object_object_del(old, "version");
-        return json_object_equal(record, old) ? 0 : job_record_write(j, RECORD_RUNNING, c->node, record, NULL, err);
+        return json_object_equal(record, old) ? 0
+                                              : job_record_write(j, &running_record_kind, c->node, record, NULL, err);
 }
 
 static int take_sketch(Job *j, RunningPublisher *p, Sketch *s, struct storaged_error *err)
@@ -302,7 +305,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (!membership_is_quorate(c->members) || c->is_config_unknown)
                 return 0;
-        p = c->running_publisher = c->running_publisher ?: calloc(1, sizeof(*p));
+        p = guest_module_state(c)->running_publisher =
+                guest_module_state(c)->running_publisher ?: calloc(1, sizeof(*p));
         if (!p)
                 return error_oom(err);
         watch_qemu(c);
@@ -323,7 +327,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (r >= 0)
                 duty_want(c, &publish_running_duty, s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);
         else if (r != -ECANCELED) /* an outdated record must not answer for this node */
-                (void) job_record_remove(j, RECORD_RUNNING, c->node, NULL, &ignored);
+                (void) job_record_remove(j, &running_record_kind, c->node, NULL, &ignored);
         return r;
 }
 
@@ -332,8 +336,8 @@ static void on_event(Core *c, const DutyEvent *e)
         (void) e;
         if (c->is_stopping || !membership_is_cluster(c->members))
                 return;
-        if (c->running_publisher)
-                c->running_publisher->doubts_all = true;
+        if (guest_module_state(c)->running_publisher)
+                guest_module_state(c)->running_publisher->doubts_all = true;
         duty_want(c, &publish_running_duty, 0);
 }
 

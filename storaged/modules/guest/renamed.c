@@ -9,6 +9,7 @@
 #include "core/job/record.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/guest/switch.h"
 #include "wire/json-build.h"
 #include "wire/json-struct.h"
@@ -65,12 +66,12 @@ int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guest
                 if (strlist_adds(&m.before, json_get_string(row, "volid")) < 0)
                         return error_oom(err);
         record = json_struct_new(fields, &m);
-        return r ?: job_record_write(j, RECORD_RENAME, volid, record, NULL, err);
+        return r ?: job_record_write(j, &rename_record_kind, volid, record, NULL, err);
 }
 
 int job_rename_forget(Job *j, const char *volid, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_RENAME, volid, NULL, err);
+        return job_record_remove(j, &rename_record_kind, volid, NULL, err);
 }
 
 /* 1, 0 or an error. */
@@ -140,7 +141,7 @@ static int settle(Job *j, void *volid, struct storaged_error *err)
 {
         AUTO(rename_deinit) Rename m = { 0 };
         AUTO_JSON *record = NULL;
-        int r = job_record_read(j, RECORD_RENAME, volid, &record, err);
+        int r = job_record_read(j, &rename_record_kind, volid, &record, err);
 
         if (r < 0 || !record)
                 return r;
@@ -164,7 +165,7 @@ static void on_start(Core *c, const DutyEvent *e)
         AUTO(record_list_deinit) RecordList records = { 0 };
 
         (void) e;
-        if (record_list(&c->paths, RECORD_RENAME, &records, &err) < 0)
+        if (record_list(&c->paths, &rename_record_kind, &records, &err) < 0)
                 log_warning("%s", err.text);
         VEC_EACH (record, &records)
                 rename_settle_later(c, json_get_string(record->data, "volid"));

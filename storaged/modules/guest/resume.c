@@ -20,6 +20,7 @@
 #include "modules/guest/control.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/lost-locks.h"
+#include "modules/guest/module-state.h"
 #include "modules/guest/pauses.h"
 #include "modules/guest/policy.h"
 #include "modules/guest/volumes.h"
@@ -373,7 +374,7 @@ static int look(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        c->resume_looked_usec = now_usec();
+        guest_module_state(c)->resume_looked_usec = now_usec();
         r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
         if (r <= 0)
                 return r;
@@ -392,7 +393,7 @@ void problems_of_paused_guests(Problems *list)
 
         if (list->use == PROBLEMS_EXAMINED)
                 (void) examine(list->job, &round, &ignored);
-        if (round.paused.n > 0 || now_usec() - c->resume_looked_usec > FRESH_USEC)
+        if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_looked_usec > FRESH_USEC)
                 duty_want(c, &resume_duty, 0);
         pauses_report(list);
 }
@@ -406,7 +407,9 @@ static bool has_changed(Core *c, const char *storage)
 
 static void on_event(Core *c, const DutyEvent *e)
 {
-        uint64_t ago = c->resume_looked_usec > 0 ? now_usec() - c->resume_looked_usec : UINT64_MAX;
+        uint64_t ago = guest_module_state(c)->resume_looked_usec > 0
+                               ? now_usec() - guest_module_state(c)->resume_looked_usec
+                               : UINT64_MAX;
 
         if (e->trigger == DUTY_ON_VOLUME) {
                 if (str_skip(e->action, "activate")) /* a guest may be about to start */

@@ -5,6 +5,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/guard-client.h"
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/report.h"
 #include "modules/ha-state/store.h"
 
@@ -65,7 +66,7 @@ static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struc
                 return 1;
         r = job_ha_definition_read(j, id, &published, err);
         if (r >= 0)
-                r = record_load_text(&c->paths, RECORD_HA_SYNCED, id, &seen_here, err);
+                r = record_load_text(&c->paths, &ha_synced_record_kind, id, &seen_here, err);
         if (r < 0)
                 return r;
         return published && !str_eq(published, seen_here);

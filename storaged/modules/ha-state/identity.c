@@ -5,6 +5,7 @@
 #include "base/macro.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/report.h"
 #include "wire/domain-xml.h"
 #include "wire/guest.h"
@@ -42,7 +43,7 @@ HaUuid ha_uuid_read_local(const Core *c, const char *name)
 int ha_read_published_name(const Paths *p, const char *record, char **ret, struct storaged_error *err)
 {
         AUTO(freep) char *xml = NULL;
-        int r = record_load_text(p, RECORD_HA_DEFINITION, record, &xml, err);
+        int r = record_load_text(p, &ha_definition_record_kind, record, &xml, err);
         const char *name = r >= 0 && xml ? str_skip(strstr(xml, "<name>") ?: "", "<name>") : NULL;
 
         if (!name)
@@ -78,7 +79,7 @@ static bool has_had_guest(const Core *c, const char *id)
 {
         AUTO(freep) char *path = NULL;
 
-        return record_path(&c->paths, RECORD_HA_SYNCED, id, &path) >= 0 && fs_exists(path) > 0;
+        return record_path(&c->paths, &ha_synced_record_kind, id, &path) >= 0 && fs_exists(path) > 0;
 }
 
 static int list_own_disks(const char *xml, StrList *ret)

@@ -3,6 +3,7 @@
 #include "modules/ha-state/report.h"
 
 #include "core/job/record.h"
+#include "modules/ha-state/record-kinds.h"
 #include "wire/json-struct.h"
 
 const char *const ha_outcome_names[HA_OUTCOME_MOVED + 1] = { "none",   "running", "stopped", "ended",
@@ -82,7 +83,7 @@ const HaReportRow *ha_node_report_find(const HaNodeReport *r, const char *id)
 }
 
 /* 1 if it was read, 0 if it is missing or damaged. */
-static int load(const Paths *p, enum record_kind kind, const char *name, const JsonField *fields, void *ret,
+static int load(const Paths *p, const RecordKind *kind, const char *name, const JsonField *fields, void *ret,
                 struct storaged_error *err)
 {
         AUTO_JSON *o = NULL;
@@ -96,7 +97,7 @@ static int load(const Paths *p, enum record_kind kind, const char *name, const J
 
 int ha_node_report_load(const Paths *p, const char *node, HaNodeReport *ret, struct storaged_error *err)
 {
-        int r = load(p, RECORD_HA_REPORT, node, report_fields, ret, err);
+        int r = load(p, &ha_report_record_kind, node, report_fields, ret, err);
 
         if (ret->rows.n > 0)
                 qsort(ret->rows.items, ret->rows.n, sizeof(HaReportRow), compare_rows);
@@ -107,7 +108,7 @@ int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct stora
 {
         AUTO(freep) char *name = NULL;
         int r = record_name(id, &name) < 0 ? error_oom(err)
-                                           : load(p, RECORD_HA_PROFILE, name, profile_fields, ret, err);
+                                           : load(p, &ha_profile_record_kind, name, profile_fields, ret, err);
 
         ret->is_known = r > 0;
         return r < 0 ? r : 0;
@@ -130,7 +131,7 @@ int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_
         return job_aside(j, load_profile, &(Loading) { id, ret }, err);
 }
 
-static int write_changed(Job *j, enum record_kind kind, const char *name, const JsonField *fields, const void *data,
+static int write_changed(Job *j, const RecordKind *kind, const char *name, const JsonField *fields, const void *data,
                          struct storaged_error *err)
 {
         AUTO_JSON *before = NULL, *o = json_struct_new(fields, data);
@@ -141,7 +142,7 @@ static int write_changed(Job *j, enum record_kind kind, const char *name, const 
 
 int job_ha_report_write(Job *j, const HaNodeReport *report, struct storaged_error *err)
 {
-        return write_changed(j, RECORD_HA_REPORT, job_get_core(j)->node, report_fields, report, err);
+        return write_changed(j, &ha_report_record_kind, job_get_core(j)->node, report_fields, report, err);
 }
 
 int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struct storaged_error *err)
@@ -150,7 +151,7 @@ int job_ha_profile_write(Job *j, const char *id, const HaProfile *profile, struc
 
         if (record_name(id, &name) < 0)
                 return error_oom(err);
-        return write_changed(j, RECORD_HA_PROFILE, name, profile_fields, profile, err);
+        return write_changed(j, &ha_profile_record_kind, name, profile_fields, profile, err);
 }
 
 int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_error *err)
@@ -158,7 +159,7 @@ int job_ha_definition_read(Job *j, const char *id, char **ret, struct storaged_e
         AUTO(freep) char *name = NULL;
 
         return record_name(id, &name) < 0 ? error_oom(err)
-                                          : job_record_read_text(j, RECORD_HA_DEFINITION, name, ret, err);
+                                          : job_record_read_text(j, &ha_definition_record_kind, name, ret, err);
 }
 
 int job_ha_definition_write(Job *j, const char *id, const char *xml, struct storaged_error *err)
@@ -166,5 +167,7 @@ int job_ha_definition_write(Job *j, const char *id, const char *xml, struct stor
         AUTO(freep) char *name = NULL, *before = NULL;
         int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_definition_read(j, id, &before, err);
 
-        return r < 0 || str_eq(before, xml) ? r : job_record_write_text(j, RECORD_HA_DEFINITION, name, xml, NULL, err);
+        return r < 0 || str_eq(before, xml)
+                       ? r
+                       : job_record_write_text(j, &ha_definition_record_kind, name, xml, NULL, err);
 }

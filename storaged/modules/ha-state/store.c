@@ -10,6 +10,8 @@
 #include "core/config/oversize.h"
 #include "core/job/record.h"
 #include "modules/ha-state/identity.h"
+#include "modules/ha-state/module-state.h"
+#include "modules/ha-state/record-kinds.h"
 #include "wire/json-struct.h"
 
 const char *const ha_mode_names[HA_DISARMED_IGNORE + 1] = { "armed", "freeze", "ignore" };
@@ -113,7 +115,7 @@ typedef struct Loading {
 } Loading;
 
 /* Without a record, the struct stays zeroed. */
-static int load_struct(const Paths *p, enum record_kind kind, const char *name, const JsonField *fields, void *ret,
+static int load_struct(const Paths *p, const RecordKind *kind, const char *name, const JsonField *fields, void *ret,
                        struct storaged_error *err)
 {
         AUTO_JSON *o = NULL;
@@ -149,7 +151,7 @@ static int find_node(const HaStore *s, const char *name)
 static int load_record(const Paths *p, const HaStore *s, const char *name, HaRecord *record, struct storaged_error *err)
 {
         StoredRecord stored = { 0 };
-        int r = load_struct(p, RECORD_HA_GUEST, name, record_fields, &stored, err);
+        int r = load_struct(p, &ha_guest_record_kind, name, record_fields, &stored, err);
 
         if (r >= 0 && stored.r.state != HA_STATE_NEW) {
                 *record = stored.r;
@@ -195,7 +197,7 @@ static int add_orphan(const Paths *p, const Loading *l, const char *name, struct
 static int find_orphans(const Paths *p, const Loading *l, StrList *used, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        int r = record_list_names(p, RECORD_HA_GUEST, &all, err);
+        int r = record_list_names(p, &ha_guest_record_kind, &all, err);
 
         strlist_sort(used);
         for (size_t i = 0; r >= 0 && i < all.n; i++)
@@ -230,7 +232,7 @@ int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrL
                        struct storaged_error *err)
 {
         StoredNode stored = { 0 };
-        int r = load_struct(p, RECORD_HA_NODE, node, node_fields, &stored, err);
+        int r = load_struct(p, &ha_node_record_kind, node, node_fields, &stored, err);
 
         *ret = stored.r;
         *ret_can_fence = stored.can_fence;
@@ -240,7 +242,7 @@ int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrL
 static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
 {
         StoredMode mode = { 0 };
-        int r = load_struct(p, RECORD_HA_MODE, NULL, mode_fields, &mode, err);
+        int r = load_struct(p, &ha_mode_record_kind, NULL, mode_fields, &mode, err);
 
         s->mode = mode.mode;
         for (size_t i = 0; r >= 0 && i < s->names.n; i++)
@@ -378,7 +380,7 @@ int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resou
 
 /* --- writing */
 
-static int write_struct(Job *j, const HaStore *s, enum record_kind kind, const char *name, const JsonField *fields,
+static int write_struct(Job *j, const HaStore *s, const RecordKind *kind, const char *name, const JsonField *fields,
                         const void *data, struct storaged_error *err)
 {
         AUTO_JSON *o = json_struct_new(fields, data);
@@ -391,7 +393,7 @@ int job_ha_store_write_node(Job *j, const HaStore *s, int node, const HaNodeReco
 {
         const StoredNode stored = { *record, s->can_fence[node] };
 
-        return write_struct(j, s, RECORD_HA_NODE, s->names.items[node], node_fields, &stored, err);
+        return write_struct(j, s, &ha_node_record_kind, s->names.items[node], node_fields, &stored, err);
 }
 
 static char *get_node(const HaStore *s, int node)
@@ -416,7 +418,7 @@ static int write_record(Job *j, const HaStore *s, const char *name, const HaReco
                         return error_oom(err);
         stored.tried = tried;
         stored.lacking = lacking;
-        return write_struct(j, s, RECORD_HA_GUEST, name, record_fields, &stored, err);
+        return write_struct(j, s, &ha_guest_record_kind, name, record_fields, &stored, err);
 }
 
 int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRecord *record,
@@ -431,15 +433,15 @@ int job_ha_store_write_record(Job *j, const HaStore *s, int resource, const HaRe
 
 int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct storaged_error *err)
 {
-        return write_struct(j, s, RECORD_HA_MODE, NULL, mode_fields, &(StoredMode) { mode }, err);
+        return write_struct(j, s, &ha_mode_record_kind, NULL, mode_fields, &(StoredMode) { mode }, err);
 }
 
 /* The record goes last: it is how the others are found after a crash. */
 static int forget(Job *j, const HaStore *s, const char *name, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_HA_DEFINITION, name, s->lock, err)
-                ?: job_record_remove(j, RECORD_HA_PROFILE, name, s->lock, err)
-                ?: job_record_remove(j, RECORD_HA_GUEST, name, s->lock, err);
+        return job_record_remove(j, &ha_definition_record_kind, name, s->lock, err)
+                ?: job_record_remove(j, &ha_profile_record_kind, name, s->lock, err)
+                ?: job_record_remove(j, &ha_guest_record_kind, name, s->lock, err);
 }
 
 int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err)
@@ -527,7 +529,7 @@ bool ha_store_has_same_policy(const HaStore *a, const HaStore *b)
 
 bool ha_is_used(const Core *c)
 {
-        return c->is_ha_used;
+        return ha_state_module_state(c)->is_ha_used;
 }
 
 static int load_resources(Core *c, void *data, struct storaged_error *err)
@@ -555,11 +557,14 @@ static int read_use(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (r < 0)
                 return r;
-        if (c->is_ha_used != (s.config.files[HA_FILE_RESOURCES].n > 0)) {
-                c->is_ha_used = !c->is_ha_used;
+        if (ha_state_module_state(c)->is_ha_used != (s.config.files[HA_FILE_RESOURCES].n > 0)) {
+                ha_state_module_state(c)->is_ha_used = !ha_state_module_state(c)->is_ha_used;
                 duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = ha_file_names[HA_FILE_RESOURCES] });
         }
-        return c->ha_agent || (!c->is_ha_used && s.texts[HA_FILE_RESOURCES]) ? settle_orphans(j, err) : 0;
+        return MODULE_CALL(has_ha_agent, false, c) ||
+                               (!ha_state_module_state(c)->is_ha_used && s.texts[HA_FILE_RESOURCES])
+                       ? settle_orphans(j, err)
+                       : 0;
 }
 
 const Duty ha_use_duty = {

@@ -7,6 +7,7 @@
 #include "core/job/record.h"
 #include "core/nodes/everywhere.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha/runner.h"
 #include "wire/json-rows.h"
 
@@ -90,7 +91,7 @@ static int was_removed(Job *j, const char *id, struct storaged_error *err)
         int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_store_lock(j, &s, err);
 
         if (r >= 0)
-                r = job_record_read(j, RECORD_HA_GUEST, name, &record, err);
+                r = job_record_read(j, &ha_guest_record_kind, name, &record, err);
         return r < 0 ? r : !record && ha_store_find(&s, id) == HA_NONE;
 }
 

@@ -23,6 +23,7 @@
 #include "modules/guest/domain/portable.h"
 #include "modules/ha/adopt.h"
 #include "modules/ha/fitness.h"
+#include "modules/ha/module-state.h"
 #include "modules/ha/own-node.h"
 #include "modules/ha/reach.h"
 #include "modules/ha/resident.h"
@@ -43,17 +44,18 @@ HaAgent *ha_agent_get(Core *c)
 {
         char boot[BOOT_ID_SIZE];
 
-        if (c->ha_agent || boot_id_read(boot) < 0)
-                return c->ha_agent;
-        c->ha_agent = calloc(1, sizeof(HaAgent));
-        if (c->ha_agent)
-                (void) snprintf(c->ha_agent->boot_id, sizeof(c->ha_agent->boot_id), "%.36s", boot);
-        return c->ha_agent;
+        if (ha_module_state(c)->agent || boot_id_read(boot) < 0)
+                return ha_module_state(c)->agent;
+        ha_module_state(c)->agent = calloc(1, sizeof(HaAgent));
+        if (ha_module_state(c)->agent)
+                (void) snprintf(ha_module_state(c)->agent->boot_id, sizeof(ha_module_state(c)->agent->boot_id), "%.36s",
+                                boot);
+        return ha_module_state(c)->agent;
 }
 
 void ha_agent_end(Core *c)
 {
-        HaAgent *a = TAKE(c->ha_agent);
+        HaAgent *a = TAKE(ha_module_state(c)->agent);
 
         if (!a)
                 return;
@@ -279,9 +281,9 @@ bool ha_agent_is_behind(const Core *c)
 {
         const Resident *r;
 
-        if (!c->ha_agent || !c->ha_agent->has_answers)
+        if (!ha_module_state(c)->agent || !ha_module_state(c)->agent->has_answers)
                 return true;
-        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
                 if ((r->is_owner && !r->is_known) || resident_is_unpublished(r))
                         return true;
         return false;
@@ -395,7 +397,7 @@ static bool has_guard_duties(const Core *c)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
 
-        return (c->ha_agent && !LIST_EMPTY(&c->ha_agent->residents)) ||
+        return (ha_module_state(c)->agent && !LIST_EMPTY(&ha_module_state(c)->agent->residents)) ||
                (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.is_in_charge);
 }
 
@@ -464,13 +466,13 @@ static void on_event(Core *c, const DutyEvent *e)
 {
         const StorageConfig *s = e->trigger == DUTY_ON_STATUS && c->config ? config_find(c->config, e->storage) : NULL;
 
-        if (!ha_is_used(c) && !c->ha_agent && e->trigger != DUTY_ON_READY)
+        if (!ha_is_used(c) && !ha_module_state(c)->agent && e->trigger != DUTY_ON_READY)
                 return;
         /* Most refreshes of a status change nothing. */
-        if (s && c->ha_agent && c->ha_agent->has_reported &&
+        if (s && ha_module_state(c)->agent && ha_module_state(c)->agent->has_reported &&
             storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
                 return;
-        if (e->trigger == DUTY_ON_VOLUME && c->ha_agent && !doubt_unguarded(c->ha_agent))
+        if (e->trigger == DUTY_ON_VOLUME && ha_module_state(c)->agent && !doubt_unguarded(ha_module_state(c)->agent))
                 return;
         duty_want(c, &ha_agent_duty, 0);
 }

@@ -10,6 +10,7 @@
 #include "modules/fencing/step.h"
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/survivor.h"
+#include "modules/ha/module-state.h"
 #include "modules/ha/resident.h"
 
 #define ASK_USEC (300 * USEC_PER_SEC) /* nothing announces a new export hook */
@@ -55,7 +56,7 @@ static bool has_all(const StrList *list, const StrList *wanted)
 static bool is_up(const Core *c, const HaStore *s)
 {
         return s->policy.n_resources > 0 && s->nodes[s->self].state == HA_NODE_UP &&
-               str_eq(s->nodes[s->self].boot_id, c->ha_agent->boot_id);
+               str_eq(s->nodes[s->self].boot_id, ha_module_state(c)->agent->boot_id);
 }
 
 /* Swaps `list` with the record's. */
@@ -111,7 +112,7 @@ static int keep_flag(Job *j, struct storaged_error *err)
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        HaAgent *a = c->ha_agent;
+        HaAgent *a = ha_module_state(c)->agent;
         int r = 0;
 
         (void) data;
@@ -129,14 +130,14 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 static void on_event(Core *c, const DutyEvent *e)
 {
-        if (!c->ha_agent || !ha_is_used(c))
+        if (!ha_module_state(c)->agent || !ha_is_used(c))
                 return;
         /* An activation shows that its storage is back, and the next retry may be minutes away. */
         if (e->trigger == DUTY_ON_VOLUME && !str_eq(e->action, "deactivate_volume") &&
-            !(str_eq(e->action, "activate_volume") && c->ha_agent->ask_storages_usec == 0))
+            !(str_eq(e->action, "activate_volume") && ha_module_state(c)->agent->ask_storages_usec == 0))
                 return;
         if (e->trigger == DUTY_ON_CONFIG)
-                c->ha_agent->ask_storages_usec = 0;
+                ha_module_state(c)->agent->ask_storages_usec = 0;
         duty_want(c, &ha_can_fence_duty, DELAY_USEC);
 }
 

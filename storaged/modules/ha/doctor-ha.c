@@ -2,7 +2,7 @@
 /* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
 #include "cluster/membership.h"
 #include "core/config/options.h"
-#include "core/problem/doctor.h"
+#include "modules/ha/doctor-ha.h"
 #include "modules/fencing/power.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/fenceable.h"

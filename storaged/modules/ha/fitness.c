@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "core/job/record.h"
 #include "modules/ha/agent.h"
+#include "modules/ha/module-state.h"
 
 #define FIT_USEC (300 * USEC_PER_SEC)
 #define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* nothing announces that libvirtd hangs, or that a file is gone */
@@ -18,7 +19,7 @@
 
 const char *ha_fitness_get_obstacle(const Resident *r)
 {
-        const HaAgent *a = r->core->ha_agent;
+        const HaAgent *a = ha_module_state(r->core)->agent;
 
         if (a->watchdog.code < 0)
                 return a->watchdog.text;
@@ -70,15 +71,15 @@ static void follow_node(Core *c)
                 if (str_printf(&path, "%s%s", c->paths.root, places[i]) >= 0 && fs_look(path, &seen) >= 0)
                         sum += seen.mtime_ns;
         }
-        if (sum != c->ha_agent->node_seen)
-                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+        if (sum != ha_module_state(c)->agent->node_seen)
+                LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
                         ha_fitness_doubt(r);
-        c->ha_agent->node_seen = sum;
+        ha_module_state(c)->agent->node_seen = sum;
 }
 
 static void take_answer(Resident *r, int code, const struct storaged_error *why)
 {
-        HaAgent *a = r->core->ha_agent;
+        HaAgent *a = ha_module_state(r->core)->agent;
         bool is_down = resident_is_domain(r) && (code == -ECONNREFUSED || code == -ENOPKG || code == -ETIMEDOUT);
 
         if (!str_eq(ha_fitness_get_obstacle(r), code < 0 ? why->text : NULL))
@@ -119,15 +120,16 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
         (void) data, (void) err;
         follow_node(c);
-        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
                 if (!next || r->fit_due_usec < next->fit_due_usec)
                         next = r;
-        if (next && MIN(next->fit_due_usec, c->ha_agent->spot_check_usec) > now) {
-                duty_want(c, &ha_fitness_duty, MIN(next->fit_due_usec, c->ha_agent->spot_check_usec) - now);
+        if (next && MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) > now) {
+                duty_want(c, &ha_fitness_duty,
+                          MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) - now);
         } else if (next) {
-                c->ha_agent->spot_check_usec = now + SPOT_CHECK_USEC;
+                ha_module_state(c)->agent->spot_check_usec = now + SPOT_CHECK_USEC;
                 job_ha_fitness_check(j, next);
-                duty_want(c, &ha_fitness_duty, c->ha_agent->libvirt.code < 0 ? UNFIT_USEC : 0);
+                duty_want(c, &ha_fitness_duty, ha_module_state(c)->agent->libvirt.code < 0 ? UNFIT_USEC : 0);
         }
         return 0;
 }
@@ -137,13 +139,14 @@ static void on_event(Core *c, const DutyEvent *e)
         const char *file = e->path && str_ends_with(e->path, ".xml") ? strrchr(e->path, '/') : NULL;
         Resident *r;
 
-        if (c->ha_agent && e->trigger == DUTY_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
-                c->ha_agent->spot_check_usec = 0;
+        if (ha_module_state(c)->agent &&
+            e->trigger == DUTY_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
+                ha_module_state(c)->agent->spot_check_usec = 0;
                 duty_want(c, &ha_fitness_duty, 0);
         }
-        if (!c->ha_agent || !file)
+        if (!ha_module_state(c)->agent || !file)
                 return;
-        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry) {
                 AUTO(freep) char *name = NULL;
 
                 if (record_name(r->guest.id, &name) >= 0 && str_eq(str_skip(file + 1, name), ".xml"))

@@ -8,6 +8,7 @@
  * changed only once the guest runs. Until then the node reports it as stopped, or the manager would have it stopped.
  * That is safe: the guard knows the process, and a stopped guest leaves its node only by a new report or by a proof.
  */
+#include "modules/ha/module-state.h"
 #include "modules/ha/resident.h"
 
 #include "base/log.h"
@@ -104,7 +105,7 @@ bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r)
         int i = HA_NONE;
 
         if (r->manual_start == MANUAL_START_NONE || r->record.state != HA_STATE_REQUEST_STOP ||
-            r->reach != HA_REACH_OK || r->core->ha_agent->is_stopping)
+            r->reach != HA_REACH_OK || ha_module_state(r->core)->agent->is_stopping)
                 return false;
         if (manual_start_is_pending(r))
                 return true;

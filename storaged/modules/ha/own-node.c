@@ -19,6 +19,7 @@
 #include "modules/ha/admin.h"
 #include "modules/ha/agent.h"
 #include "modules/ha/can-fence.h"
+#include "modules/ha/module-state.h"
 #include "modules/ha/resident.h"
 #include "modules/ha/suspend.h"
 #include "modules/members/services.h"
@@ -116,7 +117,7 @@ static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_joi
 static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned wanted_s, enum ha_join *ret,
                 struct storaged_error *err)
 {
-        HaAgent *a = job_get_core(j)->ha_agent;
+        HaAgent *a = ha_module_state(job_get_core(j))->agent;
         unsigned real_s = 0;
         uint64_t asked_usec;
         int r = 0;
@@ -277,7 +278,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         AUTO(roster_deinit) Roster roster = { 0 };
         Core *c = job_get_core(j);
-        HaAgent *a = c->ha_agent;
+        HaAgent *a = ha_module_state(c)->agent;
         const HaNodeRecord *n = &s->nodes[s->self];
         bool is_this_boot = str_eq(n->boot_id, a->boot_id) && n->state != HA_NODE_LEFT;
         enum ha_join result = HA_JOIN_WAIT;
@@ -342,13 +343,14 @@ int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         Core *c = job_get_core(j);
 
-        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || c->ha_agent->is_stopping ||
+        if (guard_state_read(c->paths.root, &guard, NULL) < 0 || ha_module_state(c)->agent->is_stopping ||
             !has_abandoned_lockspaces(c))
                 return 0;
         if (guard.timeout_s > 0 ? !guard.is_paused
-                                : !c->ha_agent->is_on_standby || guest_process_any_qemu(c->paths.root))
+                                : !ha_module_state(c)->agent->is_on_standby || guest_process_any_qemu(c->paths.root))
                 return 0;
-        return reboot_fenced(j, c->ha_agent, "this node has lost the cluster, and DLM can't rejoin it", err);
+        return reboot_fenced(j, ha_module_state(c)->agent, "this node has lost the cluster, and DLM can't rejoin it",
+                             err);
 }
 
 int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
@@ -394,7 +396,7 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
         if (r < 0)
                 return r;
         n = s.nodes[s.self];
-        if (!str_eq(n.boot_id, job_get_core(j)->ha_agent->boot_id) || n.state != HA_NODE_UP)
+        if (!str_eq(n.boot_id, ha_module_state(job_get_core(j))->agent->boot_id) || n.state != HA_NODE_UP)
                 return error_set(err, -ENOLINK, "it has not joined in this boot");
         ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
         log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);

@@ -7,12 +7,15 @@
 
 #include "cluster/membership.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "modules/fencing/locks.h"
 #include "modules/fencing/roster.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/ha-state/store.h"
 #include "modules/ha/beats.h"
 #include "modules/ha/manager.h"
+#include "modules/ha/module-state.h"
+#include "modules/ha/record-kinds.h"
 
 #define BEAT_USEC (3 * USEC_PER_SEC)
 #define SILENCE_USEC (10 * USEC_PER_SEC)
@@ -40,7 +43,7 @@ void ha_presence_open(bool (*check)(const Core *c))
 
 void ha_presence_close(Core *c)
 {
-        HaPresence *p = TAKE(c->ha);
+        HaPresence *p = TAKE(ha_module_state(c)->presence);
 
         if (p) {
                 json_object_put(p->beats);
@@ -55,7 +58,7 @@ void ha_presence_close(Core *c)
 
 static json_object *get_beat(const Core *c, const char *node)
 {
-        return c->ha ? json_get(c->ha->beats, node) : NULL;
+        return ha_module_state(c)->presence ? json_get(ha_module_state(c)->presence->beats, node) : NULL;
 }
 
 /* Nobody can write while the members change, and silence counts only up to this node's last reading. */
@@ -65,7 +68,10 @@ bool ha_presence_is_alive(const Core *c, const char *node)
 
         if (heard == 0 || !roster_is_online(c, node))
                 return false;
-        return (heard > c->ha->members_usec ? heard : c->ha->members_usec) + SILENCE_USEC > c->ha->read_usec;
+        return (heard > ha_module_state(c)->presence->members_usec ? heard
+                                                                   : ha_module_state(c)->presence->members_usec) +
+                       SILENCE_USEC >
+               ha_module_state(c)->presence->read_usec;
 }
 
 uint64_t ha_presence_get_beat(const Core *c, const char *node)
@@ -75,7 +81,7 @@ uint64_t ha_presence_get_beat(const Core *c, const char *node)
 
 void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_published_s, uint64_t *ret_member_s)
 {
-        json_object *times = c->ha ? json_get(c->ha->times, node) : NULL;
+        json_object *times = ha_module_state(c)->presence ? json_get(ha_module_state(c)->presence->times, node) : NULL;
 
         *ret_published_s = json_get_uint(times, "published", 0);
         *ret_member_s = json_get_uint(times, "member", 0);
@@ -91,14 +97,16 @@ const char *ha_presence_get_manager(const Core *c)
         HaNodeSet alive = 0, fenced = 0, claiming = 0;
         int chosen;
 
-        if (!c->ha || c->ha->was_out || !membership_is_majority(c->members))
+        if (!ha_module_state(c)->presence || ha_module_state(c)->presence->was_out ||
+            !membership_is_majority(c->members))
                 return NULL;
         for (int i = 0; (size_t) i < n && i < HA_NODES_MAX; i++) {
                 const char *node = members[i].name;
 
                 alive |= ha_presence_is_alive(c, node) ? ha_node_bit(i) : 0;
-                fenced |= fenced_has(c->ha->fenced, node) ? ha_node_bit(i) : 0;
-                if (members[i].is_local ? c->ha->manager_usec > 0 : json_get_bool(get_beat(c, node), "manager", false))
+                fenced |= fenced_has(ha_module_state(c)->presence->fenced, node) ? ha_node_bit(i) : 0;
+                if (members[i].is_local ? ha_module_state(c)->presence->manager_usec > 0
+                                        : json_get_bool(get_beat(c, node), "manager", false))
                         claiming |= ha_node_bit(i);
         }
         chosen = ha_elect(alive, fenced, claiming);
@@ -107,17 +115,19 @@ const char *ha_presence_get_manager(const Core *c)
 
 uint64_t ha_presence_get_manager_usec(const Core *c)
 {
-        return c->ha ? c->ha->manager_usec : 0;
+        return ha_module_state(c)->presence ? ha_module_state(c)->presence->manager_usec : 0;
 }
 
 uint64_t ha_presence_get_cold_start(const Core *c)
 {
-        return c->ha ? c->ha->cold_start_usec : 0;
+        return ha_module_state(c)->presence ? ha_module_state(c)->presence->cold_start_usec : 0;
 }
 
 uint64_t ha_presence_note(Core *c, const char *subject, uint64_t value)
 {
-        json_object *o = c->ha ? json_ensure(c->ha->seen, subject, json_object_new_object) : NULL;
+        json_object *o = ha_module_state(c)->presence
+                                 ? json_ensure(ha_module_state(c)->presence->seen, subject, json_object_new_object)
+                                 : NULL;
         uint64_t now = now_usec();
 
         if (json_get(o, "value") && json_get_uint(o, "value", 0) == value)
@@ -129,7 +139,7 @@ uint64_t ha_presence_note(Core *c, const char *subject, uint64_t value)
 
 static void elect(Core *c)
 {
-        HaPresence *p = c->ha;
+        HaPresence *p = ha_module_state(c)->presence;
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
         bool is_manager = str_eq(ha_presence_get_manager(c), c->node), was_manager = p->manager_usec > 0;
@@ -169,7 +179,7 @@ static int hear(HaPresence *p, const char *node, json_object *beat)
 static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
-        int r = job_record_list(j, RECORD_HA_BEAT, &list, err);
+        int r = job_record_list(j, &ha_beat_record_kind, &list, err);
 
         VEC_EACH (beat, &list) {
                 json_object *last = json_get(p->files, beat->name);
@@ -189,7 +199,7 @@ static void read_fenced(Job *j, HaPresence *p)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *record = NULL;
 
-        if (job_record_read(j, RECORD_FENCED, NULL, &record, &ignored) < 0)
+        if (job_record_read(j, &fenced_record_kind, NULL, &record, &ignored) < 0)
                 return;
         json_object_put(p->fenced);
         p->fenced = json_object_get(json_get(record, "nodes"));
@@ -235,18 +245,20 @@ static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
                 return 0;
         return json_add_bool01(beat, "hears", p->is_hearing) < 0
                        ? error_oom(err)
-                       : job_record_write(j, RECORD_HA_BEAT, c->node, beat, NULL, err);
+                       : job_record_write(j, &ha_beat_record_kind, c->node, beat, NULL, err);
 }
 
 static int open_presence(Core *c)
 {
-        if (c->ha)
+        if (ha_module_state(c)->presence)
                 return 0;
-        c->ha = calloc(1, sizeof(*c->ha));
-        if (c->ha)
-                c->ha->fd = -EBADF;
-        if (c->ha && (c->ha->beats = json_object_new_object()) && (c->ha->files = json_object_new_object()) &&
-            (c->ha->seen = json_object_new_object()) && (c->ha->times = json_object_new_object()))
+        ha_module_state(c)->presence = calloc(1, sizeof(*ha_module_state(c)->presence));
+        if (ha_module_state(c)->presence)
+                ha_module_state(c)->presence->fd = -EBADF;
+        if (ha_module_state(c)->presence && (ha_module_state(c)->presence->beats = json_object_new_object()) &&
+            (ha_module_state(c)->presence->files = json_object_new_object()) &&
+            (ha_module_state(c)->presence->seen = json_object_new_object()) &&
+            (ha_module_state(c)->presence->times = json_object_new_object()))
                 return 0;
         ha_presence_close(c);
         return -ENOMEM;
@@ -274,10 +286,10 @@ static int note_members(Core *c)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        const uint64_t read_usec = clock_usec(CLOCK_REALTIME) - (now_usec() - c->ha->read_usec);
+        const uint64_t read_usec = clock_usec(CLOCK_REALTIME) - (now_usec() - ha_module_state(c)->presence->read_usec);
 
         for (const Member *m = members; m < members + n; m++)
-                if (m->is_online && note_time(c->ha, m->name, "member", read_usec) < 0)
+                if (m->is_online && note_time(ha_module_state(c)->presence, m->name, "member", read_usec) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -290,7 +302,7 @@ static int beat(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
-                if (!c->ha)
+                if (!ha_module_state(c)->presence)
                         return 0;
                 ha_presence_close(c);
                 membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
@@ -303,28 +315,28 @@ static int beat(Job *j, void *data, struct storaged_error *err)
                 return 0;
         duty_want(c, &ha_presence_duty, BEAT_USEC);
         began = now_usec();
-        r = (get_beat(c, c->node) ? 0 : read_beats(j, c->ha, err)) ?: give_beat(j, c->ha, err) ?: read_beats(j, c->ha, err);
+        r = (get_beat(c, c->node) ? 0 : read_beats(j, ha_module_state(c)->presence, err)) ?: give_beat(j, ha_module_state(c)->presence, err) ?: read_beats(j, ha_module_state(c)->presence, err);
         if (r < 0)
                 return r;
-        c->ha->read_usec = began;
+        ha_module_state(c)->presence->read_usec = began;
         if (note_members(c) < 0)
                 return error_oom(err);
-        if (c->ha->may_have_missed)
-                c->ha->members_usec = now_usec();
-        c->ha->may_have_missed = false;
-        c->ha->was_out = !membership_is_majority(c->members);
-        read_fenced(j, c->ha);
+        if (ha_module_state(c)->presence->may_have_missed)
+                ha_module_state(c)->presence->members_usec = now_usec();
+        ha_module_state(c)->presence->may_have_missed = false;
+        ha_module_state(c)->presence->was_out = !membership_is_majority(c->members);
+        read_fenced(j, ha_module_state(c)->presence);
         elect(c);
-        return c->ha->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
+        return ha_module_state(c)->presence->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
 }
 
 static void on_event(Core *c, const DutyEvent *e)
 {
-        if (c->is_stopping || (!c->ha && !ha_is_used(c)))
+        if (c->is_stopping || (!ha_module_state(c)->presence && !ha_is_used(c)))
                 return;
-        if (c->ha && e->trigger == DUTY_ON_MEMBERS) {
-                c->ha->was_out |= !membership_is_majority(c->members);
-                c->ha->members_usec = now_usec();
+        if (ha_module_state(c)->presence && e->trigger == DUTY_ON_MEMBERS) {
+                ha_module_state(c)->presence->was_out |= !membership_is_majority(c->members);
+                ha_module_state(c)->presence->members_usec = now_usec();
                 elect(c);
         }
         duty_want(c, &ha_presence_duty, 0);

@@ -10,6 +10,7 @@
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
 #include "modules/ha/agent.h"
+#include "modules/ha/module-state.h"
 #include "modules/ha/resident.h"
 #include "wire/json-rows.h"
 
@@ -110,12 +111,12 @@ static int examine(Job *j, const char *id, const Loss *all, bool *has_read, stru
                 add_loss(c, *storage, &loss);
         if (n < 0 || !r || (!loss.has_any && !r->has_lost_storage))
                 return n;
-        n = *has_read ? 0 : read_disks(j, c->ha_agent, all, err);
+        n = *has_read ? 0 : read_disks(j, ha_module_state(c)->agent, all, err);
         *has_read = true;
         r = resident_find(c, id);
         if (n < 0 || !r)
                 return n;
-        r->reach = judge(find_reading(c->ha_agent, r->pid), &loss);
+        r->reach = judge(find_reading(ha_module_state(c)->agent, r->pid), &loss);
         r->has_lost_storage = loss.has_any || r->reach != HA_REACH_OK;
         duty_want(c, &ha_agent_duty, 0);
         return 0;
@@ -131,13 +132,13 @@ static int run(Job *j, void *data, struct storaged_error *err)
         int n = 0;
 
         (void) data;
-        LIST_FOREACH (r, &c->ha_agent->residents, entry)
+        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
                 if (r->pid > 0 && (loss.has_any || r->has_lost_storage) && strlist_adds(&ids, r->guest.id) < 0)
                         return error_oom(err);
         for (size_t i = 0; n >= 0 && i < ids.n; i++)
                 n = examine(j, ids.items[i], &loss, &has_read, err);
         if (n < 0) /* an old finding must not kill a guest */
-                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+                LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
                         r->reach = HA_REACH_OK;
         return n;
 }

@@ -3,6 +3,7 @@
  * An HA guest is its UUID, so HA follows `virsh domrename`: the resource keeps its id, and gets the new name as its
  * `domain`. libvirt is not asked, because its hook may be waiting for this to start the guest.
  */
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha/resident.h"
 
 #include "base/log.h"
@@ -24,7 +25,7 @@ static char *read_agreed(const Resident *r)
         char *xml = NULL;
 
         if (resident_is_domain(r) && r->is_owner && !resident_is_alive(r))
-                (void) record_load_text(&r->core->paths, RECORD_HA_SYNCED, r->guest.id, &xml, NULL);
+                (void) record_load_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, &xml, NULL);
         return xml;
 }
 
@@ -71,7 +72,7 @@ static int rename_definition(Job *j, const Resident *r, const char *name, struct
         n = job_ha_definition_write(j, r->guest.id, renamed, err);
         if (n < 0 || !str_eq(agreed, published))
                 return n;
-        return record_store_text(&r->core->paths, RECORD_HA_SYNCED, r->guest.id, renamed, NULL, err);
+        return record_store_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, renamed, NULL, err);
 }
 
 int job_resident_follow_rename(Job *j, Resident *r, struct storaged_error *err)

@@ -6,6 +6,7 @@
 #include "modules/ha-state/gate.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/agent.h"
+#include "modules/ha/module-state.h"
 #include "modules/ha/presence.h"
 #include "modules/ha/resident.h"
 #include "modules/migration/migration.h"
@@ -19,8 +20,8 @@ static Resident *find(const Core *c, const char *name)
 {
         Resident *r = resident_find(c, name);
 
-        if (!r && c->ha_agent)
-                LIST_FOREACH (r, &c->ha_agent->residents, entry)
+        if (!r && ha_module_state(c)->agent)
+                LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
                         if (resident_is_domain(r) && str_eq(r->guest.name, name))
                                 break;
         return r;
@@ -35,7 +36,8 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         if (!r)
                 return job_ha_gate(j, name, entry, err);
         r->n_at_gate++;
-        if (entry == HA_ENTRY_MANUAL && c->ha_agent->is_on_standby) /* the agent has to arm the watchdog */
+        if (entry == HA_ENTRY_MANUAL &&
+            ha_module_state(c)->agent->is_on_standby) /* the agent has to arm the watchdog */
                 duty_want(c, &ha_agent_duty, 0);
         n = job_ha_gate(j, name, entry, err);
         r->n_at_gate--;
@@ -44,7 +46,7 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         r->is_stale = r->is_admitted = true;
         if (!r->is_busy) /* else the end of its job wakes the agent */
                 duty_want(c, &ha_agent_duty, 0);
-        if (n >= 0 && r->is_managed && !resident_has_namesake(r) && c->ha_agent->is_stopping)
+        if (n >= 0 && r->is_managed && !resident_has_namesake(r) && ha_module_state(c)->agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
         if (n >= 0 && entry != HA_ENTRY_INCOMING && r->is_managed && resident_is_domain(r) &&
@@ -74,7 +76,7 @@ static int await_agent(Job *j, struct storaged_error *err)
         int r = 0;
 
         while (r >= 0 && now_usec() < end_usec && ha_is_used(c) && membership_is_quorate(c->members) &&
-               !(c->ha_agent && c->ha_agent->has_answers))
+               !(ha_module_state(c)->agent && ha_module_state(c)->agent->has_answers))
                 r = job_sleep(j, POLL_USEC, err);
         return r;
 }
@@ -85,9 +87,9 @@ static Resident *find_renamed(const Core *c, const char *name)
         const HaUuid uuid = ha_uuid_read_local(c, name);
         Resident *r;
 
-        if (!c->ha_agent)
+        if (!ha_module_state(c)->agent)
                 return NULL;
-        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry) {
                 const bool has_name = str_eq(r->guest.name, name);
                 const bool is_suspect = has_name || !r->uuid.text[0] || str_eq(r->uuid.text, uuid.text);
                 AUTO(freep) char *new_name = is_suspect ? resident_find_new_name(r) : NULL;
@@ -135,8 +137,9 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
         if (r >= 0 || r == -EPERM)
                 return r;
         /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
-        return !ha_is_used(c) || (c->ha_agent && c->ha_agent->has_answers && !find(c, name)) ? job_check_stop(j, err)
-                                                                                             : r;
+        return !ha_is_used(c) || (ha_module_state(c)->agent && ha_module_state(c)->agent->has_answers && !find(c, name))
+                       ? job_check_stop(j, err)
+                       : r;
 }
 
 void ha_agent_note_refusal(const Core *c, const char *name, int code)

@@ -22,6 +22,7 @@
 #include "modules/ha/agent.h"
 #include "modules/ha/disks.h"
 #include "modules/ha/fitness.h"
+#include "modules/ha/module-state.h"
 #include "modules/migration/migration.h"
 
 #define RETRY_USEC (2 * USEC_PER_SEC)
@@ -37,16 +38,16 @@
 
 Resident *resident_find(const Core *c, const char *id)
 {
-        return c->ha_agent ? strmap_get(&c->ha_agent->by_id, id) : NULL;
+        return ha_module_state(c)->agent ? strmap_get(&ha_module_state(c)->agent->by_id, id) : NULL;
 }
 
 const char *resident_find_other_id(const Core *c, const char *guest)
 {
         const Resident *r;
 
-        if (!c->ha_agent || !guest)
+        if (!ha_module_state(c)->agent || !guest)
                 return NULL;
-        LIST_FOREACH (r, &c->ha_agent->residents, entry) {
+        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry) {
                 const char *id = str_skip(r->guest.id, "vm:");
 
                 if (str_eq(id, guest))
@@ -101,7 +102,7 @@ bool resident_has_namesake(const Resident *r)
 
 static bool is_libvirt_silent(const Resident *r)
 {
-        return resident_is_domain(r) && r->core->ha_agent->libvirt.code == -ETIMEDOUT;
+        return resident_is_domain(r) && ha_module_state(r->core)->agent->libvirt.code == -ETIMEDOUT;
 }
 
 static bool differs(FsSeen now, const FsSeen *before)
@@ -570,7 +571,7 @@ static bool is_stop_wanted(Job *j, const Resident *r, unsigned *timeout_s)
                 return true;
         if (i != HA_NONE && s.records[i].stop_timeout_s >= 0)
                 *timeout_s = (unsigned) s.records[i].stop_timeout_s;
-        return r->core->ha_agent->is_stopping || (i != HA_NONE && !s.records[i].is_released);
+        return ha_module_state(r->core)->agent->is_stopping || (i != HA_NONE && !s.records[i].is_released);
 }
 
 /* 1: it runs on, because the stop is no longer wanted, or is for a move and the guest could not be asked. */
@@ -595,7 +596,7 @@ static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_err
                         (void) synchronize(j, r, &why); /* the next turn tries again */
         }
         if (n >= 0 && resident_is_alive(r) && !was_asked && timeout_s > 0 && r->record.state == HA_STATE_RELOCATE &&
-            !r->core->ha_agent->is_stopping)
+            !ha_module_state(r->core)->agent->is_stopping)
                 return answer(r, HA_OUTCOME_FAILED, &why) ?: 1;
         if (n >= 0 && resident_is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
@@ -610,7 +611,8 @@ static unsigned choose_stop_timeout(Job *j, const Resident *r)
 
         if (r->record.stop_timeout_s >= 0)
                 return (unsigned) r->record.stop_timeout_s;
-        own_s = r->guest.runner->get_stop_timeout(j, &r->guest, r->core->ha_agent->is_stopping) ?: STOP_TIMEOUT_S;
+        own_s = r->guest.runner->get_stop_timeout(j, &r->guest, ha_module_state(r->core)->agent->is_stopping)
+                        ?: STOP_TIMEOUT_S;
         return MIN(own_s, HA_STOP_TIMEOUT_MAX_S);
 }
 
@@ -630,10 +632,10 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
                 return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
         r->manual_start = MANUAL_START_NONE;
         n = end_copy(j, r, timeout_s, err);
-        if (r->core->ha_agent->is_stopping && r->is_owner)
+        if (ha_module_state(r->core)->agent->is_stopping && r->is_owner)
                 (void) hand_over(j, r, &why);
         /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
-        if (n != 0 || r->is_starting || r->core->ha_agent->is_stopping)
+        if (n != 0 || r->is_starting || ha_module_state(r->core)->agent->is_stopping)
                 return MIN(n, 0);
         if (r->pid == 0)
                 return answer_stopped(j, r);
@@ -734,7 +736,7 @@ static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t starte
         bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
         int n = clean_up(j, r, err);
 
-        if (n < 0 || r->core->ha_agent->is_stopping)
+        if (n < 0 || ha_module_state(r->core)->agent->is_stopping)
                 return n;
         if (seen->is_destroyed && ((is_current && r->record.state == HA_STATE_STARTED) || manual_start_is_wanted(r))) {
                 log_info("%s was ended with virsh destroy: requesting the state stopped", r->guest.id);

@@ -13,7 +13,6 @@
 #include "core/storage/definition.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/ha-volumes.h"
-#include "modules/proxmox/host.h"
 
 static bool exists(const Core *c, const char *name)
 {

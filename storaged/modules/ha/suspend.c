@@ -16,6 +16,7 @@
 #include "modules/guest/control.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/rules/guard.h"
+#include "modules/ha/module-state.h"
 #include "modules/ha/resident.h"
 
 #define LEAD_S 3u /* before the freeze */
@@ -122,7 +123,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
 static void on_event(Core *c, const DutyEvent *e)
 {
         (void) e;
-        if (c->ha_agent)
+        if (ha_module_state(c)->agent)
                 duty_want(c, &ha_suspend_duty, 0);
 }
 

@@ -2,6 +2,7 @@
 /* Alarms, the targets that they are sent to, and the settings of monitoring. Each request is a job. */
 #include "access/access.h"
 #include "api/request.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/monitor.h"
 #include "modules/health/monitor/notify-file.h"
 #include "wire/json.h"
@@ -26,7 +27,7 @@ static int list_alarms(Job *j, void *data, json_object **ret, struct storaged_er
         json_object *rows;
 
         job_alarms_read(j);
-        rows = alarms_to_json(r->core->monitor);
+        rows = alarms_to_json(health_module_state(r->core)->monitor);
         for (size_t i = rows ? json_object_array_length(rows) : 0; i-- > 0;)
                 if (!may_see(r, json_object_array_get_idx(rows, i)))
                         (void) json_object_array_del_idx(rows, i, 1);
@@ -44,7 +45,7 @@ static int acknowledge(Job *j, void *data, json_object **ret, struct storaged_er
 static int check_now(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         (void) data, (void) ret, (void) err;
-        rounds_begin(job_get_core(j)->monitor);
+        rounds_begin(health_module_state(job_get_core(j))->monitor);
         return 0;
 }
 
@@ -67,12 +68,12 @@ static int get_settings(Job *j, void *data, json_object **ret, struct storaged_e
         int n = job_notify_file_read(j, err);
 
         (void) data;
-        return n < 0 ? n : reply_with(settings_to_json(job_get_core(j)->monitor), ret, err);
+        return n < 0 ? n : reply_with(settings_to_json(health_module_state(job_get_core(j))->monitor), ret, err);
 }
 
 static int list_targets(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        const NotifyConfig *c = &job_get_core(j)->monitor->config;
+        const NotifyConfig *c = &health_module_state(job_get_core(j))->monitor->config;
         AUTO_JSON *rows = json_object_new_array();
         int n = job_notify_file_read(j, err);
 
@@ -87,7 +88,7 @@ static int test_target(Job *j, void *data, json_object **ret, struct storaged_er
 {
         const char *name = request_get(data, "name");
         int n = job_notify_file_read(j, err);
-        json_object *target = notify_config_find(&job_get_core(j)->monitor->config, name);
+        json_object *target = notify_config_find(&health_module_state(job_get_core(j))->monitor->config, name);
 
         (void) ret;
         if (n >= 0 && !target)

@@ -9,6 +9,7 @@
 #include "base/pages.h"
 #include "core/config/cluster-file.h"
 #include "core/job/upid.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/monitor.h"
 #include "wire/json.h"
 
@@ -192,7 +193,7 @@ static size_t user_length(const char *caller)
 
 static int check_room(const Request *r, struct storaged_error *err)
 {
-        const Events *events = r->core->monitor->events;
+        const Events *events = health_module_state(r->core)->monitor->events;
         size_t len = user_length(r->user);
         const EventListener *l;
         unsigned n = 0;
@@ -217,7 +218,7 @@ static void listen_to_events(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(freep) EventStream *s = calloc(1, sizeof(*s));
-        Monitor *m = r->core->monitor;
+        Monitor *m = health_module_state(r->core)->monitor;
         int n = s ? parse_types(request_get(r, "types"), &s->types, &err) : -ENOMEM;
 
         if (n >= 0)
@@ -248,9 +249,10 @@ static void relay(Request *r)
         int n = monitor_check(r->core, &err);
 
         if (n >= 0 && events)
-                n = relay_receive(r->core->monitor, from, events, params_get_bool(&r->params, "gap", false), &err);
+                n = relay_receive(health_module_state(r->core)->monitor, from, events,
+                                  params_get_bool(&r->params, "gap", false), &err);
         else if (n >= 0)
-                n = relay_subscribe(r->core->monitor, from, &err);
+                n = relay_subscribe(health_module_state(r->core)->monitor, from, &err);
         if (n < 0)
                 request_fail(r, n, &err);
         else

@@ -3,12 +3,13 @@
 #include "access/access.h"
 #include "api/request.h"
 #include "core/storage/status.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/metrics.h"
 #include "modules/health/monitor/monitor.h"
 
 static bool is_listed(const Request *r)
 {
-        return r->is_https && notify_config_allows(&r->core->monitor->config, r->address);
+        return r->is_https && notify_config_allows(&health_module_state(r->core)->monitor->config, r->address);
 }
 
 static bool may_see_all(void *userdata, const char *storage)
@@ -39,7 +40,7 @@ static void refresh(Request *r, reply_fn then)
 /* False if the request was refused. The daemon may have begun to stop meanwhile. */
 static bool is_refreshed(Request *r, const struct storaged_error *err)
 {
-        if (!err && r->core->monitor)
+        if (!err && health_module_state(r->core)->monitor)
                 return true;
         request_fail(r, -ECANCELED, err);
         return false;
@@ -57,8 +58,8 @@ static void reply_metrics(void *userdata, const Reply *reply, const struct stora
         if (!is_refreshed(r, err))
                 return;
         query.may_see = is_listed(r) ? may_see_all : may_see;
-        rounds_note_scrape(r->core->monitor);
-        if (metrics_format(r->core->monitor, &query, &text) < 0)
+        rounds_note_scrape(health_module_state(r->core)->monitor);
+        if (metrics_format(health_module_state(r->core)->monitor, &query, &text) < 0)
                 request_fail(r, -ENOMEM, NULL);
         else
                 request_reply_raw(r, 200,
@@ -91,9 +92,10 @@ static void reply_history(void *userdata, const Reply *reply, const struct stora
         while (t < N_TIMEFRAMES && !str_eq(timeframe_names[t], request_get(r, "timeframe")))
                 t++;
         if (t < N_TIMEFRAMES)
-                history_query(r->core->monitor, storage, t, str_eq(request_get(r, "cf"), "MAX"), request_on_reply, r);
+                history_query(health_module_state(r->core)->monitor, storage, t, str_eq(request_get(r, "cf"), "MAX"),
+                              request_on_reply, r);
         else
-                history_query_forecast(r->core->monitor, storage, request_on_reply, r);
+                history_query_forecast(health_module_state(r->core)->monitor, storage, request_on_reply, r);
 }
 
 static void get_history(Request *r)

@@ -18,6 +18,7 @@
 #include "modules/guest/control.h"
 #include "modules/guest/incidents.h"
 #include "modules/guest/inventory.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/ha-state/survivor.h"
 #include "wire/json-rows.h"
 
@@ -183,7 +184,7 @@ static bool is_ours(const Core *c, const Arrival *a)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
 
-        (void) record_list(&c->paths, RECORD_MIGRATION, &journals, NULL);
+        (void) record_list(&c->paths, &migration_record_kind, &journals, NULL);
         VEC_EACH (one, &journals)
                 if (str_eq(json_get_string(one->data, "uuid"), a->guest.uuid) &&
                     !str_eq(json_get_string(one->data, "state"), "taken"))

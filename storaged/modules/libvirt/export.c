@@ -10,6 +10,7 @@
 #include "core/job/record.h"
 #include "core/job/thread.h"
 #include "modules/guest/agent.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -42,7 +43,7 @@ static int end_backup(Job *j, const char *uuid, bool may_be_frozen, struct stora
         const Guest g = { .id = (char *) uuid, .uuid = (char *) uuid, .owner = GUEST_LIBVIRT };
         int r = job_guest_agent(j, &g, NULL, "export-end", TEXTS("thaw", may_be_frozen ? "1" : NULL), NULL, err);
 
-        return r < 0 && r != -ESRCH ? r : job_record_remove(j, RECORD_EXPORT, uuid, NULL, err);
+        return r < 0 && r != -ESRCH ? r : job_record_remove(j, &export_record_kind, uuid, NULL, err);
 }
 
 static int copy_disk(Job *j, const Export *x, const char *disk, struct storaged_error *err)
@@ -124,7 +125,7 @@ static int watch_scratch(Job *j, void *export, struct storaged_error *err)
 static int back_up(Job *j, Export *x, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = job_record_write_text(j, RECORD_EXPORT, x->guest->uuid, "", NULL, err)
+        int r = job_record_write_text(j, &export_record_kind, x->guest->uuid, "", NULL, err)
                         ?: job_guest_agent(j, x->guest, NULL, "export-begin", json_object_get(x->files), &x->backup,
                                            err);
 
@@ -194,7 +195,7 @@ static void on_start(Core *c, const DutyEvent *e)
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
 
         (void) e;
-        (void) record_list_names(&c->paths, RECORD_EXPORT, &uuids, NULL);
+        (void) record_list_names(&c->paths, &export_record_kind, &uuids, NULL);
         VEC_EACH (uuid, &uuids)
                 (void) duty_add(c, &export_duty, *uuid, strdup(*uuid));
 }

@@ -10,6 +10,7 @@
 #include "modules/guest/migration.h"
 #include "modules/guest/places.h"
 #include "modules/guest/policy.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/guest/resume.h"
 #include "modules/libvirt/command.h"
 #include "modules/libvirt/hook/hook.h"
@@ -189,7 +190,7 @@ static void show_saved(Request *r)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *note = NULL;
-        int n = record_load(&r->core->paths, RECORD_SAVED_GUEST, request_get(r, "uuid"), &note, &err);
+        int n = record_load(&r->core->paths, &saved_guest_record_kind, request_get(r, "uuid"), &note, &err);
 
         if (n < 0)
                 request_fail(r, n, &err);

@@ -15,6 +15,7 @@
 #include "modules/guest/domain/stranded.h"
 #include "modules/guest/domain/superseded.h"
 #include "modules/guest/namesake.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "wire/command-name.h"
 #include "wire/domain-xml.h"
@@ -75,13 +76,13 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         Recovery *rec = data;
-        int r = record_load(&c->paths, RECORD_DOMAIN, rec->guest->uuid, &rec->record, err);
+        int r = record_load(&c->paths, &domain_record_kind, rec->guest->uuid, &rec->record, err);
 
         if (r < 0)
                 return r;
         if (!str_eq(json_get_string(rec->record, "node"), rec->guest->node))
                 return refuse_unknown(rec, err);
-        if (record_path(&c->paths, RECORD_DEFINITIONS, rec->guest->node, &path) >= 0)
+        if (record_path(&c->paths, &definitions_record_kind, rec->guest->node, &path) >= 0)
                 (void) fs_look(path, &rec->published); /* otherwise each overlay counts as new */
         return fenced_load(&c->paths, &rec->fenced, err);
 }

@@ -5,7 +5,9 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "modules/fencing/power.h"
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "modules/members/address.h"
 #include "modules/members/command.h"
@@ -66,7 +68,7 @@ static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_er
         AUTO(freep) char *removed = NULL;
         uint64_t highest = 0, wanted = coroconf_get_number(a->args, "nodeid", 0);
         json_object *node;
-        int r = job_record_read_text(j, RECORD_REMOVED_NODES, NULL, &removed, err);
+        int r = job_record_read_text(j, &removed_nodes_record_kind, NULL, &removed, err);
 
         if (r < 0)
                 return r;
@@ -188,7 +190,7 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
         if (r >= 0)
                 r = drop_fence_device(j, a, err);
         if (r >= 0 && !old) /* HA would apply the proofs about a former node of this name to the new one */
-                r = job_record_remove(j, RECORD_HA_NODE, a->name, NULL, err);
+                r = job_record_remove(j, &ha_node_record_kind, a->name, NULL, err);
         return r >= 0 && secret ? spend_token(j, conf, secret, err) : r;
 }
 

@@ -21,6 +21,7 @@
 #include "modules/members/files.h"
 #include "modules/members/lockspaces.h"
 #include "modules/members/ready.h"
+#include "modules/members/record-kinds.h"
 #include "modules/members/ring-key.h"
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
@@ -36,7 +37,7 @@ static bool is_plain(const Core *c)
 
 static bool has_journal(const Core *c)
 {
-        return record_exists(&c->paths, RECORD_JOIN, NULL) > 0;
+        return record_exists(&c->paths, &join_record_kind, NULL) > 0;
 }
 
 int job_bootstrap_check(Job *j, struct storaged_error *err)
@@ -188,9 +189,10 @@ static int drop_records(Job *j, struct storaged_error *err)
 {
         int r = 0;
 
-        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
-                if (record_kinds[kind].join == JOIN_DROPPED)
-                        r = job_member_remove_records(j, kind, NULL, err);
+        RECORD_KIND_EACH (kind)
+                if (r >= 0)
+                        if (kind->join == JOIN_DROPPED)
+                                r = job_member_remove_records(j, kind, NULL, err);
         return r;
 }
 
@@ -276,12 +278,12 @@ static const Step join_steps[] = {
 static int note(Job *j, json_object *plan, const char *key, const char *value, struct storaged_error *err)
 {
         return json_add_string(plan, key, value) < 0 ? error_oom(err)
-                                                     : job_record_write(j, RECORD_JOIN, NULL, plan, NULL, err);
+                                                     : job_record_write(j, &join_record_kind, NULL, plan, NULL, err);
 }
 
 static int forget(Job *j, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_JOIN, NULL, NULL, err);
+        return job_record_remove(j, &join_record_kind, NULL, NULL, err);
 }
 
 static int save_step(Job *j, StepRun *run, struct storaged_error *err)
@@ -347,7 +349,7 @@ static int proceed(Job *j, json_object *plan, struct storaged_error *err)
         StepRun run = { p, plan, next ? steps_find(p, next) : p->steps };
 
         if (!run.step)
-                return record_damaged(&job_get_core(j)->paths, RECORD_JOIN, NULL, err);
+                return record_damaged(&job_get_core(j)->paths, &join_record_kind, NULL, err);
         /* From now on the bare mount point is neither read nor changed. */
         if (guard_set(job_get_core(j)->paths.cluster) < 0)
                 return error_oom(err);
@@ -385,7 +387,7 @@ int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
 static int resume(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *plan = NULL;
-        int r = job_record_read(j, RECORD_JOIN, NULL, &plan, err);
+        int r = job_record_read(j, &join_record_kind, NULL, &plan, err);
 
         (void) args, (void) ret;
         return r < 0 || !plan ? r : proceed(j, plan, err);

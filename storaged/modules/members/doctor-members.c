@@ -4,7 +4,7 @@
 #include "cluster/membership.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
-#include "core/problem/doctor.h"
+#include "modules/members/doctor-members.h"
 #include "modules/fencing/cutoff.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/members/command.h"

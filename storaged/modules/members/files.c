@@ -155,12 +155,11 @@ int job_member_find(Job *j, const char *const *tests, char **ret, struct storage
         return r;
 }
 
-int job_member_remove_records(Job *j, enum record_kind kind, const char *name, struct storaged_error *err)
+int job_member_remove_records(Job *j, const RecordKind *kind, const char *name, struct storaged_error *err)
 {
         const Paths *p = &job_get_core(j)->paths;
         AUTO(freep) char *path = NULL;
-        int r = !name && strchr(record_kinds[kind].path, '*') ? record_directory(p, kind, &path)
-                                                              : record_path(p, kind, name, &path);
+        int r = !name && strchr(kind->path, '*') ? record_directory(p, kind, &path) : record_path(p, kind, name, &path);
 
         if (r < 0)
                 return r == -EINVAL ? error_set(err, r, "invalid name '%s' of a record", name) : error_oom(err);

@@ -33,4 +33,4 @@ int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err);
  */
 int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err);
 /* The record with that name, with all that is below it. `name` NULL: all of that kind. */
-int job_member_remove_records(Job *j, enum record_kind kind, const char *name, struct storaged_error *err);
+int job_member_remove_records(Job *j, const RecordKind *kind, const char *name, struct storaged_error *err);

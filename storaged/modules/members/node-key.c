@@ -14,6 +14,7 @@
 #include "core/job/record.h"
 #include "core/nodes/https-cert.h"
 #include "core/nodes/links.h"
+#include "core/record-kinds.h"
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
 
@@ -130,7 +131,7 @@ int job_ticket_key_revoke(Job *j, struct storaged_error *err)
         int r = job_lock(j, "storaged-ticket-keys", false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
 
         if (r >= 0)
-                r = job_record_remove(j, RECORD_TICKET_KEYS, NULL, lock, err);
+                r = job_record_remove(j, &ticket_keys_record_kind, NULL, lock, err);
         (void) cluster_lock_release(lock);
         return r;
 }

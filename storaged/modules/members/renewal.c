@@ -18,9 +18,12 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/removed.h"
+#include "core/record-kinds.h"
 #include "modules/members/files.h"
 #include "modules/members/key-action.h"
+#include "modules/members/module-state.h"
 #include "modules/members/node-key.h"
+#include "modules/members/record-kinds.h"
 #include "modules/members/ring-key.h"
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
@@ -75,7 +78,7 @@ static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 
         return run->step == rotation->first
                        ? 0
-                       : job_record_write_text(j, RECORD_RENEWAL, NULL, run->step->name, rotation->lock, err);
+                       : job_record_write_text(j, &renewal_record_kind, NULL, run->step->name, rotation->lock, err);
 }
 
 static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
@@ -108,7 +111,7 @@ static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct
         Rotation rotation = { lock, steps_find(&renewal_procedure, name) ?: steps };
         int r = job_steps_run(j, &(StepRun) { &renewal_procedure, &rotation, rotation.first }, err);
 
-        return r < 0 ? r : job_record_remove(j, RECORD_RENEWAL, NULL, lock, err);
+        return r < 0 ? r : job_record_remove(j, &renewal_record_kind, NULL, lock, err);
 }
 
 /* --- removals */
@@ -123,7 +126,7 @@ int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clea
         if (str_printf(&line, "%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node,
                        is_clean ? " " REMOVED_CLEAN : "") < 0)
                 return error_oom(err);
-        return job_record_write_text(j, RECORD_LEAVING, node, line, NULL, err);
+        return job_record_write_text(j, &leaving_record_kind, node, line, NULL, err);
 }
 
 static bool has_left(const Core *c, const char *name)
@@ -147,22 +150,22 @@ static int check_gone(Job *j, void *line, struct storaged_error *err)
 static int note_removal(Job *j, const char *node, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(freep) char *line = NULL, *old = NULL, *text = NULL;
-        int r = job_record_read_text(j, RECORD_LEAVING, node, &line, err);
+        int r = job_record_read_text(j, &leaving_record_kind, node, &line, err);
 
         if (r < 0 || !line)
                 return r;
         r = job_retry(j, GONE_S, check_gone, line, err);
         if (r >= 0)
-                r = job_record_read_text(j, RECORD_REMOVED_NODES, NULL, &old, err);
+                r = job_record_read_text(j, &removed_nodes_record_kind, NULL, &old, err);
         if (r < 0)
                 return r;
         if (str_printf(&text, "%s%s", old ?: "", old && strstr(old, line) ? "" : line) < 0)
                 return error_oom(err);
-        r = job_record_write_text(j, RECORD_REMOVED_NODES, NULL, text, lock, err);
+        r = job_record_write_text(j, &removed_nodes_record_kind, NULL, text, lock, err);
         if (r >= 0)
-                r = job_record_write_text(j, RECORD_RENEWAL, NULL, steps[0].name, lock, err);
+                r = job_record_write_text(j, &renewal_record_kind, NULL, steps[0].name, lock, err);
         (void) fault_point("rotate.recorded");
-        return r < 0 ? r : job_record_remove(j, RECORD_LEAVING, node, lock, err);
+        return r < 0 ? r : job_record_remove(j, &leaving_record_kind, node, lock, err);
 }
 
 static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
@@ -173,16 +176,16 @@ static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
         int r = job_lock(j, "storaged-renewal", false, wait_usec, &lock, err);
 
         if (r >= 0)
-                r = job_record_list(j, RECORD_LEAVING, &leaving, err);
+                r = job_record_list(j, &leaving_record_kind, &leaving, err);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
                 if (has_left(job_get_core(j), leaving.items[i].name))
                         r = note_removal(j, leaving.items[i].name, lock, err);
         if (r >= 0)
-                r = job_record_read_text(j, RECORD_RENEWAL, NULL, &next, err);
+                r = job_record_read_text(j, &renewal_record_kind, NULL, &next, err);
         if (r >= 0 && next)
                 r = rotate_from(j, next, lock, err);
         (void) cluster_lock_release(lock);
-        job_get_core(j)->has_renewal_failed = r < 0;
+        members_module_state(job_get_core(j))->has_renewal_failed = r < 0;
         return r;
 }
 
@@ -224,7 +227,8 @@ static int has_work(const Core *c, bool is_patient)
                 return 1;
         if (!membership_is_quorate(c->members))
                 return 0;
-        r = record_directory(&c->paths, RECORD_LEAVING, &dir) ?: record_path(&c->paths, RECORD_RENEWAL, NULL, &next);
+        r = record_directory(&c->paths, &leaving_record_kind, &dir)
+                    ?: record_path(&c->paths, &renewal_record_kind, NULL, &next);
         if (r >= 0)
                 r = (is_patient ? fs_list_dir : file_cache_glance_dir)(dir, &leaving);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
@@ -235,7 +239,7 @@ static int has_work(const Core *c, bool is_patient)
         if (r >= 0)
                 return seen.inode != 0;
         /* On a busy node a moment is too short for an answer. */
-        return c->has_renewal_failed ? 1 : r;
+        return members_module_state(c)->has_renewal_failed ? 1 : r;
 }
 
 int renewal_check_done(const Core *c, struct storaged_error *err)
@@ -257,7 +261,7 @@ static int look(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (r == 0)
-                c->has_renewal_failed = false;
+                members_module_state(c)->has_renewal_failed = false;
         if (r <= 0)
                 return r < 0 ? DUTY_E_AGAIN : 0;
         r = job_ring_key_resume(j, err);

@@ -20,6 +20,7 @@
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
 #include "modules/members/key-action.h"
+#include "modules/members/record-kinds.h"
 #include "modules/members/renewal.h"
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
@@ -40,7 +41,7 @@ const char *ring_key_get_file(const Core *c, json_object *conf)
 
 bool ring_key_is_pending(const Core *c)
 {
-        return record_exists(&c->paths, RECORD_RING_KEY, NULL) > 0;
+        return record_exists(&c->paths, &ring_key_record_kind, NULL) > 0;
 }
 
 /* --- each node's part */
@@ -49,7 +50,7 @@ bool ring_key_is_pending(const Core *c)
 static int check_pending(Job *j, const char *key, struct storaged_error *err)
 {
         AUTO(freep) char *pending = NULL;
-        int r = job_record_read_text(j, RECORD_RING_KEY, NULL, &pending, err);
+        int r = job_record_read_text(j, &ring_key_record_kind, NULL, &pending, err);
 
         if (pending && !str_eq(pending, key))
                 return error_set(err, -EBUSY, "node '%s' has not finished the last change of Corosync's key",
@@ -84,7 +85,7 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
                 return r;
         (void) fault_point("rotate.corosync-key.received");
         if (!ring_key_is_pending(c)) {
-                r = job_record_write_text(j, RECORD_RING_KEY, NULL, key, NULL, err);
+                r = job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err);
                 renewal_look(c);
         }
         if (r >= 0)
@@ -102,7 +103,7 @@ int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err)
 
 int job_ring_key_forget(Job *j, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_RING_KEY, NULL, NULL, err);
+        return job_record_remove(j, &ring_key_record_kind, NULL, NULL, err);
 }
 
 /* --- passing it on */
@@ -150,7 +151,7 @@ int job_ring_key_resume(Job *j, struct storaged_error *err)
         int r = job_lock(j, LOCK_NAME, true, LOCK_WAIT_USEC, &lock, err);
 
         if (r >= 0)
-                r = job_record_read_text(j, RECORD_RING_KEY, NULL, &key, err);
+                r = job_record_read_text(j, &ring_key_record_kind, NULL, &key, err);
         if (key)
                 r = spread(j, key, err);
         (void) cluster_lock_release(lock);
@@ -175,6 +176,6 @@ int job_ring_key_renew(Job *j, struct storaged_error *err)
                 return error_set(err, -errno, "can't create a key for Corosync: %m");
         for (size_t i = 0; i < sizeof(random); i++)
                 (void) snprintf(key + 2 * i, 3, "%02x", random[i]);
-        r = job_record_write_text(j, RECORD_RING_KEY, NULL, key, NULL, err);
+        r = job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err);
         return r < 0 ? r : job_ring_key_resume(j, err);
 }

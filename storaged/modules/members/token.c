@@ -19,6 +19,7 @@
 #include "modules/members/command.h"
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
+#include "modules/members/record-kinds.h"
 #include "wire/protocol/join.h"
 
 #define NAME_SIZE (2 * SHA256_DIGEST_SIZE + 1)
@@ -65,8 +66,8 @@ static int find(Job *j, const char *secret, char name[static NAME_SIZE], struct 
 {
         AUTO(freep) char *expiry = NULL;
 
-        if (make_name(j, secret, name, err) < 0 || job_record_read_text(j, RECORD_JOIN_TOKEN, name, &expiry, err) < 0 ||
-            !expiry || !is_current(expiry))
+        if (make_name(j, secret, name, err) < 0 ||
+            job_record_read_text(j, &join_token_record_kind, name, &expiry, err) < 0 || !expiry || !is_current(expiry))
                 return error_set(err, -EACCES,
                                  "the token is unknown, used or expired: make a new one with pvecm token");
         return 0;
@@ -84,7 +85,7 @@ int job_token_spend(Job *j, const char *secret, struct storaged_error *err)
         char name[NAME_SIZE];
         int r = find(j, secret, name, err);
 
-        return r < 0 ? r : job_record_remove(j, RECORD_JOIN_TOKEN, name, NULL, err);
+        return r < 0 ? r : job_record_remove(j, &join_token_record_kind, name, NULL, err);
 }
 
 /* What can't be removed now is removed with the next token. */
@@ -93,13 +94,13 @@ static int remove_expired(Core *c, void *data, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
         (void) data, (void) err;
-        (void) record_list_names(&c->paths, RECORD_JOIN_TOKEN, &names, NULL);
+        (void) record_list_names(&c->paths, &join_token_record_kind, &names, NULL);
         for (size_t i = 0; i < names.n; i++) {
                 AUTO(freep) char *expiry = NULL;
 
-                (void) record_load_text(&c->paths, RECORD_JOIN_TOKEN, names.items[i], &expiry, NULL);
+                (void) record_load_text(&c->paths, &join_token_record_kind, names.items[i], &expiry, NULL);
                 if (expiry && *expiry && !is_current(expiry))
-                        (void) record_remove(&c->paths, RECORD_JOIN_TOKEN, names.items[i], FENCE_NONE, NULL);
+                        (void) record_remove(&c->paths, &join_token_record_kind, names.items[i], FENCE_NONE, NULL);
         }
         return 0;
 }
@@ -141,7 +142,7 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
                 return error_oom(err);
         (void) snprintf(expiry, sizeof(expiry), "%lld", (long long) end);
         r = make_name(j, secret, name, err);
-        return r < 0 ? r : job_record_write_text(j, RECORD_JOIN_TOKEN, name, expiry, NULL, err);
+        return r < 0 ? r : job_record_write_text(j, &join_token_record_kind, name, expiry, NULL, err);
 }
 
 static int make(Job *j, json_object *args, json_object **ret, struct storaged_error *err)

@@ -10,6 +10,7 @@
 #include "modules/guest/policy.h"
 #include "modules/guest/resume.h"
 #include "modules/migration/parts.h"
+#include "modules/migration/record-kinds.h"
 #include "wire/domain-xml.h"
 #include "wire/json-struct.h"
 
@@ -44,13 +45,13 @@ static int store_all(const Core *c, const Autostart *a, struct storaged_error *e
 {
         AUTO_JSON *record = json_struct_new(fields, a);
 
-        return record ? record_store(&c->paths, RECORD_AUTOSTART, NULL, record, NULL, err) : error_oom(err);
+        return record ? record_store(&c->paths, &autostart_record_kind, NULL, record, NULL, err) : error_oom(err);
 }
 
 static int load(const Core *c, Autostart *ret, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
-        int r = record_load(&c->paths, RECORD_AUTOSTART, NULL, &record, err);
+        int r = record_load(&c->paths, &autostart_record_kind, NULL, &record, err);
 
         return r < 0 || !record ? r : json_struct_read(fields, record, ret, err);
 }

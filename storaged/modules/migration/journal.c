@@ -4,6 +4,7 @@
 
 #include "base/fault.h"
 #include "core/job/record.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-struct.h"
 
 static const char *const states[MIGRATION_STATE_MAX] = {
@@ -93,20 +94,21 @@ bool migration_has_guest(const Migration *m)
 int migration_load(const Core *c, const char *id, Migration *ret, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
-        int r = record_load(&c->paths, RECORD_MIGRATION, id, &record, err);
+        int r = record_load(&c->paths, &migration_record_kind, id, &record, err);
 
         migration_deinit(ret);
         if (r < 0)
                 return r;
         if (!record)
                 return error_set(err, -ENOENT, "node %s has no part in this migration", c->node);
-        return migration_from_json(record, ret, NULL) < 0 ? record_damaged(&c->paths, RECORD_MIGRATION, id, err) : 0;
+        return migration_from_json(record, ret, NULL) < 0 ? record_damaged(&c->paths, &migration_record_kind, id, err)
+                                                          : 0;
 }
 
 int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        int r = record_list_names(&c->paths, RECORD_MIGRATION, &ids, err);
+        int r = record_list_names(&c->paths, &migration_record_kind, &ids, err);
 
         for (size_t i = 0; r >= 0 && i < ids.n; i++)
                 r = VEC_PUSH(ret, (Migration) { 0 }) < 0 ? error_oom(err)
@@ -143,7 +145,7 @@ int migration_enter(const Core *c, Migration *m, enum migration_state state, str
         r = fault_point(point);
         if (r < 0)
                 return error_set(err, r, "guest %s: can't write the journal: %s", m->name, strerror(-r));
-        r = record_store(&c->paths, RECORD_MIGRATION, m->id, record, NULL, err);
+        r = record_store(&c->paths, &migration_record_kind, m->id, record, NULL, err);
         if (r < 0)
                 return r;
         m->state = state;
@@ -155,7 +157,7 @@ int migration_enter(const Core *c, Migration *m, enum migration_state state, str
 int migration_forget(const Core *c, const Migration *m, struct storaged_error *err)
 {
         (void) fault_point("migration.forget");
-        return record_remove(&c->paths, RECORD_MIGRATION, m->id, NULL, err);
+        return record_remove(&c->paths, &migration_record_kind, m->id, NULL, err);
 }
 
 int job_migration_lock(Job *j, const char *id, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err)

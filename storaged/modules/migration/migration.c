@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/domain.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/relay.h"
 
@@ -141,7 +142,7 @@ void migration_watch(Core *c, const char *id)
 static int watch_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        int r = record_list_names(&job_get_core(j)->paths, RECORD_MIGRATION, &ids, err);
+        int r = record_list_names(&job_get_core(j)->paths, &migration_record_kind, &ids, err);
 
         (void) data;
         for (size_t i = 0; i < ids.n; i++)

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "core/job/record.h"
+#include "modules/move/record-kinds.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 
@@ -267,23 +268,23 @@ int move_save(Job *j, Move *m, struct storaged_error *err)
         AUTO_JSON *journal = move_to_json(m);
 
         assert(m->n_disks > 0);
-        return job_record_write(j, RECORD_MOVE, m->id, journal, NULL, err);
+        return job_record_write(j, &move_record_kind, m->id, journal, NULL, err);
 }
 
 int move_remove_journal(Job *j, Move *m, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_MOVE, m->id, NULL, err);
+        return job_record_remove(j, &move_record_kind, m->id, NULL, err);
 }
 
 static int load(const Paths *p, const char *name, Move **ret, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
-        int r = record_load(p, RECORD_MOVE, name, &journal, err);
+        int r = record_load(p, &move_record_kind, name, &journal, err);
 
         if (r < 0 || !journal)
                 return r;
         r = str_eq(json_get_string(journal, "id"), name) ? move_from_json(journal, ret) : -EBADMSG;
-        return r == -EBADMSG ? record_damaged(p, RECORD_MOVE, name, err) : r < 0 ? error_oom(err) : 0;
+        return r == -EBADMSG ? record_damaged(p, &move_record_kind, name, err) : r < 0 ? error_oom(err) : 0;
 }
 
 void moves_load(Core *c, void (*fn)(Core *c, Move *m))
@@ -291,7 +292,7 @@ void moves_load(Core *c, void (*fn)(Core *c, Move *m))
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
-        if (record_list_names(&c->paths, RECORD_MOVE, &names, &err) < 0)
+        if (record_list_names(&c->paths, &move_record_kind, &names, &err) < 0)
                 log_error("can't find the unfinished moves: %s", err.text);
         for (size_t i = 0; i < names.n; i++) {
                 Move *m = NULL;

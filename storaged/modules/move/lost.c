@@ -3,6 +3,7 @@
  * Ends the moves of a node that was removed from the cluster. Its journal is gone, so the marks and the guest's
  * configuration decide. The source's mark changes last, so each step can be repeated.
  */
+#include "core/record-kinds.h"
 #include "modules/move/parts.h"
 
 #include "base/log.h"
@@ -127,7 +128,7 @@ static int settle_all(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (r >= 0 && removed.n > 0)
-                r = job_record_list(j, RECORD_MARK, &marks, err);
+                r = job_record_list(j, &mark_record_kind, &marks, err);
         if (r < 0)
                 return r;
         VEC_EACH (record, &marks) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Writes and lists marks (core/volume/mark.h). They change under the volume's lock, like the leases they guard. */
+#include "core/record-kinds.h"
 #include "modules/move/parts.h"
 
 #include "core/config/config.h"
@@ -13,7 +14,7 @@
 
 typedef struct MarkFile {
         const char *volid;
-        enum record_kind kind;
+        const RecordKind *kind;
         VolumeRecords *records;
         Mark mark; /* under any id of the volume */
         ClusterLock *lock;
@@ -132,7 +133,7 @@ int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enu
 
 /* --- for others */
 
-static int list(Job *j, enum record_kind kind, json_object *rows, struct storaged_error *err)
+static int list(Job *j, const RecordKind *kind, json_object *rows, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList marks = { 0 };
         int r = job_record_list(j, kind, &marks, err);
@@ -147,7 +148,8 @@ static int list(Job *j, enum record_kind kind, json_object *rows, struct storage
 int job_move_list(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? list(j, RECORD_MARK, rows, err) ?: list(j, RECORD_LOCAL_MARK, rows, err) : error_oom(err);
+        int r = rows ? list(j, &mark_record_kind, rows, err) ?: list(j, &local_mark_record_kind, rows, err)
+                     : error_oom(err);
 
         if (r >= 0)
                 *ret = TAKE(rows);

@@ -4,6 +4,7 @@
 #include "core/job/record.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
+#include "modules/move/record-kinds.h"
 #include "wire/json-build.h"
 #include "wire/traits.h"
 
@@ -17,14 +18,14 @@ static uint64_t read_version(Job *j, const char *path)
 }
 
 /* On a shared storage, any node could start the old definition, and by any path. */
-static int name_note(Job *j, const Need *disk, enum record_kind *ret_kind, char **ret)
+static int name_note(Job *j, const Need *disk, const RecordKind **ret_kind, char **ret)
 {
         const StorageConfig *s = disk->volid && volume_is_lease_only(job_get_core(j), disk->volid)
                                          ? move_find_storage(j, disk->volid, NULL)
                                          : NULL;
         const bool is_shared = s && s->is_shared;
 
-        *ret_kind = is_shared ? RECORD_OLD_SHARED_FILE : RECORD_OLD_FILE;
+        *ret_kind = is_shared ? &old_shared_file_record_kind : &old_file_record_kind;
         return record_name(is_shared ? disk->volid : disk->path, ret);
 }
 
@@ -34,7 +35,7 @@ void old_file_note(Job *j, const Need *disk, const char *guest, const char *to)
         AUTO_JSON *o =
                 json_with(TEXTS("guest", guest, "to", to), "seen", json_object_new_uint64(read_version(j, disk->path)));
         AUTO(freep) char *name = NULL;
-        enum record_kind kind;
+        const RecordKind *kind;
 
         if (!o || name_note(j, disk, &kind, &name) < 0)
                 (void) error_oom(&why);
@@ -50,13 +51,13 @@ static int check_disk(Job *j, const Guest *g, const Need *disk, struct storaged_
         const char *path = disk->path;
         AUTO(freep) char *name = NULL, *file = NULL;
         AUTO_JSON *o = NULL;
-        enum record_kind kind;
+        const RecordKind *kind;
 
         if (name_note(j, disk, &kind, &name) < 0 || record_path(&job_get_core(j)->paths, kind, name, &file) < 0)
                 return error_oom(err);
         /* A guest on local disks does not wait for the cluster directory. */
-        (void) (kind == RECORD_OLD_FILE ? record_load(&job_get_core(j)->paths, kind, name, &o, NULL)
-                                        : job_record_read(j, kind, name, &o, &ignored));
+        (void) (kind == &old_file_record_kind ? record_load(&job_get_core(j)->paths, kind, name, &o, NULL)
+                                              : job_record_read(j, kind, name, &o, &ignored));
         if (!o || !str_eq(json_get_string(o, "guest"), g->name) || json_get_uint(o, "seen", 0) != read_version(j, path))
                 return 0;
         return error_set(err, -EINVAL,

@@ -351,6 +351,7 @@ static void on_start(Core *c, const DutyEvent *e)
 
 const Duty move_settle_duty = {
         .name = "settle",
+        .is_first = true,
         .wake_on = DUTY_ON_START,
         .on_event = on_start,
         .run = recover,

@@ -4,10 +4,9 @@
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "core/config/config.h"
-#include "core/problem/doctor.h"
+#include "modules/proxmox/doctor-pve.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/rules/policy.h"
-#include "modules/proxmox/host.h"
 #include "wire/config/section-edit.h"
 #include "wire/volname.h"
 

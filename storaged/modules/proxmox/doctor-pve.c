@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "core/job/thread.h"
-#include "core/problem/doctor.h"
+#include "modules/proxmox/doctor-pve.h"
 #include "core/storage/sharing.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"

@@ -13,7 +13,6 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "core/volume/managed.h"
-#include "modules/proxmox/host.h"
 #include "modules/proxmox/manage.h"
 #include "wire/json-rows.h"
 

@@ -16,27 +16,16 @@
 #include "core/job/thread.h"
 #include "core/nodes/everywhere.h"
 #include "modules/guest/inventory.h"
+#include "modules/proxmox/module-state.h"
 #include "wire/json-rows.h"
 
 #define PVE_CHECK "/usr/share/storaged/pve-check"
 #define CHECK_TIMEOUT_S 20
 #define KEEP_USEC (600 * USEC_PER_SEC)
 
-static bool exists(const Core *c, const char *name)
-{
-        AUTO(freep) char *path = NULL;
-
-        return str_printf(&path, "%s%s", c->paths.root, name) >= 0 && access(path, F_OK) == 0;
-}
-
-bool pve_is_host(const Core *c)
-{
-        return exists(c, GUEST_QM) || exists(c, "/usr/bin/pveversion");
-}
-
 bool pve_has_package(const Core *c)
 {
-        return exists(c, PVE_CHECK);
+        return core_has_file(c, PVE_CHECK);
 }
 
 /* --- this node */
@@ -96,17 +85,18 @@ int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
         if (!stamp || json_add_bool01(state, "pve", is_host) < 0 ||
             json_add_bool01(state, "installed", is_installed) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (is_installed && json_get(c->pve_state, stamp)) {
-                *ret = json_object_get(json_get(c->pve_state, stamp));
+        if (is_installed && json_get(proxmox_module_state(c)->pve_state, stamp)) {
+                *ret = json_object_get(json_get(proxmox_module_state(c)->pve_state, stamp));
                 return 0;
         }
         r = is_installed ? run_check(j, state, err) : 0;
         if (r < 0)
                 return r;
-        json_object_put(TAKE(c->pve_state));
+        json_object_put(TAKE(proxmox_module_state(c)->pve_state));
         if (is_installed && pve_judge(state, c->node, NULL, &why) >= 0) {
-                c->pve_state = json_object_new_object();
-                (void) json_add(c->pve_state, stamp, json_object_get(state)); /* else it is checked again */
+                proxmox_module_state(c)->pve_state = json_object_new_object();
+                (void) json_add(proxmox_module_state(c)->pve_state, stamp,
+                                json_object_get(state)); /* else it is checked again */
         }
         *ret = TAKE(state);
         return 0;

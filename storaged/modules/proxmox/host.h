@@ -8,7 +8,6 @@
 #define PVE_REPAIR_ADVICE "install or reinstall the package storaged-pve"
 #define PVE_UPGRADE_ADVICE "upgrade the package storaged-pve"
 
-bool pve_is_host(const Core *c);
 bool pve_has_package(const Core *c);
 
 /* This node's state, a new reference: {"pve", "installed"}, and what pve-check prints if it is installed. */

@@ -5,7 +5,6 @@
 #include "api/route.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/manage.h"
-#include "modules/san/vg-protect.h"
 
 static void show(Request *r)
 {
@@ -17,8 +16,7 @@ static void change(Request *r)
         ManageCall call = { .storage = request_get(r, "storage"),
                             .user = r->user,
                             .is_managed = str_eq(r->route->method, "PUT"),
-                            .is_forced = params_get_bool(&r->params, "force", false),
-                            .hooks = &vg_protect_hooks };
+                            .is_forced = params_get_bool(&r->params, "force", false) };
 
         manage_begin(r->core, &call, request_on_reply, r);
 }

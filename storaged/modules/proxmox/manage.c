@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "cluster/membership.h"
+#include "core/module.h"
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
 #include "modules/proxmox/host.h"
@@ -26,7 +27,6 @@
 typedef struct Manage {
         char storage[STORAGE_ID_MAX];
         bool is_managed, is_forced;
-        const ManageHooks *hooks;
 } Manage;
 
 static const StorageConfig *find(const Core *c, const char *storage, struct storaged_error *err)
@@ -207,7 +207,7 @@ static int manage_run(Job *j, void *data, json_object **ret, struct storaged_err
         if (r >= 0 && m->is_managed)
                 r = check_guests(j, m, err);
         if (r >= 0 && !m->is_managed)
-                r = m->hooks->before_unmanage(j, m->storage, m->is_forced, err);
+                r = MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err);
         if (r >= 0)
                 r = job_check_stop(j, err);
         if (r < 0)
@@ -219,7 +219,7 @@ static int manage_run(Job *j, void *data, json_object **ret, struct storaged_err
         (void) fault_point("manage.switched");
         job_log(j, "storage '%s' is %s", m->storage, m->is_managed ? "managed" : "not managed");
         if (m->is_managed)
-                m->hooks->after_manage(j, config_find(job_get_core(j)->config, m->storage));
+                MODULES_NOTIFY(after_manage, j, config_find(job_get_core(j)->config, m->storage));
         r = m->is_managed ? 0 : warn_of_locks(j, m, err);
         return r < 0 ? r : job_manage_settle(j, m->storage, m->is_managed, err);
 }
@@ -248,7 +248,7 @@ void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)
                 fn(userdata, NULL, &err);
                 return;
         }
-        *m = (Manage) { .is_managed = call->is_managed, .is_forced = call->is_forced, .hooks = call->hooks };
+        *m = (Manage) { .is_managed = call->is_managed, .is_forced = call->is_forced };
         (void) snprintf(m->storage, sizeof(m->storage), "%s", call->storage);
         spec.data = m;
         job_begin(c, &spec, fn, userdata);

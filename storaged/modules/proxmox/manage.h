@@ -5,17 +5,10 @@
 #include "core/storage/definition.h"
 #include "wire/guest.h"
 
-/* The steps of a room above this one. */
-typedef struct ManageHooks {
-        void (*after_manage)(Job *j, const StorageConfig *s); /* `s` may be NULL */
-        int (*before_unmanage)(Job *j, const char *storage, bool is_forced, struct storaged_error *err);
-} ManageHooks;
-
 typedef struct ManageCall {
         const char *storage, *user;
         bool is_managed;
         bool is_forced; /* passes over offline nodes, or thin disks */
-        const ManageHooks *hooks;
 } ManageCall;
 
 /* These three copy everything. Reply: the task's UPID. */

@@ -12,6 +12,7 @@
 #include "core/job/thread.h"
 #include "core/volume/managed.h"
 #include "modules/proxmox/host.h"
+#include "modules/proxmox/module-state.h"
 #include "modules/proxmox/settings-rules.h"
 #include "wire/json-rows.h"
 
@@ -79,8 +80,8 @@ static int check_plugin(Job *j, void *data, struct storaged_error *err)
                 r = job_add_findings(j, findings, err);
         if (r < 0)
                 return r;
-        json_object_put(c->pve_findings);
-        c->pve_findings = TAKE(findings);
+        json_object_put(proxmox_module_state(c)->pve_findings);
+        proxmox_module_state(c)->pve_findings = TAKE(findings);
         return 0;
 }
 
@@ -110,10 +111,10 @@ void problems_of_pve_plugin(Problems *list)
         const Problem limited = { "PVE_PLUGIN_LIMITED", SEVERITY_WARNING, .is_cached = true,
                                   .remedy = PVE_UPGRADE_ADVICE, .alarm.name = "pve-plugin" };
         const Core *c = list->core;
-        const char *failure = json_get_string(c->pve_findings, "failure");
-        const char *limit = json_get_string(c->pve_findings, "limit");
+        const char *failure = json_get_string(proxmox_module_state(c)->pve_findings, "failure");
+        const char *limit = json_get_string(proxmox_module_state(c)->pve_findings, "limit");
 
-        if (!c->pve_findings && pve_is_host(c))
+        if (!proxmox_module_state(c)->pve_findings && pve_is_host(c))
                 problem_undecided(list, failed.alarm.name, NULL);
         if (failure)
                 problem_add(list, &failed, "%s", failure);

@@ -12,7 +12,8 @@
 #include "base/shell.h"
 #include "core/config/config-file.h"
 #include "core/job/record.h"
-#include "modules/proxmox/host.h"
+#include "modules/proxmox/module-state.h"
+#include "modules/proxmox/record-kinds.h"
 #include "modules/proxmox/settings-rules.h"
 
 #define CONFIG_LOCK "file-storage_cfg"
@@ -72,7 +73,7 @@ static int job_compare(Job *j, Comparison *comparison, struct storaged_error *er
 {
         AUTO(record_list_deinit) RecordList copies = { 0 };
         const Config *config;
-        int r = job_record_list(j, RECORD_PVE_SETTINGS, &copies, err);
+        int r = job_record_list(j, &pve_settings_record_kind, &copies, err);
 
         if (r < 0)
                 return r;
@@ -103,9 +104,9 @@ static int job_write_copies(Job *j, Comparison *comparison, struct storaged_erro
                 return r;
         json_object_object_foreach (comparison->outdated, id, copy) {
                 if (copy)
-                        r = job_record_write(j, RECORD_PVE_SETTINGS, id, copy, lock, err);
+                        r = job_record_write(j, &pve_settings_record_kind, id, copy, lock, err);
                 else
-                        r = job_record_remove(j, RECORD_PVE_SETTINGS, id, lock, err);
+                        r = job_record_remove(j, &pve_settings_record_kind, id, lock, err);
                 if (r < 0)
                         return r;
         }
@@ -124,8 +125,8 @@ static int update_copies(Job *j, void *data, struct storaged_error *err)
                 r = job_write_copies(j, &comparison, err);
         if (r < 0)
                 return r;
-        json_object_put(c->pve_lost_settings);
-        c->pve_lost_settings = TAKE(comparison.lost);
+        json_object_put(proxmox_module_state(c)->pve_lost_settings);
+        proxmox_module_state(c)->pve_lost_settings = TAKE(comparison.lost);
         return 0;
 }
 
@@ -156,13 +157,13 @@ int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, st
 
         duty_want(job_get_core(j), &pve_settings_duty, USEC_PER_SEC); /* storage.cfg may not have changed */
         if (!keys)
-                return job_record_remove(j, RECORD_PVE_SETTINGS, storage, NULL, err);
-        r = job_record_read(j, RECORD_PVE_SETTINGS, storage, &copy, err);
+                return job_record_remove(j, &pve_settings_record_kind, storage, NULL, err);
+        r = job_record_read(j, &pve_settings_record_kind, storage, &copy, err);
         if (r < 0 || !copy)
                 return r;
         for (size_t i = 0; i < keys->n; i++)
                 json_object_object_del(json_get(copy, "settings"), keys->items[i]);
-        return job_record_write(j, RECORD_PVE_SETTINGS, storage, copy, NULL, err);
+        return job_record_write(j, &pve_settings_record_kind, storage, copy, NULL, err);
 }
 
 static void add_problem(Problems *list, const char *id, const char *command)
@@ -170,7 +171,7 @@ static void add_problem(Problems *list, const char *id, const char *command)
         AUTO(freep) char *path = NULL, *quoted = NULL;
         Problem p = { "SETTINGS_LOST", SEVERITY_ERROR, .storage = id, .alarm = { "settings-lost", .is_shared = true } };
 
-        if (record_path(&list->core->paths, RECORD_PVE_SETTINGS, id, &path) >= 0)
+        if (record_path(&list->core->paths, &pve_settings_record_kind, id, &path) >= 0)
                 quoted = shell_quote(path);
         if (!quoted) {
                 list->has_failed = true;
@@ -187,10 +188,10 @@ void problems_of_pve_settings(Problems *list)
 {
         if (!pve_is_host(list->core))
                 return;
-        if (!list->core->pve_lost_settings) {
+        if (!proxmox_module_state(list->core)->pve_lost_settings) {
                 problem_undecided(list, "settings-lost", NULL);
                 return;
         }
-        json_object_object_foreach (list->core->pve_lost_settings, id, command)
+        json_object_object_foreach (proxmox_module_state(list->core)->pve_lost_settings, id, command)
                 add_problem(list, id, json_object_get_string(command));
 }

@@ -9,7 +9,6 @@
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
 #include "core/volume/managed.h"
-#include "modules/proxmox/host.h"
 #include "wire/json.h"
 
 #define PVE_9_API 12 /* the first with qcow2 on LVM */

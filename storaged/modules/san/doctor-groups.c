@@ -2,7 +2,7 @@
 /* Whether LVM itself keeps other nodes off the disks in shared volume groups. */
 #include "cluster/membership.h"
 #include "core/config/traits.h"
-#include "core/problem/doctor.h"
+#include "modules/san/doctor-groups.h"
 #include "core/storage/storage.h"
 #include "modules/san/vg-protect.h"
 #include "wire/volname.h"

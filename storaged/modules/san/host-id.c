@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "core/job/record.h"
+#include "modules/fencing/record-kinds.h"
 
 /* NULL: no node has it. */
 static const char *find_owner(json_object *ids, unsigned id)
@@ -63,7 +64,7 @@ int host_ids_assign(const Paths *p, const char *const *nodes, size_t n, unsigned
 {
         AUTO_JSON *given = NULL;
         bool is_new = false;
-        int r = record_load(p, RECORD_HOST_IDS, NULL, &given, err);
+        int r = record_load(p, &host_ids_record_kind, NULL, &given, err);
 
         if (r >= 0 && !given && !(given = json_object_new_object()))
                 r = error_oom(err);
@@ -78,5 +79,5 @@ int host_ids_assign(const Paths *p, const char *const *nodes, size_t n, unsigned
                         return error_set(err, r, "can't give node %s a sanlock ID: %s", nodes[i], strerror(-r));
                 ids[i] = (unsigned) r;
         }
-        return is_new ? record_store(p, RECORD_HOST_IDS, NULL, given, fence, err) : 0;
+        return is_new ? record_store(p, &host_ids_record_kind, NULL, given, fence, err) : 0;
 }

@@ -28,6 +28,7 @@
 #include "modules/san/lun-job.h"
 #include "modules/san/lun-journal.h"
 #include "modules/san/multipath-pve.h"
+#include "modules/san/record-kinds.h"
 #include "wire/json-rows.h"
 
 #define TRIES 6u
@@ -308,7 +309,7 @@ static int forget(Job *j, const LunJob *l, bool is_gone, struct storaged_error *
         job_undo(j);
         r = cluster_lock_prove(job_get_lock(j), &fence, err);
         if (r >= 0)
-                r = record_remove(&job_get_core(j)->paths, RECORD_LUN_REMOVAL, l->wwid, &fence, err);
+                r = record_remove(&job_get_core(j)->paths, &lun_removal_record_kind, l->wwid, &fence, err);
         if (r >= 0 && lun_job_act(j, l, &a, &answers, &why) < 0)
                 job_log(j, "%s; the LUN stays blocked on that node until it reboots", why.text);
         return r;
@@ -388,7 +389,7 @@ static int save_step(Job *j, StepRun *run, struct storaged_error *err)
                 if (json_add_string(m->l->journal, "step", run->step->name) < 0 ||
                     json_add_string(m->l->journal, "node", c->node) < 0)
                         return error_oom(err);
-                r = job_record_write(j, RECORD_LUN_REMOVAL, m->l->wwid, m->l->journal, job_get_lock(j), err);
+                r = job_record_write(j, &lun_removal_record_kind, m->l->wwid, m->l->journal, job_get_lock(j), err);
                 if (r < 0)
                         return r;
                 m->is_saved = true;

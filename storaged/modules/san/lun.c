@@ -21,6 +21,7 @@
 #include "modules/san/lun-journal.h"
 #include "modules/san/lun-storages.h"
 #include "modules/san/lun-summary.h"
+#include "modules/san/module-state.h"
 #include "wire/json.h"
 
 #define PLUGIN "multipath"
@@ -309,7 +310,7 @@ static int luns_listen(Luns *l, struct storaged_error *err)
 void luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        Luns *l = c->luns;
+        Luns *l = san_module_state(c)->luns;
         Waiter w = { fn, userdata, 0 };
 
         if (!l) {
@@ -400,16 +401,16 @@ int luns_resolve(const Core *c, const char *text, char ret[static WWID_SIZE], st
 
 json_object *luns_find(const Core *c, const char *wwid)
 {
-        return c->luns ? luns_find_in(c->luns->known, wwid) : NULL;
+        return san_module_state(c)->luns ? luns_find_in(san_module_state(c)->luns->known, wwid) : NULL;
 }
 
 void luns_touch(Core *c, const char *names)
 {
-        if (!c->luns)
+        if (!san_module_state(c)->luns)
                 return;
-        c->luns->is_old = true;
-        add_changed(c->luns, names);
-        luns_report(c->luns, NULL);
+        san_module_state(c)->luns->is_old = true;
+        add_changed(san_module_state(c)->luns, names);
+        luns_report(san_module_state(c)->luns, NULL);
 }
 
 int luns_new(Luns **ret, Core *c)

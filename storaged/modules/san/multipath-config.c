@@ -27,9 +27,11 @@
 #include "core/storage/group.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/san/lun.h"
+#include "modules/san/module-state.h"
 #include "modules/san/multipath-pve.h"
 #include "modules/san/multipath-recheck.h"
 #include "modules/san/multipath-text.h"
+#include "modules/san/record-kinds.h"
 #include "wire/json.h"
 
 #define APPLY_TIMEOUT_USEC (90 * USEC_PER_SEC)
@@ -141,7 +143,8 @@ static void on_applied(void *userdata, const Reply *reply, const struct storaged
                 json_object_put(m->result);
                 m->result = NULL;
                 (void) json_parse(reply->raw, reply->raw_len, &m->result);
-                (void) record_store_text(&m->core->paths, RECORD_MULTIPATH_APPLIED, NULL, "1\n", FENCE_NONE, NULL);
+                (void) record_store_text(&m->core->paths, &multipath_applied_record_kind, NULL, "1\n", FENCE_NONE,
+                                         NULL);
                 if (json_get_bool(m->result, "changed", false))
                         log_info("multipath: the cluster's configuration was applied");
                 luns_touch(m->core, "all");
@@ -274,7 +277,7 @@ static void apply(MultipathConfig *m)
 
 void multipath_config_freshen(Core *c)
 {
-        MultipathConfig *m = c->multipath;
+        MultipathConfig *m = san_module_state(c)->multipath;
         Seen now;
         int r;
 
@@ -283,7 +286,7 @@ void multipath_config_freshen(Core *c)
         r = look(m, &now);
         if (r < 0)
                 look_again(m);
-        if (r < 0 || (r == 0 && record_exists(&c->paths, RECORD_MULTIPATH_APPLIED, NULL) <= 0))
+        if (r < 0 || (r == 0 && record_exists(&c->paths, &multipath_applied_record_kind, NULL) <= 0))
                 return;
         /* No event tells that Proxmox VE was upgraded, or that it has written its drop-ins. */
         if (r > 0 && (schema_is_beside_pve(c->schema) || now.files[PVE_MODULE].inode != 0))
@@ -299,7 +302,7 @@ void multipath_config_freshen(Core *c)
 
 static void on_file(Core *c, const DutyEvent *e)
 {
-        MultipathConfig *m = c->multipath;
+        MultipathConfig *m = san_module_state(c)->multipath;
 
         /* After a change by another node, the sizes and times in the kernel's cache may still be the same. */
         if (!e->path || e->is_local)
@@ -335,7 +338,7 @@ static int on_waited(sd_event_source *source, uint64_t usec, void *userdata)
 void multipath_config_query(Core *c, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        MultipathConfig *m = c->multipath;
+        MultipathConfig *m = san_module_state(c)->multipath;
         AUTO_JSON *o = NULL;
 
         multipath_config_freshen(c);
@@ -352,17 +355,20 @@ void multipath_config_query(Core *c, reply_fn fn, void *userdata)
 
 const char *multipath_config_get_error(const Core *c)
 {
-        return c->multipath && c->multipath->error[0] ? c->multipath->error : NULL;
+        return san_module_state(c)->multipath && san_module_state(c)->multipath->error[0]
+                       ? san_module_state(c)->multipath->error
+                       : NULL;
 }
 
 bool multipath_config_is_applied(const Core *c)
 {
-        return c->multipath && c->multipath->result && !c->multipath->error[0] && !c->multipath->is_applying;
+        return san_module_state(c)->multipath && san_module_state(c)->multipath->result &&
+               !san_module_state(c)->multipath->error[0] && !san_module_state(c)->multipath->is_applying;
 }
 
 json_object *multipath_config_to_json(const Core *c)
 {
-        const MultipathConfig *m = c->multipath;
+        const MultipathConfig *m = san_module_state(c)->multipath;
         const char *error = m && m->is_applying ? "still being applied" : multipath_config_get_error(c);
         AUTO_JSON *o = NULL;
 

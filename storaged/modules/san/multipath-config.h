@@ -7,6 +7,8 @@
 #include "core/core.h"
 #include "core/job/duty.h"
 
+typedef struct MultipathConfig MultipathConfig;
+
 #define MULTIPATH_CONFIG_MAX (1u << 20) /* bytes of each file */
 
 typedef struct MultipathConfig MultipathConfig;

@@ -6,7 +6,6 @@
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/pve-features.h"
-#include "modules/proxmox/host.h"
 #include "modules/san/lun-storages.h"
 #include "modules/san/multipath-config.h"
 #include "wire/json-rows.h"

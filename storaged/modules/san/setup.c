@@ -22,6 +22,7 @@
 #include "core/storage/vg-nodes.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun.h"
+#include "modules/san/record-kinds.h"
 #include "modules/san/vg.h"
 #include "wire/message-codes.h"
 
@@ -44,7 +45,7 @@ static const char *vg_of(json_object *plan)
 
 static int read_journal(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
-        int r = job_record_read(j, RECORD_SETUP, storage, ret, err);
+        int r = job_record_read(j, &setup_record_kind, storage, ret, err);
 
         return r >= 0 && !*ret
                        ? error_set_param(err, -ENOENT, "storage", "storage '%s' has no unfinished setup", storage)
@@ -53,18 +54,18 @@ static int read_journal(Job *j, const char *storage, json_object **ret, struct s
 
 static int write_journal(Job *j, json_object *plan, struct storaged_error *err)
 {
-        return job_record_write(j, RECORD_SETUP, storage_of(plan), plan, job_get_lock(j), err);
+        return job_record_write(j, &setup_record_kind, storage_of(plan), plan, job_get_lock(j), err);
 }
 
 static int remove_journal(Job *j, json_object *plan, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_SETUP, storage_of(plan), job_get_lock(j), err);
+        return job_record_remove(j, &setup_record_kind, storage_of(plan), job_get_lock(j), err);
 }
 
 int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
-        int r = job_record_read(j, RECORD_SETUP, storage, &journal, err);
+        int r = job_record_read(j, &setup_record_kind, storage, &journal, err);
 
         if (r < 0 || !journal)
                 return r;
@@ -90,7 +91,7 @@ static int add_row(json_object *rows, json_object *journal)
 static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
-        int r = job_record_list(j, RECORD_SETUP, &list, err);
+        int r = job_record_list(j, &setup_record_kind, &list, err);
 
         (void) data;
         *ret = json_object_new_array();

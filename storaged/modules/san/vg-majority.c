@@ -11,7 +11,9 @@
 #include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
+#include "core/record-kinds.h"
 #include "core/storage/vg-nodes.h"
+#include "modules/san/record-kinds.h"
 
 bool vg_majority_excludes(const MissingNode *node, const LoneSide *side)
 {
@@ -26,7 +28,7 @@ bool vg_majority_excludes(const MissingNode *node, const LoneSide *side)
 static int has_stop_record(const Core *c, const char *node)
 {
         AUTO(freep) char *path = NULL;
-        int r = record_path(&c->paths, RECORD_STOPPED_NODE, node, &path);
+        int r = record_path(&c->paths, &stopped_node_record_kind, node, &path);
 
         if (r < 0)
                 return r;
@@ -40,9 +42,9 @@ static json_object *read_fenced(const Core *c)
         AUTO_JSON *file = NULL;
         size_t len = 0;
 
-        if (record_path(&c->paths, RECORD_FENCED, NULL, &path) < 0 ||
+        if (record_path(&c->paths, &fenced_record_kind, NULL, &path) < 0 ||
             fs_glance_file(path, RECORD_SIZE_MAX, &text, &len) < 0 ||
-            record_parse(RECORD_FENCED, NULL, text, len, &file) < 0)
+            record_parse(&fenced_record_kind, NULL, text, len, &file) < 0)
                 return NULL;
         return json_object_get(json_get(file, "nodes"));
 }
@@ -127,7 +129,7 @@ void vg_majority_record_stop(Core *c)
 
         if (!c->members || !membership_get_split_option(c->members) || !membership_is_majority(c->members))
                 return;
-        if (record_store_text(&c->paths, RECORD_STOPPED_NODE, c->node, "", FENCE_NONE, &err) < 0)
+        if (record_store_text(&c->paths, &stopped_node_record_kind, c->node, "", FENCE_NONE, &err) < 0)
                 log_warning("can't tell the other nodes that storaged stops: %s", err.text);
 }
 
@@ -135,16 +137,16 @@ static int withdraw_stop_record(Job *j, void *data, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(freep) char *record = NULL;
-        int r = job_record_read_text(j, RECORD_STOPPED_NODE, c->node, &record, err);
+        int r = job_record_read_text(j, &stopped_node_record_kind, c->node, &record, err);
 
         (void) data;
         if (r < 0 || !record || !membership_is_majority(c->members))
                 return r;
-        r = job_record_remove(j, RECORD_STOPPED_NODE, c->node, NULL, err);
+        r = job_record_remove(j, &stopped_node_record_kind, c->node, NULL, err);
         if (r < 0 || membership_is_majority(c->members))
                 return r;
         /* The cluster has split meanwhile, so the other side may still have the record. */
-        return job_record_write_text(j, RECORD_STOPPED_NODE, c->node, "", NULL, err);
+        return job_record_write_text(j, &stopped_node_record_kind, c->node, "", NULL, err);
 }
 
 static void on_event(Core *c, const DutyEvent *e)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The plugin gives the flag to each new disk of a storage that has a RECORD_ACTIVATION_SKIP. The record is written
+ * The plugin gives the flag to each new disk of a storage that has a activation_skip_record_kind. The record is written
  * before the first flag is set, and removed after the last one is cleared, so an interrupted command can be repeated.
  */
 #include "modules/san/vg-protect.h"
@@ -15,7 +15,7 @@
 #include "core/volume/managed.h"
 #include "core/volume/unleased.h"
 #include "modules/guest/in-use.h"
-#include "modules/proxmox/host.h"
+#include "modules/san/record-kinds.h"
 #include "modules/san/vg.h"
 #include "wire/volname.h"
 
@@ -70,17 +70,17 @@ static int record_for_new_disks(Job *j, const char *storage, const char *vg, str
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
                 r = check_pve(j, storages.items[i], err);
         if (r >= 0)
-                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storage, &record, err);
+                r = job_record_read_text(j, &activation_skip_record_kind, storage, &record, err);
         if (r < 0 || record)
                 return r;
-        return job_record_write_text(j, RECORD_ACTIVATION_SKIP, storage, "", NULL, err);
+        return job_record_write_text(j, &activation_skip_record_kind, storage, "", NULL, err);
 }
 
 /*
  * For a storage that was just added or has become managed: its future disks get the flag, if they may. A failure is
  * only logged, because `doctor` reports the result. Uses `s` only before it waits.
  */
-static void protect_new_disks(Job *j, const StorageConfig *s)
+void vg_protect_new_disks(Job *j, const StorageConfig *s)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         char storage[STORAGE_ID_MAX], vg[128];
@@ -99,10 +99,10 @@ void vg_protect_on_defined(Job *j, const Defining *d)
         const bool is_new_group = d->is_new && storage_get_volume_group(d->storage);
 
         /* An earlier storage of this id may have been removed without storaged. */
-        if ((is_new_group || !d->storage) && job_record_remove(j, RECORD_ACTIVATION_SKIP, d->id, NULL, &err) < 0)
+        if ((is_new_group || !d->storage) && job_record_remove(j, &activation_skip_record_kind, d->id, NULL, &err) < 0)
                 log_warning("%s", err.text);
         if (is_new_group && !d->sharing->locking[0])
-                protect_new_disks(j, d->storage);
+                vg_protect_new_disks(j, d->storage);
 }
 
 int job_vg_is_protected(Job *j, const char *vg, struct storaged_error *err)
@@ -113,7 +113,7 @@ int job_vg_is_protected(Job *j, const char *vg, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 AUTO(freep) char *record = NULL;
 
-                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], &record, err);
+                r = job_record_read_text(j, &activation_skip_record_kind, storages.items[i], &record, err);
                 if (record)
                         return 1;
         }
@@ -127,7 +127,7 @@ int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList
         AUTO(strlist_deinit) StrList of_hosts = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO(freep) char *record = NULL;
-        int r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storage, &record, err);
+        int r = job_record_read_text(j, &activation_skip_record_kind, storage, &record, err);
 
         if (r >= 0)
                 r = job_act(j, &a, &answers, err);
@@ -153,7 +153,7 @@ static int add_recorded_volumes(Job *j, const char *vg, StrList *to, struct stor
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 AUTO(freep) char *record = NULL;
 
-                r = job_record_read_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], &record, err);
+                r = job_record_read_text(j, &activation_skip_record_kind, storages.items[i], &record, err);
                 if (record && strlist_split(&names, record, ",") < 0)
                         return error_oom(err);
         }
@@ -239,7 +239,7 @@ int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged
         if (!except)
                 return error_oom(err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = job_record_write_text(j, RECORD_ACTIVATION_SKIP, storages.items[i], except, NULL, err);
+                r = job_record_write_text(j, &activation_skip_record_kind, storages.items[i], except, NULL, err);
         if (r < 0)
                 return r;
         return change_flags(j, vg, nodes, except, err);
@@ -253,12 +253,12 @@ int job_vg_unprotect(Job *j, const char *vg, const StrList *nodes, struct storag
         if (r >= 0)
                 r = change_flags(j, vg, nodes, NULL, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = job_record_remove(j, RECORD_ACTIVATION_SKIP, storages.items[i], NULL, err);
+                r = job_record_remove(j, &activation_skip_record_kind, storages.items[i], NULL, err);
         return r;
 }
 
 /* Proxmox VE's own code can't activate a disk that has the flag. */
-static int clear_for_unmanage(Job *j, const char *storage, bool is_forced, struct storaged_error *err)
+int vg_protect_clear_for_unmanage(Job *j, const char *storage, bool is_forced, struct storaged_error *err)
 {
         const char *group = storage_get_volume_group(config_find(job_get_core(j)->config, storage));
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -280,7 +280,5 @@ static int clear_for_unmanage(Job *j, const char *storage, bool is_forced, struc
                                  "(%.700s): remove the cause, or use --force",
                                  storage, why.text);
         job_log(j, "warning: its guests can't start until you run `pvesm vg protect %s --off 1`: %s", vg, why.text);
-        return job_record_remove(j, RECORD_ACTIVATION_SKIP, storage, NULL, err);
+        return job_record_remove(j, &activation_skip_record_kind, storage, NULL, err);
 }
-
-const ManageHooks vg_protect_hooks = { .after_manage = protect_new_disks, .before_unmanage = clear_for_unmanage };

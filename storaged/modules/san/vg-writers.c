@@ -16,12 +16,12 @@
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
+#include "core/record-kinds.h"
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
 #include "modules/fencing/auto-fence.h"
 #include "modules/guest/claim/claim-parts.h"
 #include "modules/ha-state/survivor.h"
-#include "modules/proxmox/host.h"
 
 #define DELAY_USEC (2 * USEC_PER_SEC) /* most marks are gone by then */
 #define FENCE_PAUSE_USEC (15 * USEC_PER_SEC)
@@ -54,7 +54,7 @@ bool vg_writer_is_gone(const WriterFacts *f)
 
 static int list_marks(Core *c, void *names, struct storaged_error *err)
 {
-        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+        return record_list_names(&c->paths, &vg_writer_record_kind, names, err);
 }
 
 /* No worker can begin a change while we have the flock. */
@@ -64,15 +64,15 @@ static int remove_own(Core *c, void *data, struct storaged_error *err)
         AUTO(freep) char *dir = NULL, *path = NULL;
         AUTO(closep) int fd = -EBADF;
 
-        if (record_directory(&c->paths, RECORD_LOCAL_VG_WRITER, &dir) < 0 ||
-            record_path(&c->paths, RECORD_LOCAL_VG_WRITER, m->name, &path) < 0)
+        if (record_directory(&c->paths, &local_vg_writer_record_kind, &dir) < 0 ||
+            record_path(&c->paths, &local_vg_writer_record_kind, m->name, &path) < 0)
                 return error_oom(err);
         (void) mkdir(dir, 0700); /* if this fails, so does the rest */
         fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
                 return errno == EWOULDBLOCK ? 0 : error_set(err, -errno, "can't lock %s: %s", path, strerror(errno));
-        m->was_left = record_exists(&c->paths, RECORD_VG_WRITER, m->name) != 0;
-        return record_remove(&c->paths, RECORD_VG_WRITER, m->name, FENCE_NONE, err);
+        m->was_left = record_exists(&c->paths, &vg_writer_record_kind, m->name) != 0;
+        return record_remove(&c->paths, &vg_writer_record_kind, m->name, FENCE_NONE, err);
 }
 
 static int read_proofs(Core *c, void *data, struct storaged_error *err)
@@ -88,8 +88,8 @@ static int read_proofs(Core *c, void *data, struct storaged_error *err)
                 m->facts.is_fenced |= fenced_is_proven(fenced, m->node, m->storages.items[i]);
         m->facts.is_off = end == HA_END_OFF;
         m->facts.was_reset |= end == HA_END_RESET;
-        m->facts.is_physical = record_path(&c->paths, RECORD_VG_WRITER, m->name, &mark) >= 0 && stat(mark, &st) == 0 &&
-                               st.st_size == 0;
+        m->facts.is_physical = record_path(&c->paths, &vg_writer_record_kind, m->name, &mark) >= 0 &&
+                               stat(mark, &st) == 0 && st.st_size == 0;
         return r;
 }
 
@@ -167,7 +167,7 @@ static int settle_other(Job *j, Writer *m, struct storaged_error *err)
                 return fence_for_guests(j, m, err);
         log_warning("node '%s' can no longer finish its change of a volume group; removing its mark %s", m->node,
                     m->name);
-        return job_record_remove(j, RECORD_VG_WRITER, m->name, NULL, err);
+        return job_record_remove(j, &vg_writer_record_kind, m->name, NULL, err);
 }
 
 static int follow(Job *j, void *data, struct storaged_error *err)

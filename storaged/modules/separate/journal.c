@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where the journal is kept: see RECORD_SEPARATION and RECORD_SEPARATION_COPY. */
+/* Where the journal is kept: see separation_record_kind and separation_copy_record_kind. */
 #include <time.h>
 
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "modules/separate/parts.h"
 
 #define LOG_MAX 200u
@@ -35,7 +36,7 @@ int separation_found(Separation *s, const char *fmt, ...)
 
 /* --- reading */
 
-static int parse(const Core *c, enum record_kind kind, const char *name, json_object *journal, Separation *ret,
+static int parse(const Core *c, const RecordKind *kind, const char *name, json_object *journal, Separation *ret,
                  struct storaged_error *err)
 {
         int r = separation_from_json(journal, ret);
@@ -46,23 +47,23 @@ static int parse(const Core *c, enum record_kind kind, const char *name, json_ob
 int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
-        int r = job_record_read(j, RECORD_SEPARATION, node, &journal, err);
+        int r = job_record_read(j, &separation_record_kind, node, &journal, err);
 
         if (r >= 0 && !journal)
                 return error_set(err, -ENOENT,
                                  "node '%s' is not being separated: begin with pvesm separate plan and prepare", node);
-        return r < 0 ? r : parse(job_get_core(j), RECORD_SEPARATION, node, journal, ret, err);
+        return r < 0 ? r : parse(job_get_core(j), &separation_record_kind, node, journal, ret, err);
 }
 
 int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         AUTO_JSON *journal = NULL;
-        int r = record_load(&c->paths, RECORD_SEPARATION_COPY, NULL, &journal, err);
+        int r = record_load(&c->paths, &separation_copy_record_kind, NULL, &journal, err);
 
         if (r < 0 || journal)
-                return r < 0 ? r : parse(c, RECORD_SEPARATION_COPY, NULL, journal, ret, err);
-        if (record_path(&c->paths, RECORD_SEPARATION_COPY, NULL, &path) < 0)
+                return r < 0 ? r : parse(c, &separation_copy_record_kind, NULL, journal, ret, err);
+        if (record_path(&c->paths, &separation_copy_record_kind, NULL, &path) < 0)
                 return error_oom(err);
         return error_set(err, -ENOENT, "can't read %s: %s", path, fs_strerror(-ENOENT));
 }
@@ -77,13 +78,13 @@ void separations_deinit(Separations *list)
 int journal_list(Job *j, Separations *ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = job_record_list(j, RECORD_SEPARATION, &records, err);
+        int r = job_record_list(j, &separation_record_kind, &records, err);
 
         for (size_t i = 0; r >= 0 && i < records.n; i++)
                 r = VEC_PUSH(ret, (Separation) { 0 }) < 0
                             ? error_oom(err)
-                            : parse(job_get_core(j), RECORD_SEPARATION, records.items[i].name, records.items[i].data,
-                                    &ret->items[ret->n - 1], err);
+                            : parse(job_get_core(j), &separation_record_kind, records.items[i].name,
+                                    records.items[i].data, &ret->items[ret->n - 1], err);
         return r;
 }
 
@@ -91,14 +92,14 @@ int journal_list(Job *j, Separations *ret, struct storaged_error *err)
 
 int journal_remove(Job *j, const char *node, struct storaged_error *err)
 {
-        return job_record_remove(j, RECORD_SEPARATION, node, job_get_lock(j), err);
+        return job_record_remove(j, &separation_record_kind, node, job_get_lock(j), err);
 }
 
 int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err)
 {
         AUTO_JSON *journal = separation_to_json(s);
 
-        return job_record_write(j, RECORD_SEPARATION_COPY, NULL, journal, NULL, err);
+        return job_record_write(j, &separation_copy_record_kind, NULL, journal, NULL, err);
 }
 
 int journal_send(Job *j, const Separation *s, enum separate_work work, struct storaged_error *err)
@@ -111,8 +112,8 @@ int journal_send(Job *j, const Separation *s, enum separate_work work, struct st
 int keep_work(Job *j, void *journal, json_object **ret, struct storaged_error *err)
 {
         (void) ret;
-        return json_get(journal, "node") ? job_record_write(j, RECORD_SEPARATION_COPY, NULL, journal, NULL, err)
-                                         : job_record_remove(j, RECORD_SEPARATION_COPY, NULL, NULL, err);
+        return json_get(journal, "node") ? job_record_write(j, &separation_copy_record_kind, NULL, journal, NULL, err)
+                                         : job_record_remove(j, &separation_copy_record_kind, NULL, NULL, err);
 }
 
 int separation_save(Job *j, Separation *s, struct storaged_error *err)
@@ -124,7 +125,7 @@ int separation_save(Job *j, Separation *s, struct storaged_error *err)
         if (s->is_alone)
                 return journal_store_copy(j, s, err);
         journal = separation_to_json(s);
-        r = job_record_write(j, RECORD_SEPARATION, s->node, journal, job_get_lock(j), err);
+        r = job_record_write(j, &separation_record_kind, s->node, journal, job_get_lock(j), err);
         /* From the commit on, each side keeps its own journal. */
         return r < 0 || separation_is_committed(s) ? r : ask_work(j, s->node, WORK_KEEP, journal, NULL, err);
 }

@@ -10,6 +10,7 @@
 #include "core/job/record.h"
 #include "core/storage/action.h"
 #include "modules/guest/agent.h"
+#include "modules/snapshot/record-kinds.h"
 #include "modules/thin/extend.h"
 #include "wire/volname.h"
 
@@ -127,7 +128,7 @@ int change_check_first(Job *j, const Change *c, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL;
         AUTO_JSON *journal = NULL;
-        int r = name_journal(c, &name, err) ?: job_record_read(j, RECORD_SNAPSHOT, name, &journal, err);
+        int r = name_journal(c, &name, err) ?: job_record_read(j, &snapshot_record_kind, name, &journal, err);
 
         if (r >= 0 && journal)
                 return error_set(err, -EBUSY,
@@ -142,7 +143,7 @@ int change_save(Job *j, const Change *c, struct storaged_error *err)
         AUTO(freep) char *name = NULL;
         int r = journal ? name_journal(c, &name, err) : error_oom(err);
 
-        return r ?: job_record_write(j, RECORD_SNAPSHOT, name, journal, NULL, err);
+        return r ?: job_record_write(j, &snapshot_record_kind, name, journal, NULL, err);
 }
 
 /* The journal is seldom written again, because the guest may be paused. */
@@ -161,7 +162,7 @@ int change_forget(Job *j, const Change *c, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL;
 
-        return name_journal(c, &name, err) ?: job_record_remove(j, RECORD_SNAPSHOT, name, NULL, err);
+        return name_journal(c, &name, err) ?: job_record_remove(j, &snapshot_record_kind, name, NULL, err);
 }
 
 /* --- the storage */

@@ -7,6 +7,7 @@
  * certain that no guest has written meanwhile: libvirt's hook has refused it, its logical volumes were inactive, or
  * its files have kept their ctime.
  */
+#include "core/record-kinds.h"
 #include "modules/snapshot/change.h"
 
 #include "base/log.h"
@@ -129,7 +130,7 @@ static void marks_deinit(Marks *marks)
         VEC_DEINIT(marks);
 }
 
-static int add_own_marks(Job *j, enum record_kind kind, Marks *marks, struct storaged_error *err)
+static int add_own_marks(Job *j, const RecordKind *kind, Marks *marks, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         int r = job_record_list(j, kind, &records, err);
@@ -215,7 +216,8 @@ static int finish_guest(Job *j, const Marks *marks, const Mark *last, struct sto
 static int finish_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(marks_deinit) Marks marks = { 0 };
-        int r = add_own_marks(j, RECORD_LOCAL_MARK, &marks, err) ?: add_own_marks(j, RECORD_MARK, &marks, err);
+        int r = add_own_marks(j, &local_mark_record_kind, &marks, err)
+                        ?: add_own_marks(j, &mark_record_kind, &marks, err);
 
         (void) data;
         if (r < 0)

@@ -11,6 +11,7 @@
 #include "core/job/record.h"
 #include "core/volume/removal.h"
 #include "host/guest-process.h"
+#include "modules/snapshot/record-kinds.h"
 
 /* The snapshot's image takes the name of its child, so the header above must keep that name. libvirt has changed it. */
 static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, struct storaged_error *err)
@@ -216,7 +217,7 @@ static void on_start(Core *core, const DutyEvent *event)
         AUTO(record_list_deinit) RecordList journals = { 0 };
 
         (void) event;
-        if (record_list(&core->paths, RECORD_SNAPSHOT, &journals, &err) < 0)
+        if (record_list(&core->paths, &snapshot_record_kind, &journals, &err) < 0)
                 log_warning("%s", err.text);
         for (size_t i = 0; i < journals.n; i++) {
                 AUTO(change_freep) Change *c = NULL;
@@ -228,4 +229,6 @@ static void on_start(Core *core, const DutyEvent *event)
         }
 }
 
-const Duty snapshot_duty = { .name = "settle", .id = "snapshots", .wake_on = DUTY_ON_START, .on_event = on_start };
+const Duty snapshot_duty = {
+        .name = "settle", .id = "snapshots", .is_first = true, .wake_on = DUTY_ON_START, .on_event = on_start
+};

@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "core/storage/limit.h"
 #include "modules/guest/guest-permission.h"
+#include "modules/snapshot/snapshot-api.h"
 #include "modules/snapshot/snapshot.h"
 
 /* 0: none, or one that the volume's own operation refuses. */
@@ -44,14 +45,6 @@ static char *make_volid(Request *r)
         return volname && str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) >= 0 ? volid : NULL;
 }
 
-static void handle_without_guest(Request *r)
-{
-        if (r->route->op == VOLUME_RESIZE)
-                volume_handle_resize(r);
-        else
-                volume_handle(r);
-}
-
 /* In doubt, the volume's own operation asks the in-use check. */
 static void on_known_if_live(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
@@ -59,7 +52,7 @@ static void on_known_if_live(void *userdata, const Reply *reply, const struct st
         AUTO(freep) char *volid = make_volid(r);
 
         if (!volid || err || !json_object_get_boolean(reply->data))
-                handle_without_guest(r);
+                volume_handle_without_guest(r);
         else if (r->route->op != VOLUME_RESIZE)
                 start(r, r->route->op == VOLUME_SNAPSHOT ? SNAPSHOT_ADD : SNAPSHOT_REMOVE, NULL, volid);
         else if (get_size(r) > 0)
@@ -75,7 +68,7 @@ void volume_handle_live(Request *r)
         if (volid && !params_get_bool(&r->params, "reclaim", false)) /* Proxmox VE talks to its guests itself */
                 snapshot_ask_if_live(r->core, volid, r->route->op == VOLUME_RESIZE, on_known_if_live, r);
         else
-                handle_without_guest(r);
+                volume_handle_without_guest(r);
 }
 
 /* --- of a guest */

@@ -3,12 +3,11 @@
 #include <errno.h>
 
 #include "cluster/membership.h"
-#include "core/problem/doctor.h"
+#include "modules/thin/doctor-thin.h"
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
 #include "core/volume/unleased.h"
 #include "modules/fencing/roster.h"
-#include "modules/proxmox/host.h"
 #include "modules/proxmox/thin-nodes.h"
 #include "wire/volname.h"
 

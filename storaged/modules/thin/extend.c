@@ -26,6 +26,7 @@
 #include "core/volume/unleased.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/inventory.h"
+#include "modules/thin/module-state.h"
 #include "modules/thin/thin.h"
 #include "modules/thin/watch.h"
 #include "wire/json-build.h"
@@ -80,7 +81,7 @@ static enum job_stop kill_at_end(void *data, bool is_end)
 
 unsigned thin_count_changes(const Core *c)
 {
-        return c->thin ? c->thin->n_changes : 0;
+        return thin_module_state(c)->watch ? thin_module_state(c)->watch->n_changes : 0;
 }
 
 int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *lock, json_object **ret,
@@ -96,7 +97,7 @@ int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *
                                .ask = on_ask };
         int r = json_add_string(args, "action", a->action);
         Core *c = job_get_core(j);
-        const bool is_counted = c->thin && (lock || str_eq(a->action, ACTION_GROW));
+        const bool is_counted = thin_module_state(c)->watch && (lock || str_eq(a->action, ACTION_GROW));
         JobCall *wait;
 
         for (const struct storaged_pair *p = a->args; r >= 0 && p->key; p++)
@@ -112,10 +113,10 @@ int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *
         if (worker_call(*call->worker, &request, err) < 0)
                 job_call_done(wait, NULL, err);
         if (is_counted)
-                c->thin->n_changes++;
+                thin_module_state(c)->watch->n_changes++;
         r = job_call_wait(wait, kill_at_end, call->worker, ret, err);
-        if (is_counted && c->thin)
-                c->thin->n_changes--;
+        if (is_counted && thin_module_state(c)->watch)
+                thin_module_state(c)->watch->n_changes--;
         return r;
 }
 

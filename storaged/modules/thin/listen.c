@@ -5,6 +5,7 @@
  */
 #include <sys/param.h>
 
+#include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
 #include "wire/json-rows.h"
 
@@ -44,7 +45,7 @@ static void note_event(ThinWatch *w, json_object *event)
 
 static int listen_once(Job *j, ThinLane *lane, struct storaged_error *err)
 {
-        ThinWatch *w = job_get_core(j)->thin;
+        ThinWatch *w = thin_module_state(job_get_core(j))->watch;
         AUTO_JSON *sockets = json_object_new_object(), *answer = NULL;
         int r;
 
@@ -69,7 +70,7 @@ static int run_listener(Job *j, void *data, struct storaged_error *err)
         ThinLane *lane = data;
         int r = 0;
 
-        while (r >= 0 && has_senders(job_get_core(j)->thin, lane->agent))
+        while (r >= 0 && has_senders(thin_module_state(job_get_core(j))->watch, lane->agent))
                 r = listen_once(j, lane, err);
         qmp_hold_deinit(&lane->hold);
         lane->is_busy = r < 0; /* it is repeated */
@@ -87,9 +88,9 @@ static const Duty listen_duty = {
 void thin_listen(Core *c)
 {
         for (enum guest_agent agent = 0; agent < AGENT_MAX; agent++) {
-                ThinLane *lane = &c->thin->listeners[agent];
+                ThinLane *lane = &thin_module_state(c)->watch->listeners[agent];
 
-                if (lane->is_busy || !has_senders(c->thin, agent))
+                if (lane->is_busy || !has_senders(thin_module_state(c)->watch, agent))
                         continue;
                 lane->agent = agent;
                 lane->is_busy = true;

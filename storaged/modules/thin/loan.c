@@ -25,6 +25,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/guest/switch.h"
 #include "modules/thin/extend.h"
+#include "modules/thin/record-kinds.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
@@ -77,7 +78,7 @@ static int save(Loan *l, const Guest *paused)
             json_add_bool01(record, "surplus", l->is_surplus) < 0 ||
             json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
                 return error_oom(l->err);
-        return job_record_write(l->job, RECORD_LOAN, l->volid, record, NULL, l->err);
+        return job_record_write(l->job, &loan_record_kind, l->volid, record, NULL, l->err);
 }
 
 /* -ESTALE: another node has the volume now. -EAGAIN: somebody is working on it. */
@@ -303,10 +304,10 @@ static int conclude(Loan *l, int r)
                 log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
         else if (r < 0 && r != -ENOENT)
                 return r;
-        r = job_record_read(l->job, RECORD_LOAN, l->volid, &record, l->err);
+        r = job_record_read(l->job, &loan_record_kind, l->volid, &record, l->err);
         if (r < 0 || json_get(record, "paused"))
                 return r ?: DUTY_E_AGAIN;
-        return job_record_remove(l->job, RECORD_LOAN, l->volid, NULL, l->err);
+        return job_record_remove(l->job, &loan_record_kind, l->volid, NULL, l->err);
 }
 
 static int lend(Loan *l, json_object **ret)
@@ -332,7 +333,7 @@ static void lend_more(Loan *l)
 
         l->is_borrower = l->is_short = true;
         /* The borrower may have returned it while we waited for the lock. */
-        if (lock(l) < 0 || record_exists(&c->paths, RECORD_LOAN, l->volid) <= 0 ||
+        if (lock(l) < 0 || record_exists(&c->paths, &loan_record_kind, l->volid) <= 0 ||
             !(volume_find_activator(l->records, c->node) || is_being_filled(l)) || lend(l, &answer) < 0)
                 log_debug("%s", l->err->text);
 }
@@ -361,7 +362,7 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
 static int collect_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList loans = { 0 };
-        int result = job_record_list(j, RECORD_LOAN, &loans, err);
+        int result = job_record_list(j, &loan_record_kind, &loans, err);
 
         (void) data;
         VEC_EACH (loan, &loans) {
@@ -389,7 +390,7 @@ static void surplus_free(void *data)
 
 static int check_no_record(const Loan *l)
 {
-        return record_exists(&job_get_core(l->job)->paths, RECORD_LOAN, l->volid) == 0 ? 0 : -EAGAIN;
+        return record_exists(&job_get_core(l->job)->paths, &loan_record_kind, l->volid) == 0 ? 0 : -EAGAIN;
 }
 
 /* The watcher's figures may be outdated by now, or be those of a layer that has become a snapshot. */
@@ -560,7 +561,7 @@ static void on_event(Core *c, const DutyEvent *e)
 
         if (e->trigger == DUTY_ON_VOLUME)
                 on_volume(c, e);
-        else if (record_list_names(&c->paths, RECORD_LOAN, &names, NULL) < 0 || names.n > 0)
+        else if (record_list_names(&c->paths, &loan_record_kind, &names, NULL) < 0 || names.n > 0)
                 duty_want(c, &loan_duty, 0);
 }
 
@@ -627,7 +628,7 @@ static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error
 
         (void) ret;
         return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL, NULL)
-                ?: job_record_remove(j, RECORD_LOAN, volid, NULL, err);
+                ?: job_record_remove(j, &loan_record_kind, volid, NULL, err);
 }
 
 static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)

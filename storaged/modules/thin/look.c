@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "host/guest-process.h"
 #include "modules/guest/resume.h"
+#include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
 #include "wire/json-rows.h"
 
@@ -95,7 +96,7 @@ static void drop_guests_without_disks(ThinWatch *w)
 static int search(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        ThinWatch *w = c->thin;
+        ThinWatch *w = thin_module_state(c)->watch;
         AUTO_JSON *users = NULL;
         int r = w->disks.n > 0 ? job_agent(j, AGENT_QEMU, "device-users", NULL, NULL, &users, err) : 0;
 
@@ -132,7 +133,9 @@ static const Duty search_duty = {
 
 void thin_search_guests(Core *c)
 {
-        duty_want(c, &search_duty, SEARCH_SPACING_USEC - MIN(SEARCH_SPACING_USEC, now_usec() - c->thin->searched_usec));
+        duty_want(c, &search_duty,
+                  SEARCH_SPACING_USEC -
+                          MIN(SEARCH_SPACING_USEC, now_usec() - thin_module_state(c)->watch->searched_usec));
 }
 
 /* --- asking one guest */
@@ -222,7 +225,7 @@ static void resume(Job *j, const ThinGuest *g)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         char volid[STORAGE_ID_MAX + THIN_NAME_MAX] = "";
 
-        VEC_EACH (d, &job_get_core(j)->thin->disks) {
+        VEC_EACH (d, &thin_module_state(job_get_core(j))->watch->disks) {
                 if (d->guest != g)
                         continue;
                 if (strlist_adds(&names, d->volname) < 0)
@@ -241,7 +244,7 @@ static void refuse_if_unsafe(Job *j, ThinGuest *g)
         struct storaged_error err = STORAGED_ERROR_INIT;
         bool is_unsafe = false;
 
-        VEC_EACH (d, &job_get_core(j)->thin->disks)
+        VEC_EACH (d, &thin_module_state(job_get_core(j))->watch->disks)
                 is_unsafe |= d->guest == g && thin_disk_is_unsafe(d);
         if (!is_unsafe || job_qmp(j, NULL, &g->process, "stop", NULL, NULL, &err) < 0)
                 return;
@@ -254,7 +257,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        AUTO_JSON *question = make_question(c->thin, g), *answer = NULL;
+        AUTO_JSON *question = make_question(thin_module_state(c)->watch, g), *answer = NULL;
         bool has_grown = g->has_grown, is_paused, may_resume;
         const char *state;
         int r;
@@ -266,7 +269,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         r = job_agent_held(j, lane, thin_guest_get_agent(g), "fill", &g->process, question, &answer, &err);
         if (thin_note_failure(&g->failure, r < 0 && r != -ESRCH ? &err : NULL))
                 log_warning("can't watch thin disks: %s", err.text);
-        VEC_EACH (d, &c->thin->disks)
+        VEC_EACH (d, &thin_module_state(c)->watch->disks)
                 if (d->guest == g)
                         note_answer(d, question, answer, now_usec() - g->answer_usec);
         if (r >= 0)
@@ -276,10 +279,10 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         thin_plan(c);
         state = json_get_string(answer, "state");
         if (state)
-                note_arrival(c->thin, g, str_eq(state, "inmigrate"));
+                note_arrival(thin_module_state(c)->watch, g, str_eq(state, "inmigrate"));
         is_paused = str_eq(state, "io-error") ||
                     (guest_state_is_after_save(state) && json_get_bool(answer, "failed", false));
-        may_resume = is_paused && !needs_growth(c->thin, g);
+        may_resume = is_paused && !needs_growth(thin_module_state(c)->watch, g);
         g->is_stalled = may_resume && !has_grown;
         if (may_resume)
                 resume(j, g);
@@ -313,7 +316,7 @@ static int run_lane(Job *j, void *data, struct storaged_error *err)
         ThinLane *lane = data;
         ThinGuest *g;
 
-        while (job_check_stop(j, err) == 0 && (g = next_guest(job_get_core(j)->thin, lane->agent)))
+        while (job_check_stop(j, err) == 0 && (g = next_guest(thin_module_state(job_get_core(j))->watch, lane->agent)))
                 ask(j, &lane->hold, g);
         lane->is_busy = false;
         return 0;
@@ -323,13 +326,14 @@ static const Duty lane_duty = { .name = "ask", .run = run_lane };
 
 static void open_lane(Core *c, enum guest_agent agent)
 {
-        const ThinGuest *g = next_guest(c->thin, agent);
+        const ThinGuest *g = next_guest(thin_module_state(c)->watch, agent);
         ThinLane *idle = NULL;
         bool is_any_busy = false;
 
-        for (ThinLane *lane = c->thin->lanes[agent]; lane < c->thin->lanes[agent] + THIN_LANES; lane++) {
+        for (ThinLane *lane = thin_module_state(c)->watch->lanes[agent];
+             lane < thin_module_state(c)->watch->lanes[agent] + THIN_LANES; lane++) {
                 is_any_busy |= lane->is_busy;
-                if (!lane->is_busy && c->thin->guests.n == 0)
+                if (!lane->is_busy && thin_module_state(c)->watch->guests.n == 0)
                         qmp_hold_deinit(&lane->hold);
                 if (!lane->is_busy && !idle)
                         idle = lane;

@@ -8,6 +8,8 @@
 #include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/problem/problem.h"
+#include "core/record-kinds.h"
+#include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
 #include "wire/vg-record.h"
 
@@ -60,7 +62,7 @@ static void check_disk(Problems *list, const ThinDisk *d)
 
 static int list_marks(Core *c, void *names, struct storaged_error *err)
 {
-        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+        return record_list_names(&c->paths, &vg_writer_record_kind, names, err);
 }
 
 static int is_overdue(Core *c, void *name, struct storaged_error *err)
@@ -68,7 +70,7 @@ static int is_overdue(Core *c, void *name, struct storaged_error *err)
         AUTO(freep) char *mark = NULL;
         struct stat st;
 
-        if (record_path(&c->paths, RECORD_VG_WRITER, name, &mark) < 0)
+        if (record_path(&c->paths, &vg_writer_record_kind, name, &mark) < 0)
                 return error_oom(err);
         return stat(mark, &st) == 0 &&
                (uint64_t) st.st_mtime * USEC_PER_SEC + OVERDUE_USEC < clock_usec(CLOCK_REALTIME);
@@ -104,7 +106,7 @@ static void check_mark(Problems *list, const ThinStorage *s, const char *mark)
         AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
 
-        VEC_EACH (d, &list->core->thin->disks)
+        VEC_EACH (d, &thin_module_state(list->core)->watch->disks)
                 if (node && d->storage == s && d->guest && d->fill.size < d->fill.limit &&
                     !strlist_has(&guests, d->guest->process.id)) {
                         strbuf_addf(&names, "%sguest %s", guests.n > 0 ? ", " : "", d->guest->process.id);
@@ -126,9 +128,10 @@ void problems_of_thin_disks(Problems *list)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList marks = STRLIST_INIT;
-        const bool has_disks = list->core->thin && list->core->thin->disks.n > 0;
+        const bool has_disks =
+                thin_module_state(list->core)->watch && thin_module_state(list->core)->watch->disks.n > 0;
         const int r = has_disks ? list_stuck(list->job, &marks, &ignored) : 0;
-        const ThinWatch *w = list->core->thin;
+        const ThinWatch *w = thin_module_state(list->core)->watch;
 
         if (!w)
                 return;

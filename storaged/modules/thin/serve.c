@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "core/config/config.h"
 #include "modules/thin/extend.h"
+#include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
 #include "wire/json-rows.h"
 
@@ -66,7 +67,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
 
 static int note_disks(Core *c, ThinStorage *s, json_object *rows)
 {
-        ThinWatch *w = c->thin;
+        ThinWatch *w = thin_module_state(c)->watch;
         size_t n = 0;
 
         VEC_EACH (d, &w->disks)
@@ -106,7 +107,7 @@ static void list_disks(Job *j, ThinStorage *s)
         s->pace.extent = json_get_uint(answer, "extent", s->pace.extent);
         s->wipes = json_get_bool(answer, "wipes", s->wipes);
         s->has_locks = json_get_bool(answer, "locks", s->has_locks);
-        interval = MAX(LIST_INTERVAL_USEC, c->thin->disks.n * LIST_DISK_USEC);
+        interval = MAX(LIST_INTERVAL_USEC, thin_module_state(c)->watch->disks.n * LIST_DISK_USEC);
         if (r < 0 || json_get_bool(answer, "images", false))
                 s->list_usec = MIN(s->list_usec, now_usec() + (r < 0 ? LIST_RETRY_USEC : interval));
         else
@@ -139,7 +140,7 @@ static ThinCall call_for(const ThinDisk *was)
 
 static ThinDisk *find_again(const Job *j, const ThinDisk *was)
 {
-        ThinDisk *d = thin_find_disk(job_get_core(j)->thin, was->device);
+        ThinDisk *d = thin_find_disk(thin_module_state(job_get_core(j))->watch, was->device);
 
         return d && str_eq(d->uuid, was->uuid) ? d : NULL;
 }
@@ -217,7 +218,7 @@ static void grow(Job *j, const ThinDisk *was)
                 return;
         }
         if (d && r < 0)
-                note_refusal(job_get_core(j)->thin, d, &err);
+                note_refusal(thin_module_state(job_get_core(j))->watch, d, &err);
         if (!d || r < 0)
                 return;
         (void) fault_point("thin.refreshed");
@@ -297,7 +298,7 @@ static int serve_once(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         ThinStorage *s = data;
-        const ThinDisk *d = next_to_grow(c->thin, s);
+        const ThinDisk *d = next_to_grow(thin_module_state(c)->watch, s);
         ThinDisk was;
 
         (void) err;
@@ -310,7 +311,7 @@ static int serve_once(Job *j, void *data, struct storaged_error *err)
         }
         if (s->list_usec <= now_usec())
                 list_disks(j, s);
-        d = next_to_measure(c->thin, s);
+        d = next_to_measure(thin_module_state(c)->watch, s);
         if (d) {
                 was = *d;
                 measure(j, &was);
@@ -324,6 +325,7 @@ static const Duty serve_duty = { .name = "grow", .run = serve_once };
 void thin_serve(Core *c, ThinStorage *s)
 {
         if (!duty_has(c, &serve_duty, s->id) &&
-            (s->list_usec <= now_usec() || next_to_grow(c->thin, s) || next_to_measure(c->thin, s)))
+            (s->list_usec <= now_usec() || next_to_grow(thin_module_state(c)->watch, s) ||
+             next_to_measure(thin_module_state(c)->watch, s)))
                 (void) duty_add(c, &serve_duty, s->id, s); /* the next tick tries again */
 }

@@ -14,6 +14,7 @@
 #include "host/guest-process.h"
 #include "modules/thin/extend.h"
 #include "modules/thin/loan.h"
+#include "modules/thin/module-state.h"
 
 #define DISKSTATS "/proc/diskstats"
 #define SECTOR 512
@@ -89,7 +90,7 @@ static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
 
 static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MAX], uint64_t now)
 {
-        uint64_t usec = now - c->thin->counted_usec;
+        uint64_t usec = now - thin_module_state(c)->watch->counted_usec;
 
         if (!d->guest && (!d->is_counted || stats[STAT_READS] != d->n_reads || stats[STAT_WRITES] != d->n_writes))
                 thin_search_guests(c);
@@ -103,10 +104,10 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
                 if (d->fill.above == 0) /* else it is a merge, whose size is known */
                         d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
                 d->is_written = d->has_changed = true;
-                c->thin->busy_usec = now;
+                thin_module_state(c)->watch->busy_usec = now;
         }
         if (d->guest && (d->is_cached || d->fill.is_blind) && !(d->guest->is_heard && d->alert[0]))
-                count_cached(c->thin, d, now);
+                count_cached(thin_module_state(c)->watch, d, now);
         if (d->guest)
                 count_overlays(d->guest, d->storage->pace.step, now);
         d->n_reads = stats[STAT_READS];
@@ -126,7 +127,7 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
         while (fgets(line, sizeof(line), f)) {
                 char *at = line;
                 unsigned major = (unsigned) strtoul(at, &at, 10), minor = (unsigned) strtoul(at, &at, 10);
-                ThinDisk *d = thin_find_disk(c->thin, makedev(major, minor));
+                ThinDisk *d = thin_find_disk(thin_module_state(c)->watch, makedev(major, minor));
                 uint64_t stats[STAT_MAX];
 
                 if (!d)
@@ -137,7 +138,7 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
                         stats[i] = strtoull(at, &at, 10);
                 count_disk(c, d, stats, now);
         }
-        c->thin->counted_usec = now;
+        thin_module_state(c)->watch->counted_usec = now;
         return 0;
 }
 
@@ -161,7 +162,7 @@ static bool needs_trace(const ThinDisk *d, uint64_t now)
 static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
 {
         const ThinStorage *s = d->storage;
-        uint64_t spacing = SLOW_SPACING_USEC + c->thin->disks.n * TRIM_SPACING_USEC;
+        uint64_t spacing = SLOW_SPACING_USEC + thin_module_state(c)->watch->disks.n * TRIM_SPACING_USEC;
 
         if (!d->guest || d->guest->is_arriving || !d->is_measured || d->measured_end == 0 || d->fill.is_blind ||
             !d->is_policy_known || d->never_pauses || d->is_raw || s->wipes)
@@ -226,7 +227,7 @@ void thin_plan(Core *c)
 static int tick(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        ThinWatch *w = c->thin;
+        ThinWatch *w = thin_module_state(c)->watch;
         uint64_t now = now_usec();
         int r = w->disks.n > 0 && now - w->counted_usec >= THIN_POLL_USEC / 2 ? count_all(c, now, err) : 0;
 
@@ -265,9 +266,9 @@ static bool has_active_images(const StorageConfig *s)
 
 static ThinStorage *find_storage(const Core *c, const char *id)
 {
-        for (size_t i = 0; c->thin && i < c->thin->storages.n; i++)
-                if (str_eq(c->thin->storages.items[i]->id, id))
-                        return c->thin->storages.items[i];
+        for (size_t i = 0; thin_module_state(c)->watch && i < thin_module_state(c)->watch->storages.n; i++)
+                if (str_eq(thin_module_state(c)->watch->storages.items[i]->id, id))
+                        return thin_module_state(c)->watch->storages.items[i];
         return NULL;
 }
 
@@ -278,9 +279,9 @@ static ThinStorage *add_storage(Core *c, const StorageConfig *s)
 
         if (!s || !s->type || !type_find_action(s->type, THIN_ACTION_LIST) || !has_active_images(s))
                 return NULL;
-        c->thin = c->thin ?: calloc(1, sizeof(*c->thin));
+        thin_module_state(c)->watch = thin_module_state(c)->watch ?: calloc(1, sizeof(*thin_module_state(c)->watch));
         fresh = calloc(1, sizeof(*fresh));
-        if (!c->thin || !fresh || VEC_PUSH(&c->thin->storages, fresh) < 0)
+        if (!thin_module_state(c)->watch || !fresh || VEC_PUSH(&thin_module_state(c)->watch->storages, fresh) < 0)
                 return NULL;
         (void) snprintf(fresh->id, sizeof(fresh->id), "%s", s->id);
         fresh->pace.delay_usec = FIRST_DELAY_USEC;
@@ -307,8 +308,8 @@ static void on_event(Core *c, const DutyEvent *e)
                         list_again(c, e->storage);
                 return;
         }
-        for (size_t i = 0; c->thin && i < c->thin->storages.n; i++)
-                c->thin->storages.items[i]->is_worker_outdated = true;
+        for (size_t i = 0; thin_module_state(c)->watch && i < thin_module_state(c)->watch->storages.n; i++)
+                thin_module_state(c)->watch->storages.items[i]->is_worker_outdated = true;
         for (size_t i = 0; i < c->config->n_storages; i++)
                 list_again(c, c->config->storages[i]->id);
 }
@@ -324,7 +325,7 @@ const Duty thin_duty = {
 
 void thin_end_watch(Core *c)
 {
-        AUTO(freep) ThinWatch *w = TAKE(c->thin);
+        AUTO(freep) ThinWatch *w = TAKE(thin_module_state(c)->watch);
 
         if (!w)
                 return;

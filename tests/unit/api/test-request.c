@@ -12,6 +12,7 @@
 #include "api/http/server.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
+#include "modules/modules.h"
 #include "wire/json.h"
 
 /* A core with a schema and a storage.cfg, but without workers. */
@@ -303,5 +304,6 @@ int main(void)
                 cmocka_unit_test(a_request_lives_until_its_answer),
         };
 
+        modules_register_all();
         return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/str.h"
+#include "modules/modules.h"
 #include "wire/json.h"
 
 #define STORAGE "/nodes/n1/storage/local"
@@ -239,5 +240,6 @@ int main(void)
                 cmocka_unit_test(descriptions_show_the_parameters_of_the_path_too),
         };
 
+        modules_register_all();
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,6 +23,7 @@
 #include "core/job/duty.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
+#include "modules/modules.h"
 #include "tests/unit/scratch.h"
 #include "wire/json.h"
 
@@ -242,6 +243,7 @@ static int play_setup(void **state)
         Core *c = &p->core;
 
         log_set_max_level(LOG_CRIT);
+        modules_register_all();
         api_serve_core();
         assert_non_null(scratch_make(p->root));
         assert_int_equal(paths_init(&c->paths, p->root), 0);

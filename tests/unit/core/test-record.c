@@ -9,6 +9,13 @@
 
 #include "base/proc.h"
 #include "core/job/work.h"
+#include "core/record-kinds.h"
+#include "modules/ceph/record-kinds.h"
+#include "modules/guest/record-kinds.h"
+#include "modules/members/record-kinds.h"
+#include "modules/modules.h"
+#include "modules/move/record-kinds.h"
+#include "modules/san/record-kinds.h"
 
 #define DRAIN \
         "{\"storage\":\"a\",\"user\":\"u\",\"node\":\"n1\",\"upid\":\"x\",\"state\":\"stopped\",\"to\":[\"b\",\"c\"]"
@@ -36,7 +43,7 @@ static int tear_down(void **state)
         return 0;
 }
 
-static void put(enum record_kind kind, const char *name, const char *text)
+static void put(const RecordKind *kind, const char *name, const char *text)
 {
         assert_int_equal(record_store_text(&paths, kind, name, text, FENCE_NONE, &err), 0);
 }
@@ -47,14 +54,14 @@ static void a_record_is_stored_with_its_version_and_removed(void **state)
         AUTO(freep) char *text = NULL;
 
         (void) state;
-        assert_int_equal(record_store(&paths, RECORD_DRAIN, "a", o, FENCE_NONE, &err), 0);
-        assert_int_equal(record_load_text(&paths, RECORD_DRAIN, "a", &text, &err), 0);
+        assert_int_equal(record_store(&paths, &drain_record_kind, "a", o, FENCE_NONE, &err), 0);
+        assert_int_equal(record_load_text(&paths, &drain_record_kind, "a", &text, &err), 0);
         assert_string_equal(text, DRAIN ",\"version\":1}\n");
-        assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &again, &err), 0);
+        assert_int_equal(record_load(&paths, &drain_record_kind, "a", &again, &err), 0);
         assert_true(json_object_equal(o, again));
         for (int i = 0; i < 2; i++)
-                assert_int_equal(record_remove(&paths, RECORD_DRAIN, "a", FENCE_NONE, &err), 0);
-        assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &gone, &err), 0);
+                assert_int_equal(record_remove(&paths, &drain_record_kind, "a", FENCE_NONE, &err), 0);
+        assert_int_equal(record_load(&paths, &drain_record_kind, "a", &gone, &err), 0);
         assert_null(gone);
 }
 
@@ -67,13 +74,13 @@ static void damage_names_the_file_and_the_remedy(void **state)
 
         (void) state;
         for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
-                put(RECORD_DRAIN, "a", texts[i]);
-                assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &o, &err), -EBADMSG);
+                put(&drain_record_kind, "a", texts[i]);
+                assert_int_equal(record_load(&paths, &drain_record_kind, "a", &o, &err), -EBADMSG);
                 assert_non_null(strstr(err.text, "/etc/pve/priv/storaged/drains/a.json"));
                 assert_non_null(strstr(err.text, "pvesm undrain a"));
         }
-        put(RECORD_CHANGE, "a", "{");
-        assert_int_equal(record_load(&paths, RECORD_CHANGE, "a", &o, &err), 0);
+        put(&change_record_kind, "a", "{");
+        assert_int_equal(record_load(&paths, &change_record_kind, "a", &o, &err), 0);
         assert_null(o);
 }
 
@@ -82,11 +89,11 @@ static void a_cut_character_leaves_it_readable(void **state)
         AUTO_JSON *old = NULL, *written = json_object_new_object(), *again = NULL;
 
         (void) state;
-        put(RECORD_DRAIN, "a", DRAIN ",\"version\":1,\"error\":\"x\xe4\xb8\"}");
-        assert_int_equal(record_load(&paths, RECORD_DRAIN, "a", &old, &err), 0);
+        put(&drain_record_kind, "a", DRAIN ",\"version\":1,\"error\":\"x\xe4\xb8\"}");
+        assert_int_equal(record_load(&paths, &drain_record_kind, "a", &old, &err), 0);
         assert_int_equal(json_add(written, "order", json_object_new_string("x\xe4")), 0);
-        assert_int_equal(record_store(&paths, RECORD_POLICY, NULL, written, FENCE_NONE, &err), 0);
-        assert_int_equal(record_load(&paths, RECORD_POLICY, NULL, &again, &err), 0);
+        assert_int_equal(record_store(&paths, &policy_record_kind, NULL, written, FENCE_NONE, &err), 0);
+        assert_int_equal(record_load(&paths, &policy_record_kind, NULL, &again, &err), 0);
         assert_string_equal(json_get_string(again, "order"), "x\xef\xbf\xbd");
 }
 
@@ -98,13 +105,13 @@ static void the_limit_holds_on_both_sides(void **state)
         (void) state;
         (void) memset(large, ' ', RECORD_SIZE_MAX);
         (void) memcpy(large, "{}", 2);
-        put(RECORD_POLICY, NULL, large);
+        put(&policy_record_kind, NULL, large);
         large[RECORD_SIZE_MAX] = ' ';
-        assert_int_equal(record_store_text(&paths, RECORD_POLICY, NULL, large, FENCE_NONE, &err), -EFBIG);
-        assert_int_equal(record_load(&paths, RECORD_POLICY, NULL, &o, &err), 0);
-        assert_int_equal(record_path(&paths, RECORD_POLICY, NULL, &path), 0);
+        assert_int_equal(record_store_text(&paths, &policy_record_kind, NULL, large, FENCE_NONE, &err), -EFBIG);
+        assert_int_equal(record_load(&paths, &policy_record_kind, NULL, &o, &err), 0);
+        assert_int_equal(record_path(&paths, &policy_record_kind, NULL, &path), 0);
         assert_int_equal(fs_write_atomic(path, large, RECORD_SIZE_MAX + 1, 0600), 0);
-        assert_int_equal(record_load(&paths, RECORD_POLICY, NULL, &none, &err), -EBADMSG);
+        assert_int_equal(record_load(&paths, &policy_record_kind, NULL, &none, &err), -EBADMSG);
 }
 
 static void a_name_stays_in_its_directory(void **state)
@@ -113,8 +120,9 @@ static void a_name_stays_in_its_directory(void **state)
 
         (void) state;
         for (size_t i = 0; i < ELEMENTSOF(names); i++) {
-                assert_int_equal(record_store_text(&paths, RECORD_LEASE, names[i], "", FENCE_NONE, &err), -EINVAL);
-                assert_int_equal(record_remove(&paths, RECORD_DRAIN, names[i], FENCE_NONE, &err), -EINVAL);
+                assert_int_equal(record_store_text(&paths, &lease_record_kind, names[i], "", FENCE_NONE, &err),
+                                 -EINVAL);
+                assert_int_equal(record_remove(&paths, &drain_record_kind, names[i], FENCE_NONE, &err), -EINVAL);
         }
 }
 
@@ -123,10 +131,10 @@ static void a_list_has_damaged_records_but_no_temporary_files(void **state)
         AUTO(record_list_deinit) RecordList list = { 0 };
 
         (void) state;
-        put(RECORD_LUN_REMOVAL, "b", "{");
-        put(RECORD_LUN_REMOVAL, "a", "{\"wwid\":\"a\",\"step\":\"unmap\"}");
-        put(RECORD_LUN_REMOVAL, "a.tmp.n1", "{");
-        assert_int_equal(record_list(&paths, RECORD_LUN_REMOVAL, &list, &err), 0);
+        put(&lun_removal_record_kind, "b", "{");
+        put(&lun_removal_record_kind, "a", "{\"wwid\":\"a\",\"step\":\"unmap\"}");
+        put(&lun_removal_record_kind, "a.tmp.n1", "{");
+        assert_int_equal(record_list(&paths, &lun_removal_record_kind, &list, &err), 0);
         assert_int_equal(list.n, 2);
         assert_true(str_eq(list.items[0].name, "a") && list.items[0].data && !list.items[1].data);
 }
@@ -139,29 +147,28 @@ static bool is_dropped(const RecordKind *k)
 static void each_kind_is_told_from_all_others(void **state)
 {
         (void) state;
-        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++) {
-                const RecordKind *k = &record_kinds[kind];
+        RECORD_KIND_EACH (kind) {
                 AUTO(freep) char *dir = NULL;
 
-                assert_non_null(k->path);
-                assert_int_equal(record_find_kind(k->place, k->path), kind);
-                assert_true(!k->work == !k->describe);
-                assert_true(k->restore == RESTORE_NEVER || (!k->work && k->place == RECORD_IN_CLUSTER));
-                if (!k->leave || !k->join)
-                        fail_msg("%s must say what happens to it when a node leaves or joins", k->path);
-                assert_true((k->join == JOIN_REPLACED) == (k->place == RECORD_IN_CLUSTER));
-                if (!strchr(k->path, '*'))
+                assert_non_null(kind->path);
+                assert_int_equal(record_find_kind(kind->place, kind->path), kind);
+                assert_true(!kind->work == !kind->describe);
+                assert_true(kind->restore == RESTORE_NEVER || (!kind->work && kind->place == RECORD_IN_CLUSTER));
+                if (!kind->leave || !kind->join)
+                        fail_msg("%s must say what happens to it when a node leaves or joins", kind->path);
+                assert_true((kind->join == JOIN_REPLACED) == (kind->place == RECORD_IN_CLUSTER));
+                if (!strchr(kind->path, '*'))
                         continue;
                 /* A kind is dropped with its whole directory. */
                 assert_int_equal(record_directory(&paths, kind, &dir), 0);
-                for (enum record_kind other = 0; other < RECORD_KIND_MAX; other++) {
+                RECORD_KIND_EACH (other) {
                         AUTO(freep) char *other_dir = NULL;
 
                         assert_int_equal(record_directory(&paths, other, &other_dir), 0);
                         if (!str_skip(other_dir, dir))
                                 continue;
-                        assert_true(!is_dropped(k) || is_dropped(&record_kinds[other]));
-                        assert_true(k->join != JOIN_DROPPED || record_kinds[other].join == JOIN_DROPPED);
+                        assert_true(!is_dropped(kind) || is_dropped(other));
+                        assert_true(kind->join != JOIN_DROPPED || other->join == JOIN_DROPPED);
                 }
         }
 }
@@ -188,33 +195,33 @@ static void each_kind_of_work_is_described(void **state)
         AUTO_JSON *rows = NULL;
 
         (void) state;
-        put(RECORD_MOVE, "m",
+        put(&move_record_kind, "m",
             "{\"version\":1,\"id\":\"m\",\"state\":\"copying\",\"disks\":[{\"id\":\"d\",\"from\":\"s:1/v\"}]}");
-        put(RECORD_MARK, "s:1/v",
+        put(&mark_record_kind, "s:1/v",
             "{\"volume\":\"s:1/v\",\"state\":\"moving\",\"from\":\"s:1/v\",\"node\":\"n1\",\"id\":\"m\"}");
-        put(RECORD_MARK, "s:3/v",
+        put(&mark_record_kind, "s:3/v",
             "{\"volume\":\"s:3/v\",\"state\":\"moving\",\"from\":\"s:3/v\",\"node\":\"n2\",\"id\":\"o\"}");
-        put(RECORD_MARK, "s:4/v",
+        put(&mark_record_kind, "s:4/v",
             "{\"volume\":\"s:4/v\",\"state\":\"moved\",\"from\":\"s:4/v\",\"node\":\"n2\",\"id\":\"p\"}");
-        put(RECORD_JOIN, NULL, "{\"corosync_conf\":\"\",\"step\":\"start\"}");
-        put(RECORD_TICKET, "s:2/v", "{\"volume\":\"s:2/v\",\"source\":\"n1\",\"state\":\"prepared\"}");
-        put(RECORD_TICKET, "s%3A2%2Fv.tmp.n1", "{");
-        put(RECORD_DRAIN, "a", DRAIN ",\"version\":1,\"partial\":1}");
-        put(RECORD_DRAIN, "z", "{");
-        put(RECORD_SETUP, "s",
+        put(&join_record_kind, NULL, "{\"corosync_conf\":\"\",\"step\":\"start\"}");
+        put(&ticket_record_kind, "s:2/v", "{\"volume\":\"s:2/v\",\"source\":\"n1\",\"state\":\"prepared\"}");
+        put(&ticket_record_kind, "s%3A2%2Fv.tmp.n1", "{");
+        put(&drain_record_kind, "a", DRAIN ",\"version\":1,\"partial\":1}");
+        put(&drain_record_kind, "z", "{");
+        put(&setup_record_kind, "s",
             "{\"storage\":\"s\",\"wwid\":\"w\",\"vgname\":\"g\",\"step\":\"vg\",\"properties\":{},\"node\":\"n2\","
             "\"error\":\"e\"}");
-        put(RECORD_LUN_REMOVAL, "w", "{\"wwid\":\"w\",\"step\":\"unmap\",\"node\":\"n2\"}");
-        put(RECORD_NEW_POOL, "p", "x");
-        put(RECORD_SEPARATION, "n3",
+        put(&lun_removal_record_kind, "w", "{\"wwid\":\"w\",\"step\":\"unmap\",\"node\":\"n2\"}");
+        put(&new_pool_record_kind, "p", "x");
+        put(&separation_record_kind, "n3",
             "{\"version\":1,\"node\":\"n3\",\"storage\":\"s\",\"runner\":\"n1\",\"phase\":\"isolate\",\"state\":"
             "\"failed\",\"steps\":{\"leave\":{}}}");
-        put(RECORD_SEPARATION, "n7", "{\"version\":1,\"node\":\"n7\",\"storage\":\"s\",\"state\":\"done\"}");
-        put(RECORD_FENCED, NULL,
+        put(&separation_record_kind, "n7", "{\"version\":1,\"node\":\"n7\",\"storage\":\"s\",\"state\":\"done\"}");
+        put(&fenced_record_kind, NULL,
             "{\"version\":1,\"nodes\":{\"n4\":{\"state\":\"incomplete\",\"by\":\"n1\",\"storages\":{}},\"n5\":{"
             "\"state\":\"separated\",\"storages\":{}}}}");
-        put(RECORD_LEAVING, "n6", "6 1 n6\n");
-        put(RECORD_RENEWAL, NULL, "authority");
+        put(&leaving_record_kind, "n6", "6 1 n6\n");
+        put(&renewal_record_kind, NULL, "authority");
         assert_int_equal(work_list_load(&list, &paths, RECORD_ON_NODE, "n1", &err), 0);
         assert_int_equal(work_list_load(&list, &paths, RECORD_IN_CLUSTER, "n1", &err), 0);
         rows = work_list_to_json(&list);
@@ -254,5 +261,6 @@ int main(void)
                 TEST(a_name_is_one_word_in_the_commands),
         };
 
+        modules_register_all();
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

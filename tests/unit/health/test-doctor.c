@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 #include "modules/guest/inventory.h"
 #include "core/nodes/links.h"
 #include "core/storage/action.h"

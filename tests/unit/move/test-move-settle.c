@@ -10,6 +10,7 @@
 #include "base/fs.h"
 #include "modules/guest/agent.h"
 #include "modules/move/parts.h"
+#include "modules/move/record-kinds.h"
 #include "tests/unit/core/play.h"
 
 #define FROM "aa:vm-100-disk-0"
@@ -282,7 +283,7 @@ static void stored_journals_keep_their_members(void **state)
 
                 assert_int_equal(move_from_json(json_get(row, "journal"), &m), 0);
                 written = move_to_json(m);
-                assert_int_equal(json_add_int(written, "version", record_kinds[RECORD_MOVE].version), 0);
+                assert_int_equal(json_add_int(written, "version", move_record_kind.version), 0);
                 if (!json_object_equal(written, json_get(row, "journal")))
                         fail_msg("%s: %s", json_get_string(row, "step"), json_text(written));
         }

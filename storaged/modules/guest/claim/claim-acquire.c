@@ -3,6 +3,7 @@
  * Getting a volume that something is in the way of. Each round clears one obstacle (claim_next()), and then looks
  * again, so a round that is interrupted or overtaken by another node does no harm.
  */
+#include "core/record-kinds.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <assert.h>
@@ -77,7 +78,7 @@ static bool is_worth_retrying(Job *j, const Claim *c, const char *holder)
         if (is_online(c->core, holder) || job_check_gone_from(j, holder, c->volid, &ignored) >= 0 ||
             job_claim_judge_ha(j, holder) == HA_FENCED)
                 return true;
-        return job_record_read(j, RECORD_FENCED, NULL, &fences, &ignored) < 0 ||
+        return job_record_read(j, &fenced_record_kind, NULL, &fences, &ignored) < 0 ||
                fenced_has(json_get(fences, "nodes"), holder);
 }
 
@@ -204,7 +205,7 @@ static bool is_about_to_be_unfenced(Job *j, const char *node)
         AUTO_JSON *fences = NULL;
         char boot[BOOT_ID_SIZE];
 
-        return job_record_read(j, RECORD_FENCED, NULL, &fences, &ignored) >= 0 &&
+        return job_record_read(j, &fenced_record_kind, NULL, &fences, &ignored) >= 0 &&
                fenced_is_automatic(json_get(fences, "nodes"), node) && boot_id_read(boot) >= 0 &&
                fenced_has_rebooted(json_get(fences, "nodes"), node, boot);
 }

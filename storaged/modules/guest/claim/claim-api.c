@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What nodes ask each other to get a volume (modules/guest/claim/claim.h), shared disks, and room on thin ones. */
+/* What nodes ask each other to get a volume (modules/guest/claim/claim.h), and the routes for shared disks. */
 #include <errno.h>
 
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
 #include "modules/guest/claim/claim.h"
-#include "modules/thin/loan.h"
 #include "wire/json.h"
 
 static void claim(Request *r)
@@ -26,19 +25,6 @@ static void claim(Request *r)
                 request_fail(r, -ENOMEM, NULL);
         else
                 claim_call(r->core, &call, &options, request_on_reply, r);
-}
-
-static void room(Request *r)
-{
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        const char *storage = request_get(r, "storage"), *volname = request_get_volname(r, &err);
-
-        if (!volname)
-                request_fail(r, -EINVAL, &err);
-        else if (str_eq(r->route->method, "POST"))
-                loan_begin(r->core, storage, volname, request_on_reply, r);
-        else
-                loan_end(r->core, storage, volname, request_on_reply, r);
 }
 
 static void list_shared(Request *r)
@@ -84,11 +70,6 @@ const Route claim_routes[] = {
         ROW("/share", volume_params, CLAIM_SHARE,
             "Lets guests on several nodes use the volume at once, without a lease."),
         ROW("/unshare", volume_params, CLAIM_UNSHARE, "Limits the volume to one node again."),
-        { "POST", BASE "/room", volume_params, .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
-          .description = "Lends room on a thin disk to the process that has activated it, until that ends.",
-          .handler = room },
-        { "DELETE", BASE "/room", volume_params, .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_ALLOCATE),
-          .description = "Returns the unused part of that room at once.", .handler = room },
         { "GET", BASE "/shared-disks", .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
           .description = "The volumes that take no lease, because guests share them.", .handler = list_shared },
         { 0 },

@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/job/record.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -70,7 +71,7 @@ static int write_record_once(Job *j, struct storaged_error *err)
 
         if (!schema_is_beside_pve(c->schema) || !membership_is_quorate(c->members))
                 return 0;
-        r = volumes ? job_record_list(j, RECORD_DOUBLE_USE, &records, err) : error_oom(err);
+        r = volumes ? job_record_list(j, &double_use_record_kind, &records, err) : error_oom(err);
         if (r < 0 || has_record(&records, c->node))
                 return r;
         r = job_inventory_of_configs(j, NULL, &configs, err);
@@ -79,7 +80,7 @@ static int write_record_once(Job *j, struct storaged_error *err)
         INVENTORY_EACH (g, &configs)
                 if (!has_record(&records, g->node) && add_guests(volumes, &configs, g) < 0)
                         return error_oom(err);
-        return job_record_write(j, RECORD_DOUBLE_USE, c->node, record, NULL, err);
+        return job_record_write(j, &double_use_record_kind, c->node, record, NULL, err);
 }
 
 static bool has_volume(const Inventory *configs, const char *guest, const char *volid)
@@ -144,7 +145,7 @@ static int prune_record(Job *j, const char *node, json_object *volumes, struct s
         r = find_outdated(j, volumes, &configs, &record, err);
         if (r <= 0)
                 return r;
-        return job_record_write(j, RECORD_DOUBLE_USE, node, record, NULL, err);
+        return job_record_write(j, &double_use_record_kind, node, record, NULL, err);
 }
 
 static int update_records(Job *j, void *data, struct storaged_error *err)
@@ -158,7 +159,7 @@ static int update_records(Job *j, void *data, struct storaged_error *err)
                 return 0;
         r = write_record_once(j, err);
         if (r >= 0)
-                r = job_record_list(j, RECORD_DOUBLE_USE, &records, err);
+                r = job_record_list(j, &double_use_record_kind, &records, err);
         if (r < 0)
                 return r;
         VEC_EACH (record, &records) {
@@ -209,7 +210,7 @@ int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, con
         int r = write_record_once(j, err); /* the first start after the upgrade may come before the duty */
 
         if (r >= 0)
-                r = job_record_list(j, RECORD_DOUBLE_USE, &records, err);
+                r = job_record_list(j, &double_use_record_kind, &records, err);
         if (r < 0)
                 return r;
         VEC_EACH (record, &records)

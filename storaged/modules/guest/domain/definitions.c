@@ -13,7 +13,9 @@
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/published-domain.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/module-state.h"
 #include "modules/guest/places.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/volname.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
@@ -148,7 +150,7 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
                         v->lacks_layers |= n->is_unresolved;
         if (!v->lacks_layers)
                 return 0;
-        (void) job_record_read(j, RECORD_DEFINITIONS, job_get_core(j)->node, &record, &ignored);
+        (void) job_record_read(j, &definitions_record_kind, job_get_core(j)->node, &record, &ignored);
         r = inventory_add_json(&published, json_get(record, "guests"));
         INVENTORY_EACH (g, v)
                 r = r ?: recall_guest(g, &published, q->with_layers ? q->volid : NULL, err);
@@ -177,8 +179,8 @@ static int watch(Core *c, struct storaged_error *err)
                 r = sd_event_add_inotify(c->event, &source, path, IN_CREATE | IN_MOVE | IN_DELETE, on_change, c);
         if (r < 0)
                 return error_set(err, r, "%s: %s", dir, strerror(-r));
-        (void) sd_event_source_disable_unref(c->definitions_watch);
-        c->definitions_watch = source;
+        (void) sd_event_source_disable_unref(guest_module_state(c)->definitions_watch);
+        guest_module_state(c)->definitions_watch = source;
         return 0;
 }
 
@@ -199,10 +201,10 @@ static void note_unleased_guests(const Core *c, const Inventory *v)
                 GUEST_EACH_NEED (n, g)
                         if (g->is_persistent && g->uuid && n->is_drive && n->path && !has_volume(g))
                                 (void) json_push_unique(json_ensure(record, g->uuid, json_object_new_array), n->path);
-        (void) record_load(&c->paths, RECORD_UNLEASED_GUESTS, NULL, &old, NULL);
+        (void) record_load(&c->paths, &unleased_guests_record_kind, NULL, &old, NULL);
         if (record && (old ? !json_object_equal(record, old) : json_object_object_length(record) > 0) &&
-            record_store(&c->paths, RECORD_UNLEASED_GUESTS, NULL, record, FENCE_NONE, NULL) < 0)
-                (void) record_remove(&c->paths, RECORD_UNLEASED_GUESTS, NULL, NULL, NULL);
+            record_store(&c->paths, &unleased_guests_record_kind, NULL, record, FENCE_NONE, NULL) < 0)
+                (void) record_remove(&c->paths, &unleased_guests_record_kind, NULL, NULL, NULL);
 }
 
 static int publish(Job *j, void *data, struct storaged_error *err)
@@ -231,7 +233,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                 duty_want(c, &definitions_duty, SILENCE_USEC);
         if (r < 0 || !membership_is_cluster(c->members) || !membership_is_quorate(c->members))
                 return r;
-        r = job_record_read(j, RECORD_DEFINITIONS, c->node, &old, err);
+        r = job_record_read(j, &definitions_record_kind, c->node, &old, err);
         JSON_EACH (row, json_get(old, "guests")) {
                 const char *uuid = json_get_string(row, "uuid");
 
@@ -243,8 +245,8 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
                 return r;
         if (json_count_rows(rows) > 0)
-                return job_record_write(j, RECORD_DEFINITIONS, c->node, record, NULL, err);
-        return old ? job_record_remove(j, RECORD_DEFINITIONS, c->node, NULL, err) : 0;
+                return job_record_write(j, &definitions_record_kind, c->node, record, NULL, err);
+        return old ? job_record_remove(j, &definitions_record_kind, c->node, NULL, err) : 0;
 }
 
 static void on_event(Core *c, const DutyEvent *e)
@@ -286,7 +288,7 @@ int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
-        int r = silent->n > 0 ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
+        int r = silent->n > 0 ? job_record_list(j, &definitions_record_kind, &records, err) : 0;
 
         if (r >= 0 && records.n > 0)
                 r = job_list_ha_domains(j, &under_ha, err);
@@ -310,7 +312,7 @@ static int drop_other_nodes(Core *c, void *search, struct storaged_error *err)
         for (size_t i = s->nodes->n; i-- > 0;) {
                 AUTO(freep) char *text = NULL;
 
-                if (record_load_text(&c->paths, RECORD_DEFINITIONS, s->nodes->items[i], &text, err) < 0)
+                if (record_load_text(&c->paths, &definitions_record_kind, s->nodes->items[i], &text, err) < 0)
                         return err->code;
                 if (text && strstr(text, s->uuid))
                         continue;
@@ -329,7 +331,7 @@ int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         const Core *c = job_get_core(j);
-        int r = membership_is_cluster(c->members) ? job_record_list(j, RECORD_DEFINITIONS, &records, err) : 0;
+        int r = membership_is_cluster(c->members) ? job_record_list(j, &definitions_record_kind, &records, err) : 0;
 
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(c->members, record->name);
@@ -361,7 +363,7 @@ bool job_has_other_clone(Job *j, const Guest *g, const Need *layer)
         AUTO(record_list_deinit) RecordList records = { 0 };
         AUTO(inventory_deinit) Inventory all = { 0 };
 
-        (void) job_record_list(j, RECORD_DEFINITIONS, &records, &ignored);
+        (void) job_record_list(j, &definitions_record_kind, &records, &ignored);
         VEC_EACH (record, &records)
                 (void) inventory_add_json(&all, json_get(record->data, "guests"));
         INVENTORY_EACH (other, &all) {

@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "core/job/record.h"
+#include "modules/guest/record-kinds.h"
 
 static const JsonField fields[] = {
         JSON_BOOL(LastRun, has_run, "has-run"),
@@ -34,7 +35,7 @@ void last_run_load(const Core *c, const char *uuid, LastRun *ret)
 {
         AUTO_JSON *record = NULL;
 
-        if (record_load(&c->paths, RECORD_GUEST_RUN, uuid, &record, NULL) >= 0 && record)
+        if (record_load(&c->paths, &guest_run_record_kind, uuid, &record, NULL) >= 0 && record)
                 (void) json_struct_read(fields, record, ret, NULL); /* a damaged record counts as missing */
 }
 
@@ -46,7 +47,7 @@ static int overwrite(const Core *c, const char *uuid, const char *text)
         struct stat st;
         int r;
 
-        if (!text || record_path(&c->paths, RECORD_GUEST_RUN, uuid, &path) < 0)
+        if (!text || record_path(&c->paths, &guest_run_record_kind, uuid, &path) < 0)
                 return -ENOMEM;
         fd = open(path, O_WRONLY | O_DSYNC | O_CLOEXEC);
         if (fd < 0 || fstat(fd, &st) < 0)
@@ -65,11 +66,11 @@ int last_run_store(const Core *c, const char *uuid, const LastRun *run, struct s
         int r;
 
         if (!run->has_run && run->outdated.all.n == 0)
-                return record_remove(&c->paths, RECORD_GUEST_RUN, uuid, NULL, err);
+                return record_remove(&c->paths, &guest_run_record_kind, uuid, NULL, err);
         record = json_struct_new(fields, run);
         if (!record)
                 return error_oom(err);
-        r = record_store(&c->paths, RECORD_GUEST_RUN, uuid, record, FENCE_NONE, err);
+        r = record_store(&c->paths, &guest_run_record_kind, uuid, record, FENCE_NONE, err);
         if (r == -ENOSPC && overwrite(c, uuid, json_text(record)) >= 0)
                 return 0;
         return r;

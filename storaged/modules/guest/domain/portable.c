@@ -21,6 +21,7 @@
 #include "modules/guest/places.h"
 #include "modules/guest/switch.h"
 #include "modules/guest/volumes.h"
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-rows.h"
@@ -252,7 +253,7 @@ int definition_set_aside(const Core *c, const char *id, const char *suffix, cons
 
         if (str_printf(&name, "%s.%s.xml", id, suffix) < 0)
                 return error_oom(err);
-        return record_store_text(&c->paths, RECORD_HA_SYNCED, name, xml, NULL, err);
+        return record_store_text(&c->paths, &ha_synced_record_kind, name, xml, NULL, err);
 }
 
 int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err)
@@ -346,7 +347,7 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
         char uuid[DOMAIN_UUID_SIZE];
         bool is_new;
         int r = job_ha_definition_read(j, id, &copy, err)
-                        ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err);
+                        ?: record_load_text(paths, &ha_synced_record_kind, id, &agreed, err);
 
         if (r < 0 || !copy)
                 return r;
@@ -360,7 +361,8 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
                                                                   : replace_definition(j, id, name, copy, err);
         if (r >= 0)
                 r = job_domain_restore_history(j, name, copy, is_new, err);
-        return r < 0 || str_eq(copy, agreed) ? r : record_store_text(paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+        return r < 0 || str_eq(copy, agreed) ? r
+                                             : record_store_text(paths, &ha_synced_record_kind, id, copy, NULL, err);
 }
 
 static bool is_silent(Core *c, const Need *n)
@@ -405,7 +407,7 @@ static int look_at_copy(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL, *path = NULL;
         Published *p = data;
-        int r = record_name(p->id, &name) ?: record_path(&c->paths, RECORD_HA_DEFINITION, name, &path) ?: fs_look(path, &p->seen);
+        int r = record_name(p->id, &name) ?: record_path(&c->paths, &ha_definition_record_kind, name, &path) ?: fs_look(path, &p->seen);
 
         return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
 }
@@ -542,7 +544,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 return r;
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, RECORD_HA_SYNCED, id, &agreed, err) ?: job_ha_profile_read(j, id, &stored, err);
+        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, &ha_synced_record_kind, id, &agreed, err) ?: job_ha_profile_read(j, id, &stored, err);
         if (r < 0)
                 return r;
         if (portable_make_profile(&p, &profile) < 0)
@@ -556,7 +558,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
                 r = write_copy(j, id, &p, is_changed, &profile, &stored.last, err) ?: job_domain_publish(j, name, err);
         if (r < 0 || str_eq(agreed, p.domain.xml))
                 return r;
-        return record_store_text(paths, RECORD_HA_SYNCED, id, p.domain.xml, NULL, err);
+        return record_store_text(paths, &ha_synced_record_kind, id, p.domain.xml, NULL, err);
 }
 
 /* One for each guest, so that an older definition never overtakes a newer one, and guests don't wait for each other. */
@@ -576,7 +578,7 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO(freep) char *agreed = NULL;
-        int r = record_load_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, &agreed, err);
+        int r = record_load_text(&job_get_core(j)->paths, &ha_synced_record_kind, id, &agreed, err);
 
         if (r < 0 || !agreed)
                 return r;
@@ -618,14 +620,15 @@ int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *e
         AUTO(freep) char *copy = NULL;
         int r = job_ha_definition_read(j, id, &copy, err);
 
-        return r < 0 || !copy ? r : record_store_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, id, copy, NULL, err);
+        return r < 0 || !copy ? r
+                              : record_store_text(&job_get_core(j)->paths, &ha_synced_record_kind, id, copy, NULL, err);
 }
 
 int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         AUTO(freep) char *copy = NULL, *agreed = NULL;
         Core *c = job_get_core(j);
-        int r = record_load_text(&c->paths, RECORD_HA_SYNCED, id, &agreed, err);
+        int r = record_load_text(&c->paths, &ha_synced_record_kind, id, &agreed, err);
 
         if (r >= 0 && agreed)
                 r = job_ha_definition_read(j, id, &copy, err);
@@ -637,5 +640,5 @@ int job_definition_check_takeover(Job *j, const char *id, const char *name, stru
 
 void definition_forget(const Core *c, const char *id)
 {
-        (void) record_remove(&c->paths, RECORD_HA_SYNCED, id, NULL, NULL); /* it only costs a little space */
+        (void) record_remove(&c->paths, &ha_synced_record_kind, id, NULL, NULL); /* it only costs a little space */
 }

@@ -16,6 +16,9 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/lineage.h"
 #include "modules/guest/ha-volumes.h"
+#include "modules/guest/module-state.h"
+#include "modules/guest/record-kinds.h"
+#include "modules/ha-state/record-kinds.h"
 #include "modules/ha-state/store.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
@@ -62,7 +65,7 @@ static int add_migrating_snapshots(const Core *c, const char *uuid, json_object 
 
         if (json_get(record, "snapshots"))
                 return 0;
-        (void) record_list(&c->paths, RECORD_MIGRATION, &journals, NULL); /* `doctor` reports an unreadable one */
+        (void) record_list(&c->paths, &migration_record_kind, &journals, NULL); /* `doctor` reports an unreadable one */
         VEC_EACH (journal, &journals)
                 if (str_eq(json_get_string(journal->data, "uuid"), uuid))
                         return json_copy_members(record, json_get(journal->data, "snapshots"), history);
@@ -77,7 +80,7 @@ static int read_domain(Job *j, const char *name, json_object **ret_domain, json_
         if (r < 0)
                 return r;
         *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
-        if (json_add_uint(*ret_record, "version", record_kinds[RECORD_DOMAIN].version) < 0 ||
+        if (json_add_uint(*ret_record, "version", domain_record_kind.version) < 0 ||
             json_copy_members(*ret_record, *ret_domain, history) < 0 ||
             json_add_string(*ret_record, "snapshots", json_get_string(*ret_domain, "packed")) < 0)
                 return error_oom(err);
@@ -89,7 +92,7 @@ static int read_domain(Job *j, const char *name, json_object **ret_domain, json_
 
 static int write_if_changed(Job *j, const char *uuid, json_object *record, json_object *old, struct storaged_error *err)
 {
-        return json_object_equal(record, old) ? 0 : job_record_write(j, RECORD_DOMAIN, uuid, record, NULL, err);
+        return json_object_equal(record, old) ? 0 : job_record_write(j, &domain_record_kind, uuid, record, NULL, err);
 }
 
 static bool is_ours(Job *j, json_object *record)
@@ -113,7 +116,7 @@ static bool is_outdated(Job *j, const char *uuid, json_object *record)
 {
         AUTO(freep) char *text = NULL;
 
-        return record_load_text(&job_get_core(j)->paths, RECORD_HA_SYNCED, uuid, &text, NULL) >= 0 && text &&
+        return record_load_text(&job_get_core(j)->paths, &ha_synced_record_kind, uuid, &text, NULL) >= 0 && text &&
                str_eq(text, json_text(json_get(record, "firmware")));
 }
 
@@ -126,10 +129,10 @@ static void note_outdated(Job *j, const char *uuid, json_object *record)
         const Paths *p = &job_get_core(j)->paths;
 
         if (!json_get(record, "firmware"))
-                (void) record_remove(p, RECORD_HA_SYNCED, uuid, NULL, NULL);
+                (void) record_remove(p, &ha_synced_record_kind, uuid, NULL, NULL);
         else if (!is_outdated(j, uuid, record))
-                (void) record_store_text(p, RECORD_HA_SYNCED, uuid, json_text(json_get(record, "firmware")) ?: "", NULL,
-                                         NULL);
+                (void) record_store_text(p, &ha_synced_record_kind, uuid, json_text(json_get(record, "firmware")) ?: "",
+                                         NULL, NULL);
 }
 
 static int write_firmware(Job *j, const char *xml, json_object *record, bool replaces, struct storaged_error *err)
@@ -172,7 +175,7 @@ static int read_firmware(Job *j, json_object *record, json_object **ret, struct 
 static int check_room(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(&c->paths, RECORD_DOMAIN, &names, err);
+        int r = record_list_names(&c->paths, &domain_record_kind, &names, err);
         uint64_t bytes = 0;
 
         (void) data;
@@ -180,7 +183,7 @@ static int check_room(Core *c, void *data, struct storaged_error *err)
                 AUTO(freep) char *path = NULL;
                 FsSeen seen;
 
-                r = record_path(&c->paths, RECORD_DOMAIN, names.items[i], &path) ?: fs_look(path, &seen);
+                r = record_path(&c->paths, &domain_record_kind, names.items[i], &path) ?: fs_look(path, &seen);
                 if (r < 0)
                         return error_set(err, r, "can't read the definition of %s: %s", names.items[i], fs_strerror(r));
                 bytes += seen.bytes;
@@ -211,7 +214,7 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
 {
         AUTO_JSON *old = NULL, *record = NULL, *answer = NULL;
-        int r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
+        int r = job_record_read(j, &domain_record_kind, uuid, &old, err);
 
         if (r < 0 || (!is_ours(j, old) && !is_outdated(j, uuid, old)))
                 return r;
@@ -236,7 +239,7 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0)
-                r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err) ?: set_firmware(record, old, err) ?: check_growth(j, get_size(old), record, err) ?: write_if_changed(j, uuid, record, old, err);
+                r = job_record_read(j, &domain_record_kind, uuid, &old, err) ?: set_firmware(record, old, err) ?: check_growth(j, get_size(old), record, err) ?: write_if_changed(j, uuid, record, old, err);
         if (r != -ENOSPC && r != -EFBIG)
                 return r;
         log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
@@ -254,7 +257,8 @@ bool job_domain_lacks_history(Job *j, const char *name, const char *uuid)
 
         if (domain_look_history(c, "snapshot", name).inode != 0 ||
             domain_look_history(c, "checkpoint", name).inode != 0)
-                (void) job_record_read(j, RECORD_DOMAIN, uuid, &record, &(struct storaged_error) STORAGED_ERROR_INIT);
+                (void) job_record_read(j, &domain_record_kind, uuid, &record,
+                                       &(struct storaged_error) STORAGED_ERROR_INIT);
         return json_get_bool(record, "lacks-history", false);
 }
 
@@ -262,11 +266,11 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
         AUTO_JSON *record = NULL;
-        int r = job_list_ha_domains(j, &under_ha, err) ?: job_record_read(j, RECORD_DOMAIN, uuid, &record, err);
+        int r = job_list_ha_domains(j, &under_ha, err) ?: job_record_read(j, &domain_record_kind, uuid, &record, err);
 
         if (r < 0 || strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
                 return r;
-        return job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err);
+        return job_record_remove(j, &domain_record_kind, uuid, NULL, err);
 }
 
 /* The guest runs as well without its snapshots, so a libvirt that refuses them does not keep it down. */
@@ -277,7 +281,7 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
         int r = job_domain_get(j, name, &d, err);
 
         if (r >= 0)
-                r = job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+                r = job_record_read(j, &domain_record_kind, d.uuid, &record, err);
         if (r < 0 || !record || (is_ours(j, record) && !is_new))
                 return r;
         if (!d.is_active && json_get(record, "firmware"))
@@ -299,7 +303,7 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *record = NULL;
-        int r = job_domain_read(j, name, &d, err) ?: job_record_read(j, RECORD_DOMAIN, d.uuid, &record, err);
+        int r = job_domain_read(j, name, &d, err) ?: job_record_read(j, &domain_record_kind, d.uuid, &record, err);
         const Member *last = membership_find(job_get_core(j)->members, json_get_string(record, "node") ?: "");
 
         if (r < 0 || !record || is_ours(j, record) || (last && last->is_online))
@@ -316,7 +320,7 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
 
 void publish_domains_end(Core *c)
 {
-        json_object_put(TAKE(c->published_domains));
+        json_object_put(TAKE(guest_module_state(c)->published_domains));
 }
 
 typedef struct Round {
@@ -450,7 +454,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 round->has_read_ha = (r = job_list_ha_domains(j, &round->under_ha, err)) >= 0;
         if (r < 0 || strlist_has(&round->under_ha, uuid))
                 return r == -ESRCH ? 0 : r;
-        r = job_record_read(j, RECORD_DOMAIN, uuid, &old, err);
+        r = job_record_read(j, &domain_record_kind, uuid, &old, err);
         if (r >= 0 && !is_ours(j, old) && (json_get(old, "firmware") || json_get(old, "snapshots")) &&
             is_just_defined(job_get_core(j), name))
                 r = job_domain_inherit(j, name, err);
@@ -463,7 +467,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
         if (get_size(record) > room) {
                 json_object_object_del(row, "uuid");
                 log_warning("the cluster has no room for a copy of the definition of guest %s", name);
-                return is_ours(j, old) ? job_record_remove(j, RECORD_DOMAIN, uuid, NULL, err) : 0;
+                return is_ours(j, old) ? job_record_remove(j, &domain_record_kind, uuid, NULL, err) : 0;
         }
         r = add_for_recovery(j, record, domain, old, room, row, err) ?: write_if_changed(j, uuid, record, old, err);
         return r ?: (int) get_size(record);
@@ -518,13 +522,14 @@ static int list_records(Core *c, void *uuids, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
 
-        return record_list_names(&c->paths, RECORD_DOMAIN, uuids, err);
+        return record_list_names(&c->paths, &domain_record_kind, uuids, err);
 }
 
 static int publish_all(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        AUTO(round_deinit) Round round = { json_object_get(c->published_domains), json_object_new_object() };
+        AUTO(round_deinit)
+        Round round = { json_object_get(guest_module_state(c)->published_domains), json_object_new_object() };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = round.after ? domain_list_names(c, "etc", &names, err) : error_oom(err);
 
@@ -535,8 +540,8 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
                 r = publish_one(j, &round, names.items[i], err);
         if (r < 0)
                 return r;
-        json_object_put(c->published_domains);
-        c->published_domains = TAKE(round.after);
+        json_object_put(guest_module_state(c)->published_domains);
+        guest_module_state(c)->published_domains = TAKE(round.after);
         if (names.n > 0)
                 duty_want(c, &publish_domains_duty, round.awaits_record ? ARRIVAL_USEC : PERIOD_USEC);
         return 0;

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "core/job/record.h"
 #include "core/volume/state.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-rows.h"
 #include "wire/json-struct.h"
 
@@ -40,17 +41,17 @@ int saved_from_json(json_object *note, Saved *ret)
 int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_error *err)
 {
         AUTO_JSON *note = NULL;
-        int r = record_load(&c->paths, RECORD_SAVED_GUEST, uuid, &note, err);
+        int r = record_load(&c->paths, &saved_guest_record_kind, uuid, &note, err);
 
         if (r < 0 || !note)
                 return r;
-        return saved_from_json(note, ret) < 0 ? record_damaged(&c->paths, RECORD_SAVED_GUEST, uuid, err) : 0;
+        return saved_from_json(note, ret) < 0 ? record_damaged(&c->paths, &saved_guest_record_kind, uuid, err) : 0;
 }
 
 int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error *err)
 {
         AUTO_JSON *note = json_struct_new(fields, s);
-        int r = note ? record_store(&c->paths, RECORD_SAVED_GUEST, uuid, note, NULL, err) : error_oom(err);
+        int r = note ? record_store(&c->paths, &saved_guest_record_kind, uuid, note, NULL, err) : error_oom(err);
 
         s->exists |= r >= 0;
         return r;
@@ -110,7 +111,7 @@ static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
 int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
-        int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
+        int r = record_list_names(&c->paths, &saved_guest_record_kind, &uuids, err);
 
         for (size_t i = 0; r >= 0 && i < uuids.n; i++) {
                 AUTO(saved_deinit) Saved s = { 0 };
@@ -167,7 +168,7 @@ static int apply(Saved *s, const VolumeChange *change)
 static int note_change(const Core *c, const VolumeChange *change, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
-        int r = record_list_names(&c->paths, RECORD_SAVED_GUEST, &uuids, err);
+        int r = record_list_names(&c->paths, &saved_guest_record_kind, &uuids, err);
 
         VEC_EACH (uuid, &uuids) {
                 AUTO(saved_deinit) Saved s = { 0 };

@@ -4,6 +4,7 @@
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/definitions.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-rows.h"
 
 int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
@@ -22,7 +23,7 @@ int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
                 AUTO_JSON *record = NULL;
 
                 if (r >= 0 && g->uuid)
-                        r = job_record_read(j, RECORD_DOMAIN, g->uuid, &record, err);
+                        r = job_record_read(j, &domain_record_kind, g->uuid, &record, err);
                 if (str_eq(json_get_string(record, "node") ?: g->node, g->node) && inventory_add(ret, g) < 0)
                         return error_oom(err);
         }

@@ -8,6 +8,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/guest/incidents.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/json-build.h"
 
 #define NAME_SIZE 128
@@ -26,7 +27,7 @@ int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged
                 "time", json_object_new_uint64(clock_usec(CLOCK_REALTIME) / USEC_PER_SEC));
         char name[NAME_SIZE];
 
-        return note ? job_record_write(j, RECORD_SUPERSEDED, make_name(g->uuid, g->node, name), note, NULL, err)
+        return note ? job_record_write(j, &superseded_record_kind, make_name(g->uuid, g->node, name), note, NULL, err)
                     : error_oom(err);
 }
 
@@ -63,7 +64,7 @@ int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
         AUTO_JSON *note = NULL;
         char name[NAME_SIZE];
 
-        (void) job_record_read(j, RECORD_SUPERSEDED, make_name(g->uuid, c->node, name), &note, &ignored);
+        (void) job_record_read(j, &superseded_record_kind, make_name(g->uuid, c->node, name), &note, &ignored);
         if (!note || !applies(c, note))
                 return 0;
         duty_want(c, &superseded_duty, 0);
@@ -94,13 +95,13 @@ static int undefine(Job *j, json_object *note, struct storaged_error *err)
 static int remove_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList notes = { 0 };
-        int r = job_record_list(j, RECORD_SUPERSEDED, &notes, err);
+        int r = job_record_list(j, &superseded_record_kind, &notes, err);
 
         (void) data;
         VEC_EACH (note, &notes)
                 if (r >= 0 && str_eq(json_get_string(note->data, "node"), job_get_core(j)->node))
                         r = undefine(j, note->data, err)
-                                    ?: job_record_remove(j, RECORD_SUPERSEDED, note->name, NULL, err);
+                                    ?: job_record_remove(j, &superseded_record_kind, note->name, NULL, err);
         return r;
 }
 

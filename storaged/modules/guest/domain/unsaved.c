@@ -12,6 +12,7 @@
 #include "modules/guest/domain/newest.h"
 #include "modules/guest/domain/outdated.h"
 #include "modules/guest/incidents.h"
+#include "modules/guest/record-kinds.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
 
@@ -41,7 +42,7 @@ static bool is_noted(const Core *c, const char *name, const char *key)
 {
         AUTO_JSON *record = NULL;
 
-        (void) record_load(&c->paths, RECORD_STORED_DEFINITION, name, &record, NULL);
+        (void) record_load(&c->paths, &stored_definition_record_kind, name, &record, NULL);
         return json_get_uint(record, key, 1) == domain_look(c, "etc", name).mtime_ns;
 }
 
@@ -50,7 +51,7 @@ static void note(const Core *c, const char *name, const char *key, uint64_t mtim
         AUTO_JSON *record = json_object_new_object();
 
         if (mtime_ns > 0 && !is_noted(c, name, key) && json_add_uint(record, key, mtime_ns) >= 0)
-                (void) record_store(&c->paths, RECORD_STORED_DEFINITION, name, record, FENCE_NONE, NULL);
+                (void) record_store(&c->paths, &stored_definition_record_kind, name, record, FENCE_NONE, NULL);
 }
 
 /* A newer file that names an image which the guest never had was edited by hand, and must not be overwritten. */

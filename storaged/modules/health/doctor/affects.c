@@ -9,7 +9,7 @@
 #include "base/shell.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 #include "modules/guest/domain/stranded.h"
 #include "modules/guest/guest.h"
 #include "modules/ha/problems.h"

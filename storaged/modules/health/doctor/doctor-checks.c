@@ -3,7 +3,7 @@
  * The table of checks, at the end, and those that need only what this node knows. Those of the cluster directory are in
  * doctor-files.c, those that compare nodes in doctor-cluster.c. A check changes nothing.
  */
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 
 #include <time.h>
 
@@ -232,30 +232,21 @@ static void check_plugins(Doctor *d)
         }
 }
 
-const DoctorCheck doctor_checks[] = {
-        { "quorum", check_quorum },
-        { "cluster directory", check_cluster_directory },
-        { "certificate", check_certificate },
-        { "name", check_node_name },
-        { "fencing", check_quorum_rules },
-        { "links", check_links },
-        { "network", check_network },
-        { "locks", check_locks },
-        { "leases", check_leases },
-        { "migrations", check_tickets },
-        { "records", check_records },
-        { "conflicts", check_conflicts },
-        { "configuration", check_config },
-        { "workers", check_workers },
-        { "storages", check_storages },
-        { "plugins", check_plugins },
-        { "LUNs", check_luns },
-        { "reservations", check_reservations },
-        { "guests", check_guests },
-        { "HA setup", check_ha },
-        { "shared volume groups", check_group_protection },
-        { "thin disks", check_thin_nodes },
-        { "Proxmox VE", check_pve },
-        { "Proxmox VE's HA", check_pve_ha },
+const DoctorCheck health_doctor_checks[] = {
+        { "quorum", check_quorum, .order = 10 },
+        { "cluster directory", check_cluster_directory, .order = 20 },
+        { "certificate", check_certificate, .order = 30 },
+        { "network", check_network, .order = 70 },
+        { "locks", check_locks, .order = 80 },
+        { "leases", check_leases, .order = 90 },
+        { "migrations", check_tickets, .order = 100 },
+        { "records", check_records, .order = 110 },
+        { "conflicts", check_conflicts, .order = 120 },
+        { "configuration", check_config, .order = 130 },
+        { "workers", check_workers, .order = 140 },
+        { "storages", check_storages, .order = 150 },
+        { "plugins", check_plugins, .order = 160 },
+        { "LUNs", check_luns, .order = 170 },
+        { "guests", check_guests, .order = 190 },
         { 0 },
 };

@@ -3,7 +3,7 @@
  * The doctor of the cluster: every node examines itself, and what only a comparison shows is checked here: clocks,
  * versions, and for each shared storage whether all nodes reach the same one.
  */
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 
 #include <math.h>
 

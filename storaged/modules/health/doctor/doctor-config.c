@@ -7,9 +7,10 @@
 #include "core/config/foreign.h"
 #include "core/config/options.h"
 #include "core/config/oversize.h"
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 #include "core/volume/managed.h"
 #include "modules/ha-state/store.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/notify-file.h"
 #include "wire/json.h"
 
@@ -73,7 +74,7 @@ void check_config(Doctor *d)
         if (job_read_options(d->job, &options, &why) >= 0) {
                 AUTO(ha_store_deinit) HaStore ha = { 0 };
 
-                if (d->core->monitor)
+                if (health_module_state(d->core)->monitor)
                         (void) job_notify_file_read(d->job, &why);
                 (void) job_ha_store_load(d->job, &ha, &why);
         }

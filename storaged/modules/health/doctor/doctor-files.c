@@ -4,7 +4,8 @@
  * may hang, so each check reads in a thread (job_aside()). The doctor is the thread's meanwhile, so rows may be added
  * there; of core's state it may use the paths alone.
  */
-#include "core/problem/doctor.h"
+#include "core/record-kinds.h"
+#include "modules/health/doctor/examination.h"
 
 #include <errno.h>
 #include <time.h>
@@ -16,6 +17,7 @@
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
 #include "modules/san/multipath-config.h"
+#include "modules/san/record-kinds.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
 #include "wire/vg-record.h"
@@ -130,7 +132,7 @@ static int read_locks(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList locks = { 0 };
         Found found = { .d = data };
-        int r = record_list(&c->paths, RECORD_LOCK, &locks, err);
+        int r = record_list(&c->paths, &lock_record_kind, &locks, err);
 
         for (size_t i = 0; r >= 0 && i < locks.n; i++)
                 r = check_lock(&found, locks.items[i].path, locks.items[i].name);
@@ -141,7 +143,7 @@ static int read_locks(Core *c, void *data, struct storaged_error *err)
 
 static int list_writers(Core *c, void *names, struct storaged_error *err)
 {
-        return record_list_names(&c->paths, RECORD_VG_WRITER, names, err);
+        return record_list_names(&c->paths, &vg_writer_record_kind, names, err);
 }
 
 static void check_writers(Doctor *d)
@@ -260,13 +262,13 @@ void check_tickets(Doctor *d)
 static int read_removals(Core *c, void *d, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
-        int r = record_list(&c->paths, RECORD_LUN_REMOVAL, &journals, err);
+        int r = record_list(&c->paths, &lun_removal_record_kind, &journals, err);
 
         for (size_t i = 0; r >= 0 && i < journals.n; i++) {
                 const char *wwid = journals.items[i].name, *step = json_get_string(journals.items[i].data, "step");
                 AUTO(freep) char *action = NULL;
 
-                if (!step && record_damaged(&c->paths, RECORD_LUN_REMOVAL, wwid, err) < 0)
+                if (!step && record_damaged(&c->paths, &lun_removal_record_kind, wwid, err) < 0)
                         doctor_row(d, "warning", "LUN_REMOVAL", wwid, NULL, "%s", err->text);
                 else if (str_printf(&action,
                                     str_eq(step, "unmap")

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of this node's guests: do the volumes that they name exist, and does this node hold those that they write? */
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 
 #include "cluster/membership.h"
 #include "core/config/traits.h"

@@ -8,7 +8,7 @@
 #include "core/config/options.h"
 #include "core/job/thread.h"
 #include "core/nodes/links.h"
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 #include "modules/fencing/follow-up.h"
 #include "modules/fencing/roster.h"
 #include "modules/fencing/upkeep.h"
@@ -17,7 +17,6 @@
 #include "modules/ha-state/store.h"
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
-#include "modules/proxmox/host.h"
 #include "wire/json.h"
 #include "wire/network.h"
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The examination of this node: the list of problems, the doctor's own checks, and the alarms that neither explains. */
-#include "core/problem/doctor.h"
-#include "modules/health/doctor/problem-checks.h"
+#include "modules/health/doctor/examination.h"
+#include "core/module.h"
 #include "modules/health/doctor/problem-views.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/monitor.h"
 #include "wire/json-rows.h"
 
@@ -14,7 +15,7 @@ static void add_problem(Doctor *d, const Problem *p)
 
 static bool is_doctor_check(const char *name)
 {
-        for (const DoctorCheck *k = doctor_checks; k->name; k++)
+        for (const DoctorCheck *k = modules_get_doctor_checks(); k->name; k++)
                 if (str_eq(k->name, name))
                         return true;
         return false;
@@ -38,7 +39,7 @@ static void check_alarms(Doctor *d)
         json_object *alarm, *row;
 
         job_alarms_read(d->job);
-        alarms = alarms_to_json(d->core->monitor);
+        alarms = alarms_to_json(health_module_state(d->core)->monitor);
         d->check = "alarms";
         for (size_t i = 0; (alarm = json_get_row(alarms, i)); i++) {
                 const char *id = json_get_string(alarm, "id"), *code = json_get_string(alarm, "code");
@@ -60,9 +61,9 @@ void doctor_examine(Doctor *d)
 
         d->report = d->skips_shared ? "own" : "node";
         job_problems_refresh(d->job, NULL);
-        if (problems_find(&list, problem_checks, &d->err) < 0)
+        if (problems_find(&list, modules_get_problem_checks(), &d->err) < 0)
                 return;
-        for (const DoctorCheck *k = doctor_checks; k->name && !d->core->is_stopping; k++) {
+        for (const DoctorCheck *k = modules_get_doctor_checks(); k->name && !d->core->is_stopping; k++) {
                 d->check = k->name;
                 PROBLEMS_EACH (p, &list)
                         if (str_eq(p->check, k->name))
@@ -74,7 +75,7 @@ void doctor_examine(Doctor *d)
         PROBLEMS_EACH (p, &list)
                 if (!is_doctor_check(p->check) && !doctor_has_row(d, p->code, p->object))
                         add_problem(d, p);
-        if (d->core->monitor && !d->core->is_stopping)
+        if (health_module_state(d->core)->monitor && !d->core->is_stopping)
                 check_alarms(d);
 }
 

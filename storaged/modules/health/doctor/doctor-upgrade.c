@@ -3,7 +3,7 @@
  * May this node restart storaged and clusterfs now? Only if all others are back from their own restart, and no work is
  * under way that may need this node.
  */
-#include "core/problem/doctor.h"
+#include "modules/health/doctor/examination.h"
 
 #include "base/fs.h"
 #include "core/volume/ticket.h"

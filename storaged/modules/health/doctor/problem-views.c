@@ -7,7 +7,8 @@
 #include "core/storage/group.h"
 #include "core/storage/status.h"
 #include "core/volume/volume.h"
-#include "modules/health/doctor/problem-checks.h"
+#include "core/module.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/group-problems.h"
 #include "modules/health/monitor/monitor.h"
 #include "modules/health/monitor/problems.h"
@@ -47,13 +48,14 @@ void job_problems_refresh(Job *j, const char *storage)
 {
         const Core *c = job_get_core(j);
 
-        if (!c->monitor)
+        if (!health_module_state(c)->monitor)
                 return;
         refresh_status(j, storage, true);
-        if (has_group(c, storage) ||
-            (storage ? storage_watch_get_luns(c, storage) != NULL : lun_watch_is_following(c->monitor)))
+        if (has_group(c, storage) || (storage ? storage_watch_get_luns(c, storage) != NULL
+                                              : lun_watch_is_following(health_module_state(c)->monitor)))
                 job_lun_watch_read(j);
-        if (c->monitor->holders->found.n > 0 || dead_holders_are_unknown(c->monitor))
+        if (health_module_state(c)->monitor->holders->found.n > 0 ||
+            dead_holders_are_unknown(health_module_state(c)->monitor))
                 job_dead_holders_read(j);
         job_open_volumes_read(j, storage);
 }
@@ -67,7 +69,7 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
 
         (void) data;
         refresh_status(j, NULL, false);
-        r = problems_find(&list, problem_checks, err);
+        r = problems_find(&list, modules_get_problem_checks(), err);
         if (r < 0)
                 return r;
         *ret = json_object_new_array();
@@ -148,7 +150,7 @@ static int health_run(Job *j, void *data, json_object **ret, struct storaged_err
         if (r == -ECANCELED)
                 return r;
         if (r >= 0)
-                rounds_note_findings(list.core->monitor, storage, findings);
+                rounds_note_findings(health_module_state(list.core)->monitor, storage, findings);
         job_problems_refresh(j, storage);
         s = config_find(list.core->config, storage);
         if (s)

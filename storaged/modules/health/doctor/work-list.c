@@ -6,10 +6,13 @@
 #include "cluster/membership.h"
 #include "core/job/work.h"
 #include "core/nodes/node-call.h"
-#include "core/problem/doctor.h"
+#include "core/record-kinds.h"
+#include "modules/health/doctor/examination.h"
 #include "core/volume/records.h"
 #include "core/volume/ticket.h"
 #include "modules/move/move.h"
+#include "modules/move/record-kinds.h"
+#include "modules/san/record-kinds.h"
 
 #define STUCK_S 600
 
@@ -19,8 +22,7 @@ static int load_own(Core *c, WorkList *list, struct storaged_error *err)
         int r = work_list_load(list, &c->paths, RECORD_ON_NODE, c->node, err);
 
         for (size_t i = 0; i < list->n; i++)
-                if (str_eq(list->items[i].kind, record_kinds[RECORD_MOVE].work) &&
-                    move_is_running(list->items[i].object))
+                if (str_eq(list->items[i].kind, move_record_kind.work) && move_is_running(list->items[i].object))
                         list->items[i].state = WORK_RUNNING;
         return r;
 }
@@ -117,7 +119,7 @@ static void report(Doctor *d, const char *severity, const char *code, const Work
                    w->kind, verb, w->step ? ", at the step " : "", w->step ?: "", w->error ? ": " : "", w->error ?: "");
 }
 
-static bool is_damaged(enum record_kind kind, const RecordEntry *entry)
+static bool is_damaged(const RecordKind *kind, const RecordEntry *entry)
 {
         if (record_is_temporary(entry))
                 return false;
@@ -132,14 +134,16 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
         unsigned n = 0;
         int r = 0;
 
-        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++) {
+        RECORD_KIND_EACH (kind) {
                 AUTO(record_list_deinit) RecordList records = { 0 };
 
-                if (d->skips_shared && record_kinds[kind].place == RECORD_IN_CLUSTER)
+                if (r < 0)
+                        break;
+                if (d->skips_shared && kind->place == RECORD_IN_CLUSTER)
                         continue;
                 /* The last two have codes of their own. */
-                if (!(record_kinds[kind].flags & RECORD_OPAQUE) && kind != RECORD_LUN_REMOVAL &&
-                    !(kind == RECORD_FENCED && doctor_has_row(d, "FENCE_RECORD_DAMAGED", NULL)))
+                if (!(kind->flags & RECORD_OPAQUE) && kind != &lun_removal_record_kind &&
+                    !(kind == &fenced_record_kind && doctor_has_row(d, "FENCE_RECORD_DAMAGED", NULL)))
                         r = record_list(&c->paths, kind, &records, err);
                 for (size_t i = 0; i < records.n && n < DOCTOR_ROWS_MAX; i++) {
                         const RecordEntry *entry = &records.items[i];
@@ -148,7 +152,7 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
                         if (!is_damaged(kind, entry))
                                 continue;
                         n++;
-                        record_expand(&remedy, record_kinds[kind].remedy ?: "remove it", entry->name, entry->path);
+                        record_expand(&remedy, kind->remedy ?: "remove it", entry->name, entry->path);
                         doctor_row(d, "error", "RECORD_DAMAGED", entry->path, remedy.data,
                                    "%s is damaged, or of a newer release", entry->path);
                 }
@@ -202,8 +206,7 @@ void check_work_before_upgrade(Doctor *d)
         for (size_t i = 0, n = 0; i < list.n && n < DOCTOR_ROWS_MAX; i++) {
                 const Work *w = &list.items[i];
 
-                if (w->state != WORK_RUNNING && !str_eq(w->kind, "node") &&
-                    !str_eq(w->kind, record_kinds[RECORD_TICKET].work)) {
+                if (w->state != WORK_RUNNING && !str_eq(w->kind, "node") && !str_eq(w->kind, ticket_record_kind.work)) {
                         report(d, "info", "WORK_UNFINISHED", w, "is unfinished");
                         n++;
                 }

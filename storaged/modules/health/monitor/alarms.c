@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/history.h"
@@ -17,6 +18,7 @@
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
+#include "modules/health/record-kinds.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/message-codes.h"
@@ -33,7 +35,7 @@ int alarms_init(Monitor *m)
         json_object *record;
 
         /* Without it, alarms are raised again. */
-        (void) record_load(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &record, NULL);
+        (void) record_load(&m->core->paths, &local_alarms_record_kind, NULL, &record, NULL);
         a->local = ledger_from_record(record);
         a->shared = json_object_new_object();
         return a->local && a->shared ? 0 : -ENOMEM;
@@ -115,7 +117,7 @@ static void saving_run(OffloadJob *work)
 {
         Saving *s = work->userdata;
 
-        s->error = record_store_file(RECORD_LOCAL_ALARMS, s->path, s->ledger, NULL);
+        s->error = record_store_file(&local_alarms_record_kind, s->path, s->ledger, NULL);
 }
 
 static void saving_done(OffloadJob *work)
@@ -139,7 +141,7 @@ static void save_local(Monitor *m)
         s->work = (OffloadJob) { .run = saving_run, .done = saving_done, .userdata = s };
         r = json_object_deep_copy(m->alarms->local, &s->ledger, NULL) < 0
                     ? -ENOMEM
-                    : record_path(&m->core->paths, RECORD_LOCAL_ALARMS, NULL, &s->path);
+                    : record_path(&m->core->paths, &local_alarms_record_kind, NULL, &s->path);
         if (r >= 0)
                 r = history_submit(m, &s->work);
         if (r < 0) {
@@ -150,7 +152,7 @@ static void save_local(Monitor *m)
 
 static int edit_local(Job *j, ledger_edit_fn edit, void *data, struct storaged_error *err)
 {
-        Monitor *m = job_get_core(j)->monitor;
+        Monitor *m = health_module_state(job_get_core(j))->monitor;
         json_object *new = NULL;
         int r = try_edit(m->alarms->local, edit, data, &new, err);
 
@@ -168,14 +170,14 @@ static int read_shared(Job *j, struct storaged_error *err)
         int r = 0;
 
         if (membership_is_cluster(c->members)) /* a file system that hangs must not delay the stop */
-                r = job_check_stop(j, err) ?: job_record_read(j, RECORD_ALARMS, NULL, &record, err);
+                r = job_check_stop(j, err) ?: job_record_read(j, &alarms_record_kind, NULL, &record, err);
         if (r < 0)
                 return r;
         ledger = ledger_from_record(record);
         if (!ledger)
                 return error_set(err, -ENOMEM, "out of memory");
-        json_object_put(c->monitor->alarms->shared);
-        c->monitor->alarms->shared = ledger;
+        json_object_put(health_module_state(c)->monitor->alarms->shared);
+        health_module_state(c)->monitor->alarms->shared = ledger;
         return 0;
 }
 
@@ -184,12 +186,12 @@ void job_alarms_read(Job *j)
         struct storaged_error err = STORAGED_ERROR_INIT;
 
         (void) read_shared(j, &err);
-        job_get_core(j)->monitor->alarms->read_error = err;
+        health_module_state(job_get_core(j))->monitor->alarms->read_error = err;
 }
 
 static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, void *data, struct storaged_error *err)
 {
-        Monitor *m = job_get_core(j)->monitor;
+        Monitor *m = health_module_state(job_get_core(j))->monitor;
         AUTO_JSON *old = NULL, *new = NULL;
         int r = read_shared(j, err);
 
@@ -199,7 +201,7 @@ static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, voi
         r = try_edit(old, edit, data, &new, err);
         if (r <= 0)
                 return r;
-        r = job_record_write(j, RECORD_ALARMS, NULL, new, lock, err);
+        r = job_record_write(j, &alarms_record_kind, NULL, new, lock, err);
         if (r >= 0)
                 replace(m, &m->alarms->shared, old, TAKE(new));
         return r;
@@ -209,7 +211,7 @@ static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_
 {
         AUTO_JSON *preview = NULL;
         ClusterLock *lock = NULL;
-        int r = try_edit(job_get_core(j)->monitor->alarms->shared, edit, data, &preview, err);
+        int r = try_edit(health_module_state(job_get_core(j))->monitor->alarms->shared, edit, data, &preview, err);
 
         if (r <= 0)
                 return r;
@@ -237,7 +239,7 @@ typedef struct Findings {
 
 static int suspect(Findings *f, Problems *list, const Problem *p)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         const ProblemAlarm *a = &p->alarm;
         const char *node = list->core->node;
         bool is_error = a->is_error || p->severity == SEVERITY_ERROR;
@@ -326,7 +328,7 @@ static int make_report(Findings *f, Problems *list)
 static int run_checks(Job *j, Findings *f, struct storaged_error *err)
 {
         AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_ALARMED };
-        Monitor *m = list.core->monitor;
+        Monitor *m = health_module_state(list.core)->monitor;
         int r;
 
         job_lun_watch_read(j);
@@ -377,7 +379,7 @@ static void send_all(Job *j, json_object *outbox)
         uint64_t end = now_usec() + SENDING_USEC;
         size_t n = json_object_array_length(outbox);
         /* From another one each time, so that a message that a target refuses does not block those behind it. */
-        size_t first = (size_t) job_get_core(j)->monitor->delivery->n_failed;
+        size_t first = (size_t) health_module_state(job_get_core(j))->monitor->delivery->n_failed;
 
         for (size_t i = 0; i < n && now_usec() < end && !job_get_core(j)->is_stopping; i++) {
                 json_object *item = json_object_array_get_idx(outbox, (first + i) % n),
@@ -398,7 +400,7 @@ static void send_all(Job *j, json_object *outbox)
 
 static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_error *err)
 {
-        Update u = { .monitor = job_get_core(j)->monitor, .report = f->report };
+        Update u = { .monitor = health_module_state(job_get_core(j))->monitor, .report = f->report };
         int r;
 
         u.report.found = is_local ? f->local : f->shared;
@@ -418,7 +420,7 @@ int job_alarms_update(Job *j, struct storaged_error *err)
 {
         AUTO(findings_deinit) Findings f = { 0 };
         Core *c = job_get_core(j);
-        Alarms *a = c->monitor->alarms;
+        Alarms *a = health_module_state(c)->monitor->alarms;
         int r = run_checks(j, &f, err);
 
         if (r >= 0)
@@ -453,7 +455,7 @@ static int acknowledge(json_object *ledger, void *data)
 
 int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err)
 {
-        Monitor *m = job_get_core(j)->monitor;
+        Monitor *m = health_module_state(job_get_core(j))->monitor;
         bool is_local = ledger_is_open(m->alarms->local, id);
         int r = is_local ? 0 : read_shared(j, err);
 

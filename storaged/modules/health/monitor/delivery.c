@@ -13,6 +13,7 @@
 #include "core/config/foreign.h"
 #include "core/config/options.h"
 #include "core/job/thread.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/state.h"
 #include "wire/command-name.h"
 #include "wire/json.h"
@@ -95,7 +96,7 @@ static json_object *message_new(Job *j, const char *event, json_object *alarm)
         AUTO_JSON *o = NULL;
 
         if (is_call && str_eq(json_get_string(alarm, "code"), "node-offline"))
-                c->monitor->tell_guests(j, json_get_string(alarm, "object") ?: "", &guests);
+                health_module_state(c)->monitor->tell_guests(j, json_get_string(alarm, "object") ?: "", &guests);
         cluster = membership_get_name(c->members);
         if (json_object_deep_copy(alarm, &o, NULL) < 0 ||
             str_printf(&text, "[%s] %s: %s%s", cluster ? cluster : c->node, is_call ? severity : event,
@@ -122,7 +123,7 @@ static Sending *sending_new(Job *j, json_object *target, const char *event, json
         }
         if (!s || !text)
                 return NULL;
-        s->delivery = c->monitor->delivery;
+        s->delivery = health_module_state(c)->monitor->delivery;
         s->program = strdup(script ? script : s->delivery->helper_path);
         if (script)
                 s->input = strdup(text);
@@ -195,7 +196,7 @@ int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
 /* The reason may quote the target's address, which takes more privileges to read than the list does. */
 void problems_of_targets(Problems *list)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
 
         if (!m || !m->is_config_known)
                 return;

@@ -2,6 +2,7 @@
 /* A stopped drain keeps its storage closed. The doctor reports that, too, but only to users with Sys.Audit. */
 #include "base/guard.h"
 #include "core/job/record.h"
+#include "core/record-kinds.h"
 #include "modules/health/monitor/problems.h"
 
 void problems_of_drains(Problems *list)
@@ -11,7 +12,8 @@ void problems_of_drains(Problems *list)
 
         if (list->use != PROBLEMS_SHOWN || guard_get_silence_usec() > 0)
                 return;
-        (void) job_record_list(list->job, RECORD_DRAIN, &drains, &ignored); /* another check reports the directory */
+        (void) job_record_list(list->job, &drain_record_kind, &drains,
+                               &ignored); /* another check reports the directory */
         VEC_EACH (drain, &drains) {
                 const Problem p = { "WORK_STOPPED", .storage = drain->name,
                                     .remedy = problem_text(list, "start it again, or run `pvesm undrain %s`",

@@ -10,6 +10,7 @@
 #include "core/storage/sharing.h"
 #include "core/volume/state.h"
 #include "core/volume/unleased.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
@@ -93,7 +94,7 @@ static void read_storage(Job *j, const char *storage)
         AUTO_JSON *rows = json_object_new_array();
         int r = rows ? find_open_twice(j, storage, rows) : -ENOMEM;
         Core *c = job_get_core(j);
-        WatchedStorage *w = c->is_stopping ? NULL : storage_watch_find(c->monitor, storage);
+        WatchedStorage *w = c->is_stopping ? NULL : storage_watch_find(health_module_state(c)->monitor, storage);
         bool has_changed;
 
         if (!w)
@@ -104,7 +105,7 @@ static void read_storage(Job *j, const char *storage)
                 json_object_put(w->open_twice);
                 w->open_twice = TAKE(rows);
                 if (has_changed)
-                        storage_watch_announce(c->monitor, storage);
+                        storage_watch_announce(health_module_state(c)->monitor, storage);
         }
         if (json_count_rows(w->open_twice) > 0)
                 duty_want(c, &open_volumes_duty, AGAIN_USEC);
@@ -165,7 +166,7 @@ static void add_lookalike(Problems *list, const StorageConfig *s, const char *ww
 
 static void check_lookalikes(Problems *list, const StorageConfig *s, const WatchedStorage *w)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         json_object *row;
 
         if (!m->luns->inventory || json_get(m->luns->inventory, "stale") || !lun_watch_is_following(m)) {
@@ -210,7 +211,7 @@ static void check_open_twice(Problems *list, const StorageConfig *s, const Watch
 
 void problems_of_group(Problems *list, const StorageConfig *s)
 {
-        const WatchedStorage *w = storage_watch_find(list->core->monitor, s->id);
+        const WatchedStorage *w = storage_watch_find(health_module_state(list->core)->monitor, s->id);
 
         if (!w || !storage_get_volume_group(s))
                 return;

@@ -16,6 +16,7 @@
 #include "core/storage/storage.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/health/record-kinds.h"
 #include "wire/json.h"
 #include "wire/space.h"
 
@@ -168,7 +169,7 @@ static void file_begin(Monitor *m, const WatchedStorage *w, FileWork *spec)
         spec->monitor = m;
         spec->location = w->location;
         spec->sample = w->minute;
-        spec->error = f ? record_path(&m->core->paths, RECORD_HISTORY, w->id, &spec->path) : -ENOMEM;
+        spec->error = f ? record_path(&m->core->paths, &history_record_kind, w->id, &spec->path) : -ENOMEM;
         if (spec->error >= 0) {
                 *f = *spec;
                 spec->error = history_submit(m, &f->work);
@@ -283,7 +284,7 @@ void history_prune(Monitor *m)
         if (!p)
                 return;
         p->work = (OffloadJob) { .run = prune_run, .done = prune_done, .userdata = p };
-        r = record_directory(&m->core->paths, RECORD_HISTORY, &p->dir);
+        r = record_directory(&m->core->paths, &history_record_kind, &p->dir);
         for (size_t i = 0; i < config->n_storages && r >= 0; i++)
                 r = strlist_adds(&p->defined, config->storages[i]->id);
         if (r < 0 || history_submit(m, &p->work) < 0)

@@ -10,6 +10,7 @@
 #include "core/job/duty.h"
 #include "core/job/record.h"
 #include "core/volume/held.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 #include "wire/guest.h"
@@ -198,7 +199,7 @@ static int read_doubted(Job *j, Monitor *m, struct storaged_error *err)
 static int read_leases(Job *j, void *data, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        Monitor *m = c->monitor;
+        Monitor *m = health_module_state(c)->monitor;
         DeadHolders *h = m->holders;
         int r = h->changes_read != h->changes ? read_all(j, m, err) : 0;
 
@@ -230,7 +231,8 @@ void job_dead_holders_read(Job *j)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
 
-        if (read_all(j, c->monitor, &ignored) >= 0 && c->monitor->holders->found.n > 0)
+        if (read_all(j, health_module_state(c)->monitor, &ignored) >= 0 &&
+            health_module_state(c)->monitor->holders->found.n > 0)
                 duty_want(c, &holders_duty, SETTLE_USEC);
 }
 

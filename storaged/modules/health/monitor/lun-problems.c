@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "core/storage/storage.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/state.h"
@@ -91,7 +92,7 @@ static void check_paths(Problems *list, const LunWatch *watch)
 
 void problems_of_luns(Problems *list)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         json_object *inventory = m ? m->luns->inventory : NULL, *luns = json_get(inventory, "luns");
         const char *error = json_get_string(json_get(inventory, "multipathd"), "error");
         Problem p = { "MULTIPATHD_DOWN", SEVERITY_ERROR, .remedy = "install multipath-tools and start multipathd",
@@ -133,7 +134,7 @@ static const char *find_failure(json_object *lun, bool is_active)
 
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         const WatchedStorage *storage = m ? storage_watch_find(m, s->id) : NULL;
         bool is_active = storage_get_status(list->core, s)->state == STORAGE_ACTIVE;
         const char *cause = NULL;

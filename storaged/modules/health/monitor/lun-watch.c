@@ -12,6 +12,7 @@
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "modules/health/record-kinds.h"
 #include "modules/san/lun.h"
 #include "wire/json.h"
 
@@ -47,7 +48,7 @@ static WatchedLun *watched_get(LunWatch *table, const char *wwid)
 /* The record is below /run, so its monotonic times stay valid. */
 void lun_watch_init(Monitor *m)
 {
-        (void) record_load(&m->core->paths, RECORD_LOST_PATHS, NULL, &m->luns->losses, NULL);
+        (void) record_load(&m->core->paths, &lost_paths_record_kind, NULL, &m->luns->losses, NULL);
 }
 
 /* The next daemon can't see the paths that the kernel has deleted, and would end their alarm. */
@@ -71,7 +72,7 @@ static int save_losses(Monitor *m, struct storaged_error *err)
                 return 0;
         json_object_put(m->luns->losses);
         m->luns->losses = TAKE(losses);
-        return record_store(&m->core->paths, RECORD_LOST_PATHS, NULL, m->luns->losses, NULL, err);
+        return record_store(&m->core->paths, &lost_paths_record_kind, NULL, m->luns->losses, NULL, err);
 }
 
 void lun_watch_deinit(LunWatch *table)

@@ -5,6 +5,7 @@
 #include "cluster/watch.h"
 #include "core/storage/storage.h"
 #include "modules/ha-state/store.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/notify-file.h"
 #include "modules/health/monitor/problems.h"
 
@@ -51,7 +52,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, t
         m->start_usec = now_usec();
         m->checks = checks;
         m->tell_guests = tell_guests;
-        c->monitor = m;
+        health_module_state(c)->monitor = m;
         storage_table_set_facts(c->storages, &storage_facts);
         r = delivery_init(m->delivery, worker_path);
         if (r >= 0)
@@ -73,7 +74,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, t
 
 void monitor_close(Core *c)
 {
-        Monitor *m = TAKE(c->monitor);
+        Monitor *m = TAKE(health_module_state(c)->monitor);
 
         if (!m)
                 return;
@@ -91,7 +92,7 @@ void monitor_close(Core *c)
 
 int monitor_check(const Core *c, struct storaged_error *err)
 {
-        return c->monitor ? 0 : error_set(err, -EOPNOTSUPP, "monitoring needs a running storaged");
+        return health_module_state(c)->monitor ? 0 : error_set(err, -EOPNOTSUPP, "monitoring needs a running storaged");
 }
 
 static void on_members(Monitor *m)
@@ -132,7 +133,7 @@ static void on_volume(Monitor *m, const DutyEvent *e)
 
 static void on_event(Core *c, const DutyEvent *e)
 {
-        Monitor *m = c->monitor;
+        Monitor *m = health_module_state(c)->monitor;
 
         if (!m)
                 return;

@@ -8,6 +8,7 @@
 #include "core/nodes/links.h"
 #include "core/nodes/releases.h"
 #include "host/abandoned.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/ledger.h"
 #include "modules/health/monitor/problems.h"
@@ -47,7 +48,8 @@ static void check_quorum(Problems *list, const Member *members, size_t n)
                 if (members[i].is_online)
                         first = &members[i];
         problem_format_alarm_id(&p, c->node, id);
-        if (first && !first->is_local && !(c->monitor && ledger_is_open(c->monitor->alarms->local, id)))
+        if (first && !first->is_local &&
+            !(health_module_state(c)->monitor && ledger_is_open(health_module_state(c)->monitor->alarms->local, id)))
                 p.alarm.name = NULL;
         p.alarm.text = problem_text(list, "node '%s' has no quorum: shared storages can't be changed there", c->node);
         problem_add(list, &p, "%s", membership_check_quorum(c->members, &why) < 0 ? why.text : p.alarm.text);
@@ -95,7 +97,7 @@ void problems_of_releases(Problems *list)
 /* Each round reads and writes the cluster's ledger. */
 void problems_of_cluster_directory(Problems *list)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         const Problem p = { "CLUSTER_DIRECTORY_READ_ONLY", SEVERITY_ERROR, .is_cached = true,
                             .remedy = "see the log of the cluster file system",
                             .alarm = { "cluster-directory", .is_isolated = true } };
@@ -112,7 +114,7 @@ void problems_of_cluster_directory(Problems *list)
 
 static void check_certificate(Problems *list, Problem p, bool is_known, int64_t end)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         int64_t now = time(NULL);
 
         p.alarm.name = "certificate-expires";

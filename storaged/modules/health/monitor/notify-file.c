@@ -6,6 +6,7 @@
 #include "core/config/cluster-file.h"
 #include "core/config/foreign.h"
 #include "core/nodes/everywhere.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 
@@ -56,7 +57,7 @@ int job_notify_file_read(Job *j, struct storaged_error *err)
         if (job_get_core(j)->is_stopping) /* a file system that hangs must not delay the stop */
                 return error_set(err, -ECANCELED, "storaged is stopping");
         r = job_read_file(j, &notify_file, &text, &len, err);
-        return r < 0 ? r : take_text(job_get_core(j)->monitor, text, len, err);
+        return r < 0 ? r : take_text(health_module_state(job_get_core(j))->monitor, text, len, err);
 }
 
 /* A node that does not answer reads the file when it starts or rejoins. */
@@ -92,5 +93,5 @@ int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *
         if (r < 0 || c->is_stopping)
                 return r;
         (void) everywhere_ask(c, &tell); /* pmxcfs reports changes only of files that it knows */
-        return take_text(c->monitor, new.data, new.len, err);
+        return take_text(health_module_state(c)->monitor, new.data, new.len, err);
 }

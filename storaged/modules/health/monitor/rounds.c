@@ -15,6 +15,7 @@
 #include "core/job/duty.h"
 #include "core/storage/storage.h"
 #include "modules/ha-state/store.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/group-problems.h"
@@ -70,7 +71,7 @@ static bool is_asking(const Monitor *m)
 /* A refresh or an inspection has ended. */
 static void note_answer(Core *c)
 {
-        Monitor *m = c->monitor;
+        Monitor *m = health_module_state(c)->monitor;
 
         if (m->rounds->call && !is_asking(m))
                 job_call_done(TAKE(m->rounds->call), NULL, NULL);
@@ -286,7 +287,7 @@ static bool is_due(const Monitor *m, const WatchedStorage *w)
 static int inspect_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList due = STRLIST_INIT;
-        Monitor *m = job_get_core(j)->monitor;
+        Monitor *m = health_module_state(job_get_core(j))->monitor;
         WatchedStorage *w;
 
         (void) data, (void) err;
@@ -327,9 +328,9 @@ static void on_refreshed(void *userdata)
 {
         Core *c = userdata;
 
-        if (!c->monitor) /* the storages outlive it */
+        if (!health_module_state(c)->monitor) /* the storages outlive it */
                 return;
-        c->monitor->rounds->n_refreshing--;
+        health_module_state(c)->monitor->rounds->n_refreshing--;
         note_answer(c);
 }
 
@@ -348,7 +349,7 @@ static void refresh_storages(Monitor *m)
 
 static int round_run(Job *j, void *data, struct storaged_error *err)
 {
-        Monitor *m = job_get_core(j)->monitor;
+        Monitor *m = health_module_state(job_get_core(j))->monitor;
         int r;
 
         (void) data;
@@ -371,9 +372,9 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
 /* On a fixed grid, so that the history misses no minute. */
 static void plan_next_round(Core *c)
 {
-        uint64_t interval = c->monitor->config.interval_s * USEC_PER_SEC;
+        uint64_t interval = health_module_state(c)->monitor->config.interval_s * USEC_PER_SEC;
 
-        if (rounds_are_wanted(c->monitor))
+        if (rounds_are_wanted(health_module_state(c)->monitor))
                 duty_want(c, &round_duty, interval - now_usec() % interval);
 }
 

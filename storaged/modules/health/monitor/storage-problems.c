@@ -2,6 +2,7 @@
 /* The problems of a storage: whatever keeps a guest on this node from using it, or soon will. */
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/group-problems.h"
 #include "modules/health/monitor/holders.h"
 #include "modules/health/monitor/problems.h"
@@ -45,7 +46,7 @@ static bool has_thin_volumes(Core *c, const StorageConfig *s)
 
 static double warning_percent(Core *c, const StorageConfig *s)
 {
-        uint64_t percent = c->monitor->config.full_percent;
+        uint64_t percent = health_module_state(c)->monitor->config.full_percent;
 
         return (double) (has_thin_volumes(c, s) && percent > THIN_WARNING_PERCENT ? THIN_WARNING_PERCENT : percent);
 }
@@ -112,7 +113,7 @@ static void add_check(Problems *list, const StorageConfig *s, json_object *check
 /* A storage that locks guests out is only degraded: those with another user, or with disks of their own, may start. */
 static void add_inspected(Problems *list, const StorageConfig *s, const WatchedStorage *w, json_object *current)
 {
-        bool is_monitored = rounds_are_wanted(list->core->monitor);
+        bool is_monitored = rounds_are_wanted(health_module_state(list->core)->monitor);
         AUTO_JSON *inspected = NULL;
 
         if (w->health && (is_monitored || rounds_always_inspect(list->core, s)))
@@ -155,7 +156,7 @@ static void check_health(Problems *list, const StorageConfig *s, const WatchedSt
 
 static void check_holders(Problems *list, const StorageConfig *s)
 {
-        const DeadHolders *all = list->core->monitor->holders;
+        const DeadHolders *all = health_module_state(list->core)->monitor->holders;
 
         for (size_t i = 0; i < all->found.n; i++) {
                 const DeadHolder *h = &all->found.items[i];
@@ -216,7 +217,7 @@ static bool is_served(const Core *c, const StorageConfig *s)
 
 void problems_of_storage(Problems *list, const StorageConfig *s)
 {
-        const Monitor *m = list->core->monitor;
+        const Monitor *m = health_module_state(list->core)->monitor;
         const WatchedStorage *w = m ? storage_watch_find(m, s->id) : NULL;
         const char *cause;
 

@@ -7,6 +7,7 @@
 #include "core/config/traits.h"
 #include "core/storage/status.h"
 #include "core/storage/storage.h"
+#include "modules/health/module-state.h"
 #include "modules/health/monitor/events.h"
 #include "modules/health/monitor/fingerprint.h"
 #include "modules/health/monitor/history.h"
@@ -202,7 +203,8 @@ void storage_watch_take_luns(Monitor *m)
 
 json_object *storage_watch_get_luns(const Core *c, const char *id)
 {
-        const WatchedStorage *w = c->monitor ? storage_watch_find(c->monitor, id) : NULL;
+        const WatchedStorage *w =
+                health_module_state(c)->monitor ? storage_watch_find(health_module_state(c)->monitor, id) : NULL;
 
         return w ? w->luns : NULL;
 }

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "core/job/record.h"
+#include "modules/libvirt/record-kinds.h"
 #include "modules/migration/traces.h"
 #include "wire/json-struct.h"
 
@@ -92,7 +93,7 @@ static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList kept = { 0 };
         AUTO(strlist_deinit) StrList failed = STRLIST_INIT;
-        int r = record_list(&c->paths, RECORD_HOOK_EVENT, &kept, err);
+        int r = record_list(&c->paths, &hook_event_record_kind, &kept, err);
 
         VEC_EACH (file, &kept) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -100,7 +101,8 @@ static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
 
                 if (hook_event_from_json(file->data, &e, &why) < 0 || strlist_has(&failed, e.uuid))
                         continue;
-                if (note(c, &e, &why) >= 0 && record_remove(&c->paths, RECORD_HOOK_EVENT, file->name, NULL, &why) >= 0)
+                if (note(c, &e, &why) >= 0 &&
+                    record_remove(&c->paths, &hook_event_record_kind, file->name, NULL, &why) >= 0)
                         continue;
                 if (strlist_adds(&failed, e.uuid) < 0)
                         return error_oom(err);

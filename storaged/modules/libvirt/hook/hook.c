@@ -21,12 +21,14 @@
 #include "modules/guest/domain/unsaved.h"
 #include "modules/guest/follow.h"
 #include "modules/guest/places.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha/agent.h"
 #include "modules/libvirt/checkpoints.h"
 #include "modules/libvirt/hook/definition.h"
 #include "modules/libvirt/hook/memory.h"
 #include "modules/libvirt/hook/rivals.h"
+#include "modules/libvirt/module-state.h"
 #include "modules/migration/autostart.h"
 #include "modules/migration/migration.h"
 #include "modules/migration/traces.h"
@@ -119,7 +121,8 @@ static const char *get_other_holder(const Hook *h, const VolumeRecords *records)
 
 static uint64_t get_usec_since_announcement(const Hook *h)
 {
-        return h->event.time_usec - MIN(h->event.time_usec, json_get_uint(h->core->announced, h->event.uuid, 0));
+        return h->event.time_usec -
+               MIN(h->event.time_usec, json_get_uint(libvirt_module_state(h->core)->announced, h->event.uuid, 0));
 }
 
 static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
@@ -286,7 +289,7 @@ static int on_release(Job *j, Hook *h, struct storaged_error *err)
         if (h->event.has_managed_save || !h->saved.has_run)
                 note_restore(h, false); /* if there was one, it has failed */
         else if (h->saved.is_restored)
-                return record_remove(&h->core->paths, RECORD_SAVED_GUEST, h->event.uuid, NULL, err);
+                return record_remove(&h->core->paths, &saved_guest_record_kind, h->event.uuid, NULL, err);
         return 0;
 }
 
@@ -299,8 +302,10 @@ static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
         (void) j;
         if (h->migration.name)
                 return traces_note_arrival(h->core, &h->migration, err);
-        h->core->announced = h->core->announced ?: json_object_new_object();
-        return json_add_uint(h->core->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0 ? error_oom(err) : 0;
+        libvirt_module_state(h->core)->announced = libvirt_module_state(h->core)->announced ?: json_object_new_object();
+        return json_add_uint(libvirt_module_state(h->core)->announced, h->event.uuid, clock_usec(CLOCK_REALTIME)) < 0
+                       ? error_oom(err)
+                       : 0;
 }
 
 static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
@@ -426,8 +431,8 @@ static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
 
         if (r >= 0 && job_ceph_login_provide(j, h->event.xml ?: "", &why) < 0)
                 r = warn(h, why.text, err);
-        if (h->core->announced && !hook_error_may_pass(r))
-                json_object_object_del(h->core->announced, h->event.uuid);
+        if (libvirt_module_state(h->core)->announced && !hook_error_may_pass(r))
+                json_object_object_del(libvirt_module_state(h->core)->announced, h->event.uuid);
         if (h->migration.name && !hook_error_may_pass(r))
                 traces_forget_arrival(h->core, &h->migration);
         return r;

@@ -9,13 +9,14 @@
 #include "core/job/record.h"
 #include "core/nodes/everywhere.h"
 #include "core/volume/state.h"
+#include "modules/guest/record-kinds.h"
 
 static int refuse(const Core *c, const HookEvent *e, enum saved_verdict verdict, const char *volid, const char *node,
                   struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL, *note = NULL;
 
-        if (record_path(&c->paths, RECORD_SAVED_GUEST, e->uuid, &path) < 0 ||
+        if (record_path(&c->paths, &saved_guest_record_kind, e->uuid, &path) < 0 ||
             str_printf(&note, "%s%s%s", path, node ? " on node " : "", node ?: "") < 0)
                 return error_oom(err);
         if (verdict == SAVED_STARTED)

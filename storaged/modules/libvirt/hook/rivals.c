@@ -14,6 +14,7 @@
 #include "core/volume/state.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/superseded.h"
+#include "modules/guest/record-kinds.h"
 #include "modules/move/move.h"
 #include "wire/command-name.h"
 #include "wire/traits.h"
@@ -180,7 +181,7 @@ static int check_outdated(Job *j, const Guest *g, const Need *disk, const Guest 
         v.is_ours_above = has_layer(g, theirs);
         if (!v.is_ours_above && !has_layer(other, disk) && !file_has_same_stem(theirs->volid, disk->volid))
                 return 0;
-        if (v.is_ours_above && job_record_read(j, RECORD_DOMAIN, g->uuid, &last, &ignored) >= 0)
+        if (v.is_ours_above && job_record_read(j, &domain_record_kind, g->uuid, &last, &ignored) >= 0)
                 v.is_theirs_last = str_eq(json_get_string(last, "node"), other->node);
         r = job_thread(j, "comparing two disks", is_theirs_newer, &v, err);
         return r <= 0 ? r

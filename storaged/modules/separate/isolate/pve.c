@@ -4,6 +4,7 @@
 #include "core/job/record.h"
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
+#include "modules/members/record-kinds.h"
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/isolate/tree.h"
 
@@ -93,5 +94,5 @@ int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_erro
                 return fail_incomplete(j, node, FILE_SHARED_CONF, err);
         if (r >= 0)
                 r = job_isolate_backup(j, node, err);
-        return r < 0 ? r : job_record_write_text(j, RECORD_RENEWAL, NULL, "begin", NULL, err);
+        return r < 0 ? r : job_record_write_text(j, &renewal_record_kind, NULL, "begin", NULL, err);
 }

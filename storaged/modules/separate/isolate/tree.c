@@ -12,12 +12,15 @@
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
+#include "core/record-kinds.h"
 #include "modules/fencing/power.h"
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
 #include "modules/members/node-key.h"
+#include "modules/members/record-kinds.h"
 #include "modules/members/runtime.h"
 #include "modules/separate/isolate/isolate.h"
+#include "modules/separate/record-kinds.h"
 
 #define DIR_BACKUP "/var/lib/storaged/backup"
 #define FILE_ARCHIVE DIR_BACKUP "/tree.new"
@@ -147,12 +150,12 @@ static int forget_node(Job *j, const char *node, struct storaged_error *err)
         int r = drop_ssh_key(j, node, err) ?: forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err);
 
         if (r >= 0)
-                r = job_member_remove_records(j, RECORD_HTTPS_FINGERPRINT, node, err);
+                r = job_member_remove_records(j, &https_fingerprint_record_kind, node, err);
         return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
 typedef struct Listing {
-        enum record_kind kind;
+        const RecordKind *kind;
         StrList *names;
 } Listing;
 
@@ -164,12 +167,12 @@ static int list_names(Core *c, void *listing, struct storaged_error *err)
 }
 
 /* They would apply to a new storage with that name. */
-static int drop_records_of(Job *j, enum record_kind kind, const char *storage, struct storaged_error *err)
+static int drop_records_of(Job *j, const RecordKind *kind, const char *storage, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r;
 
-        if (!(record_kinds[kind].flags & RECORD_BY_VOLUME))
+        if (!(kind->flags & RECORD_BY_VOLUME))
                 return job_member_remove_records(j, kind, storage, err);
         r = job_aside(j, list_names, &(Listing) { kind, &names }, err);
         VEC_EACH (name, &names)
@@ -198,8 +201,8 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
                     (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
                         return error_oom(err);
         }
-        for (enum record_kind kind = 0; kind < RECORD_KIND_MAX; kind++)
-                if (record_kinds[kind].leave == LEAVE_WITH_STORAGE)
+        RECORD_KIND_EACH (kind)
+                if (kind->leave == LEAVE_WITH_STORAGE)
                         VEC_EACH (name, &names)
                                 r = r < 0 ? r : drop_records_of(j, kind, *name, err);
         return r;
@@ -260,18 +263,19 @@ static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = job_member_remove_records(j, RECORD_LOCAL_ISOLATION, NULL,
+        int r = job_member_remove_records(j, &local_isolation_record_kind, NULL,
                                           err); /* first: without it, the node can't rejoin */
 
-        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
-                if (record_kinds[kind].leave == LEAVE_DROPPED || record_kinds[kind].leave == LEAVE_WITH_NODE)
-                        r = job_member_remove_records(j, kind, NULL, err);
+        RECORD_KIND_EACH (kind)
+                if (r >= 0)
+                        if (kind->leave == LEAVE_DROPPED || kind->leave == LEAVE_WITH_NODE)
+                                r = job_member_remove_records(j, kind, NULL, err);
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(cluster_only); i++)
                 r = job_member_remove_dir(j, cluster_only[i], err);
         if (r >= 0)
                 r = remove_all_but(j, "/var/lib/corosync", &STRLIST_INIT, err);
         if (r >= 0)
-                r = record_list_names(&c->paths, RECORD_OWN_LOCK, &own_locks, err);
+                r = record_list_names(&c->paths, &own_lock_record_kind, &own_locks, err);
         if (r >= 0)
                 r = remove_all_but(j, "/etc/pve/priv/lock", &own_locks, err);
         if (r >= 0)
@@ -293,7 +297,7 @@ static int renew_identity(Job *j, struct storaged_error *err)
                 return error_set(err, r, "can't create an identity: %s", strerror(-r));
         id.is_confirmed = true;
         (void) cluster_id_format(&id, line);
-        r = job_record_write_text(j, RECORD_CLUSTER_ID, NULL, line, NULL, err);
+        r = job_record_write_text(j, &cluster_id_record_kind, NULL, line, NULL, err);
         (void) fault_point("isolate.identity");
         if (r >= 0)
                 r = job_ticket_key_revoke(j, err);
@@ -325,10 +329,10 @@ static int drop_fence_device(Job *j, const char *node, struct storaged_error *er
         return r == -ENOENT ? 0 : r;
 }
 
-static int drop_published(Job *j, enum record_kind kind, const char *node, struct storaged_error *err)
+static int drop_published(Job *j, const RecordKind *kind, const char *node, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = record_kinds[kind].leave == LEAVE_WITH_NODE ? job_record_list(j, kind, &records, err) : 0;
+        int r = kind->leave == LEAVE_WITH_NODE ? job_record_list(j, kind, &records, err) : 0;
 
         VEC_EACH (record, &records)
                 if (r >= 0 && str_eq(json_get_string(record->data, "node") ?: record->name, node))
@@ -347,8 +351,9 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
                 r = drop_records(j, node, err);
         if (r >= 0)
                 r = drop_fence_device(j, node, err) ?: forget_node(j, node, err);
-        for (enum record_kind kind = 0; r >= 0 && kind < RECORD_KIND_MAX; kind++)
-                r = drop_published(j, kind, node, err);
+        RECORD_KIND_EACH (kind)
+                if (r >= 0)
+                        r = drop_published(j, kind, node, err);
         (void) fault_point("isolate.cluster-cleaned");
-        return r < 0 ? r : job_member_remove_records(j, RECORD_ISOLATION, node, err);
+        return r < 0 ? r : job_member_remove_records(j, &isolation_record_kind, node, err);
 }

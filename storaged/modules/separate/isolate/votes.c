@@ -19,6 +19,7 @@
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
 #include "modules/separate/isolate/tree.h"
+#include "modules/separate/record-kinds.h"
 
 #define WAIT_S 120
 
@@ -81,7 +82,7 @@ static int recall(Job *j, const char *node, const char *step, json_object **ret,
         AUTO(freep) char *name = NULL, *text = NULL;
         int r = str_printf(&name, "%s/%s", node, step) < 0
                         ? error_oom(err)
-                        : job_record_read_text(j, RECORD_ISOLATION, name, &text, err);
+                        : job_record_read_text(j, &isolation_record_kind, name, &text, err);
 
         return text ? coroconf_parse(text, ret, err) : r;
 }
@@ -93,8 +94,8 @@ static int store(Job *j, const char *node, const char *step, const char *text, s
 
         if (str_printf(&name, "%s/%s", node, step) < 0)
                 return error_oom(err);
-        return text ? job_record_write_text(j, RECORD_ISOLATION, name, text, job_get_lock(j), err)
-                    : job_record_remove(j, RECORD_ISOLATION, name, job_get_lock(j), err);
+        return text ? job_record_write_text(j, &isolation_record_kind, name, text, job_get_lock(j), err)
+                    : job_record_remove(j, &isolation_record_kind, name, job_get_lock(j), err);
 }
 
 static int remember(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)

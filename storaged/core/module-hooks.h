@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * The points at which a module takes part in the work of code that must not include it: the core, the API, or a module
+ * further down. A module sets the hooks that it needs in its descriptor. core/module.h has the macros that call them.
+ */
+#include "core/core.h"
+
+struct Request;
+struct UserConfig;
+struct VolumeCall;
+
+typedef struct ModuleHooks {
+        /* --- the daemon */
+
+        /* Rereads the module's shared files if they have changed. Runs before each request, so it must be cheap. */
+        void (*refresh_files)(Core *c);
+        /* Counts the operations, apart from tasks and requests, for which a stop of the daemon should wait. */
+        unsigned (*count_operations)(const Core *c);
+        /* Runs after a requested stop has waited for the tasks. The event loop still works. */
+        void (*before_stop)(Core *c);
+        /* Runs when all jobs have ended, unless a write to the cluster directory still hangs. */
+        void (*after_clean_stop)(Core *c);
+
+        /* --- adding, changing and removing a storage; the hooks run in this order */
+
+        /* May refuse the new definition or the removal. Changes nothing. */
+        int (*check_definition)(Job *j, const Defining *d, struct storaged_error *err);
+        /* May refuse a change of an existing storage, unless the change is forced. */
+        int (*check_storage_change)(Job *j, const StorageConfig *next, struct storaged_error *err);
+        /* Prepares for the write of storage.cfg, and may still refuse it. */
+        int (*before_definition)(Job *j, Defining *d, struct storaged_error *err);
+        /* Completes or undoes those preparations. Runs in any case. */
+        void (*after_definition)(Job *j, Defining *d, bool is_written);
+
+        /* --- storages and volumes */
+
+        /* Reacts to a storage whose status offers to repair the findings with these codes. */
+        void (*repair_offered)(Core *c, const StorageConfig *s, const char *codes);
+        /* Takes over a change of a volume, asks whether a guest uses the volume, and resumes or ends the change. */
+        void (*check_in_use)(VolumeJob *j);
+        /* May refuse the use of a volume, after this node has entered the volume's lease. */
+        int (*check_activation)(Job *j, const char *storage, struct storaged_error *err);
+        /* Returns -EBUSY if a node that has been absent for long may still write to the storage. Blocks. */
+        int (*check_node_is_reset)(const Paths *p, const char *node, const char *storage, struct storaged_error *err);
+
+        /* --- the core's routes */
+
+        /* Runs a request's operation on a volume in place of volume_call(). */
+        void (*call_volume)(struct Request *r, const struct VolumeCall *call, reply_fn fn);
+        /* Handles a snapshot or a resize, which has to pass through the guest if one runs on the volume. */
+        void (*handle_live_change)(struct Request *r);
+        /* Adds the details that a client has asked for, a list of words, to the rows of a storage's listing. */
+        int (*add_volume_details)(Job *j, const char *storage, const char *details, json_object *rows,
+                                  struct storaged_error *err);
+        /* Adds the affected guests to each problem in `answer`, and replies with the result. */
+        void (*add_affected_guests)(Core *c, json_object *answer, reply_fn fn, void *userdata);
+        /* Replies with the volumes and guests that the removal of a storage would affect. */
+        void (*preview_removal)(Core *c, const char *storage, reply_fn fn, void *userdata);
+
+        /* --- permissions */
+
+        /* Sets Request.disk_rights if the owners of disks matter to the request. Then calls `fn` with the request. */
+        void (*find_disk_owners)(struct Request *r, reply_fn fn);
+        /* Returns the second id under which a guest is known, or NULL. The result is borrowed. */
+        const char *(*find_guest_alias)(const Core *c, const char *guest);
+        /* Ties the rights that `caller` is about to give on /vms/`name` to the guest that has this name now. */
+        int (*bind_rights)(Job *j, struct UserConfig *u, const char *caller, const char *name,
+                           struct storaged_error *err);
+
+        /* --- called by other modules */
+
+        /* May refuse a new fencing mode. */
+        int (*check_fencing_mode)(Job *j, const char *mode, struct storaged_error *err);
+        /* Runs after a storage of Proxmox VE has become managed. `s` is NULL if it was removed meanwhile. */
+        void (*after_manage)(Job *j, const StorageConfig *s);
+        /* Prepares a storage for Proxmox VE's own code, and may refuse to hand it back. */
+        int (*before_unmanage)(Job *j, const char *storage, bool is_forced, struct storaged_error *err);
+        /* Tells whether this node watches thin disks, and so will extend one that is full. */
+        bool (*grows_thin_disks)(const Core *c);
+        /* Tells whether this node's HA agent has started. */
+        bool (*has_ha_agent)(const Core *c);
+} ModuleHooks;

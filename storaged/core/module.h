@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/*
+ * A module is one feature of the daemon, in a folder of storaged/modules. The descriptor in its module.c is all that
+ * the core knows about the module. The Makefile finds the folders, so a new module needs no entry in any list.
+ *
+ * The core describes its own routes, tasks and records in the same way, in core/core-module.c and api/api-module.c.
+ */
+#include "core/core.h"
+#include "core/module-hooks.h"
+
+/* Write the lists of a descriptor. Each list ends with NULL. */
+#define MODULE_NEEDS(...) ((const char *const[]) { __VA_ARGS__, NULL })
+#define MODULE_ROUTES(...) ((const struct Route *const[]) { __VA_ARGS__, NULL })
+#define MODULE_TASKS(...) ((const struct Duty *const[]) { __VA_ARGS__, NULL })
+
+/* Describes a struct that a module keeps in each Core. The struct starts as zeros. */
+typedef struct ModuleState {
+        size_t size;
+        size_t end; /* where the struct ends in Core.module_states; 0 until it has a place there */
+} ModuleState;
+
+/* Every member except the name is optional. */
+typedef struct Module {
+        const char *name;
+        /* The modules whose headers this one may include. tools/check-layers enforces the list. */
+        const char *const *needs;
+
+        const struct Route *const *routes;         /* tables of routes; api/route.h */
+        const struct Duty *const *tasks;           /* the background tasks that events wake; core/job/duty.h */
+        const struct RecordKind *const *records;   /* what the module stores; core/job/record.h */
+        const struct ProblemCheck *problem_checks; /* cheap checks, which raise alarms; core/problem/problem.h */
+        const struct DoctorCheck *doctor_checks;   /* checks that only the doctor runs; core/problem/doctor.h */
+        ModuleState *state;
+        ModuleHooks hooks;
+
+        /* The stages of the daemon's start. In each stage, a module runs after the modules that it needs. */
+        void (*init)(Core *c);  /* there are workers, but no configuration; a passive core has only this stage */
+        int (*open)(Core *c);   /* there are storages, locks and tasks; returns 0 or -ENOMEM */
+        void (*start)(Core *c); /* other nodes can be called */
+
+        /* The stages of the daemon's end, in the opposite order of modules. They also follow a start that has failed.
+         */
+        void (*stop)(Core *c);   /* all jobs have ended */
+        void (*close)(Core *c);  /* all calls to other nodes have ended */
+        void (*deinit)(Core *c); /* the storages and tasks are gone, so nothing calls back any more */
+} Module;
+
+extern const Module core_module;
+
+/*
+ * Makes the modules known to this process, in addition to those that are known already. `modules` ends with NULL, and
+ * may have any order. Call this before the first Core is created.
+ */
+void modules_register(const Module *const *modules);
+
+/* Returns the registered modules, followed by NULL. Each module comes after those that it needs. */
+const Module *const *modules_get_all(void);
+size_t modules_count(void);
+
+/* These return the entries of all modules as one list. The checks are sorted by their `order`. */
+const struct Route *const *modules_get_routes(void);
+const struct Duty *const *modules_get_tasks(void);
+const struct RecordKind *const *modules_get_records(void);
+const struct ProblemCheck *modules_get_problem_checks(void);
+const struct DoctorCheck *modules_get_doctor_checks(void);
+
+/* Returns a module's struct in this core. Each module wraps this call in a function with the right type. */
+void *module_get_state(const Core *c, ModuleState *state);
+
+/* Declares `module`, and runs the next statement for each registered module. */
+#define MODULE_EACH(module) \
+        for (const Module *const *module##_at = modules_get_all(), *module; (module = *module##_at); module##_at++)
+
+/* Yields the hook of that name, or NULL if no module has it. Use it for hooks that only one module provides. */
+#define MODULE_HOOK(name)                                           \
+        ({                                                          \
+                __typeof__(((ModuleHooks *) 0)->name) hook_ = NULL; \
+                MODULE_EACH (provider_)                             \
+                        hook_ = hook_ ?: provider_->hooks.name;     \
+                hook_;                                              \
+        })
+
+/* Calls such a hook and yields its result. Yields `fallback` if no module has the hook. */
+#define MODULE_CALL(name, fallback, ...)                         \
+        ({                                                       \
+                __auto_type function_ = MODULE_HOOK(name);       \
+                function_ ? function_(__VA_ARGS__) : (fallback); \
+        })
+
+/* Calls a hook without a result in every module that has it. */
+#define MODULES_NOTIFY(name, ...)                                   \
+        do {                                                        \
+                MODULE_EACH (listener_)                             \
+                        if (listener_->hooks.name)                  \
+                                listener_->hooks.name(__VA_ARGS__); \
+        } while (0)
+
+/* Calls a hook in every module that has it, until one fails. Yields that error, or 0. */
+#define MODULES_CHECK(name, ...)                                              \
+        ({                                                                    \
+                int verdict_ = 0;                                             \
+                MODULE_EACH (checker_)                                        \
+                        if (verdict_ >= 0 && checker_->hooks.name)            \
+                                verdict_ = checker_->hooks.name(__VA_ARGS__); \
+                verdict_ < 0 ? verdict_ : 0;                                  \
+        })

@@ -1,0 +1,504 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "core/record-kinds.h"
+
+#include "core/job/record-table.h"
+#include "wire/volname.h"
+
+static bool is_drain(json_object *record)
+{
+        return json_count_rows(json_get(record, "to")) > 0;
+}
+
+static bool is_fenced(json_object *file)
+{
+        if (!has_object(file, "nodes"))
+                return false;
+        json_object_object_foreach (json_get(file, "nodes"), node, entry) {
+                if (!*node || !json_get_string(entry, "state") || !has_object(entry, "storages"))
+                        return false;
+                json_object_object_foreach (json_get(entry, "storages"), id, row)
+                        if (!*id || !json_get_string(row, "proof"))
+                                return false;
+        }
+        return true;
+}
+
+static int work_of_ticket(json_object *record, Work w, WorkList *list)
+{
+        AUTO(freep) char *volume = NULL;
+
+        if (WORK_TEXT(record, "volume") && volid_canonical(WORK_TEXT(record, "volume"), &volume) == -ENOMEM)
+                return -ENOMEM;
+        w.object = volume ?: w.object; /* a linked clone has two files */
+        w.node = WORK_TEXT(record, "source");
+        w.step = WORK_TEXT(record, "state");
+        w.since = json_get_int(record, "created", w.since);
+        w.state = str_eq(w.step, "prepared") ? WORK_WAITING : WORK_PENDING;
+        w.resume = str_eq(w.step, "aborting") ? NULL : "pvesm migrate commit {name}";
+        w.undo = str_eq(w.step, "committing") ? NULL : "pvesm migrate abort {name}";
+        return work_list_add(list, &w);
+}
+
+static int work_of_removal(json_object *record, Work w, WorkList *list)
+{
+        AUTO(freep) char *resume = NULL;
+
+        if (str_printf(&resume, "pvesm snapshot remove {name} %s", WORK_TEXT(record, "snapshot")) < 0)
+                return -ENOMEM;
+        w.object = WORK_TEXT(record, "volume");
+        w.resume = resume;
+        return work_list_add(list, &w);
+}
+
+/* The journal says more, and comes first. The marks remain if its node is gone. */
+static int work_of_mark(json_object *record, Work w, WorkList *list)
+{
+        AUTO(freep) char *resume = NULL;
+
+        w.object = WORK_TEXT(record, "from");
+        w.node = WORK_TEXT(record, "node");
+        w.step = WORK_TEXT(record, "state");
+        w.since = json_get_int(record, "since", w.since);
+        w.state = WORK_UNKNOWN;
+        w.undo = "pvesm unmark {name}";
+        if (str_eq(w.step, "rolling-back")) {
+                if (str_printf(&resume, "pvesm snapshot rollback {name} %s", WORK_TEXT(record, "id")) < 0)
+                        return -ENOMEM;
+                w.resume = resume;
+                w.kind = "snapshot";
+                w.state = WORK_STOPPED;
+        }
+        return str_eq(w.step, "moved") || str_eq(w.step, "incomplete") ? 0 : work_list_add(list, &w);
+}
+
+static int work_of_drain(json_object *record, Work w, WorkList *list)
+{
+        AUTO(strbuf_deinit) StrBuf resume = STRBUF_INIT;
+
+        strbuf_adds(&resume, "pvesm drain {name} --to ");
+        JSON_EACH (target, json_get(record, "to"))
+                strbuf_addf(&resume, "%s%s", target_i > 0 ? "," : "", json_object_get_string(target) ?: "");
+        strbuf_adds(&resume, json_get_bool(record, "partial", false) ? " --partial" : "");
+        strbuf_adds(&resume, json_get_bool(record, "drop_snapshots", false) ? " --drop-snapshots" : "");
+        work_take_task(record, &w);
+        w.node = WORK_TEXT(record, "node");
+        w.step = json_get_bool(record, "emptied", false) ? "disabling" : "moving";
+        w.state = str_eq(WORK_TEXT(record, "state"), "stopped") ? WORK_STOPPED : WORK_RUNNING;
+        w.resume = resume.data;
+        w.undo = "pvesm undrain {name}";
+        return strbuf_error(&resume) ?: work_list_add(list, &w);
+}
+
+static int work_of_separation(json_object *record, Work w, WorkList *list)
+{
+        const char *state = WORK_TEXT(record, "state");
+        char resume[64];
+
+        work_take_task(record, &w);
+        w.object = WORK_TEXT(record, "node");
+        w.node = WORK_TEXT(record, "runner");
+        w.step = WORK_TEXT(record, "phase");
+        w.since = json_get_int(record, "started", w.since);
+        w.state = str_eq(state, "running") ? WORK_RUNNING : str_eq(state, "waiting") ? WORK_WAITING : WORK_STOPPED;
+        /* Which phase comes next depends on the age of the proof. */
+        (void) snprintf(resume, sizeof(resume), "pvesm separate %.16s {name}",
+                        w.state == WORK_WAITING || !w.step ? "status" : w.step);
+        w.resume = resume;
+        w.undo = json_get(json_get(record, "steps"), "leave") ? NULL : "pvesm separate abort {name}";
+        return str_eq(state, "done") ? 0 : work_list_add(list, &w);
+}
+
+static int work_of_fences(json_object *record, Work w, WorkList *list)
+{
+        json_object_object_foreach (json_get(record, "nodes"), node, entry) {
+                bool is_undoing;
+
+                w.object = node;
+                w.node = WORK_TEXT(entry, "by");
+                w.step = WORK_TEXT(entry, "state");
+                is_undoing = str_eq(w.step, "unfencing");
+                w.state = str_eq(w.step, "fenced") ? WORK_WAITING : WORK_PENDING;
+                w.resume = is_undoing ? "pvesm unfence {name}" : w.state == WORK_WAITING ? NULL : "pvesm fence {name}";
+                w.undo = is_undoing ? NULL : "pvesm unfence {name}";
+                if (!str_eq(w.step, "separated") && work_list_add(list, &w) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int work_of_leaving(json_object *record, Work w, WorkList *list)
+{
+        (void) record;
+        w.step = "leaving";
+        return work_list_add(list, &w);
+}
+
+/* The members that a kind in the cluster directory shares with its counterpart on the node. */
+#define LEASE                                                      \
+        .flags = RECORD_NEWLINE | RECORD_NESTED | RECORD_ANY_NAME, \
+        .remedy = "make sure that no node uses the volume, then remove it"
+
+/* The members that a kind in the cluster directory shares with its counterpart on the node. */
+#define MARK                                                                                                   \
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME, .required = KEYS("volume", "state", "from", "node", "id"), \
+        .damage = "the mark {path} is damaged", .remedy = "remove it if its volume is the live copy"
+
+/* The members that a kind in the cluster directory shares with its counterpart on the node. */
+#define SEPARATION                                                        \
+        .version = 1, .required = KEYS("node", "storage"),                \
+        .damage = "the journal {path} is damaged, or of a newer release", \
+        .remedy = "restore it from the other side's copy"
+
+const RecordKind lease_record_kind = {
+        .path = OURS "leases/*",
+        ABOUT("0.1.0", "Which node has a volume of a shared storage active. Written under the volume's "
+                       "lock."),
+        FATE(WITH_STORAGE, REPLACED),
+        LEASE,
+};
+
+const RecordKind local_lease_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "leases/*",
+        ABOUT("0.1.0", "The lease of a volume on a local storage."),
+        FATE(WITH_STORAGE, KEPT),
+        LEASE,
+};
+
+const RecordKind ticket_record_kind = {
+        .path = OURS "tickets/*",
+        ABOUT("0.1.0", "Permits two nodes to have a volume active during a migration. Written under the "
+                       "volume's lock."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_ANY_NAME,
+        .remedy = "make sure that only one node uses the volume, then remove it",
+        WORK("migration", work_of_ticket, 10),
+};
+
+const RecordKind shared_disk_record_kind = {
+        .path = OURS "shared-disks/*.json",
+        ABOUT("0.3.0", "Says that a volume may have several writers. Only the file's existence "
+                       "counts."),
+        FATE(WITH_STORAGE, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME,
+        .restore = RESTORE_WITH_STORAGE,
+        .remedy = "share the volume again; it still counts as a shared disk",
+};
+
+const RecordKind hold_record_kind = {
+        .path = OURS "holds/*.json",
+        ABOUT("0.4.0", "Keeps writers off a volume during a copy, export or merge. Removed when the task "
+                       "ends."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .required = KEYS("volume", "node", "kind", "operation"),
+};
+
+const RecordKind twins_record_kind = {
+        .path = OURS "twins.json",
+        ABOUT("0.4.0", "Which shared storages have the same volumes. Written under the lock "
+                       "`storaged-twins`, after a change of storage.cfg."),
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+};
+
+const RecordKind managed_record_kind = {
+        .path = OURS "managed/*",
+        ABOUT("0.3.0", "Says that a storage is managed. Only the file's existence counts."),
+        FATE(WITH_STORAGE, REPLACED),
+        .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+        .restore = RESTORE_WITH_STORAGE,
+};
+
+const RecordKind running_record_kind = {
+        .path = OURS "running/*.json",
+        ABOUT("0.4.0", "The volumes that a node's running guests use without a lease. Written after a "
+                       "boot, and when they change."),
+        FATE(WITH_NODE, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .version = 1,
+};
+
+const RecordKind removal_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "removals/*.json",
+        ABOUT("0.4.0", "A removal of a snapshot that must be finished after a crash. Written before the "
+                       "first disk changes."),
+        FATE(WITH_STORAGE, KEPT),
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_DISPOSABLE,
+        .required = KEYS("volume", "snapshot"),
+        WORK("snapshot", work_of_removal, 40),
+};
+
+const RecordKind mark_record_kind = {
+        .path = OURS "marks/*.json",
+        ABOUT("0.2.0", "Says that a shared volume is part of a move or of an unfinished rollback. Written "
+                       "under the volume's lock."),
+        FATE(WITH_STORAGE, REPLACED),
+        MARK,
+        WORK("move", work_of_mark, 60),
+};
+
+const RecordKind local_mark_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "marks/*.json",
+        ABOUT("0.2.0", "Says that a local volume is part of a move or of an unfinished rollback."),
+        FATE(WITH_STORAGE, KEPT),
+        MARK,
+        WORK("move", work_of_mark, 70),
+};
+
+const RecordKind drain_record_kind = {
+        .path = OURS "drains/*.json",
+        ABOUT("0.2.0", "The state of a drain. Written under the lock `storaged-drains`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
+        .version = 1,
+        .name_key = "storage",
+        .required = KEYS("user", "node", "upid", "state"),
+        .is_valid = is_drain,
+        .damage = "storage '{name}': the record of its drain is damaged",
+        .remedy = "run 'pvesm undrain {name}' and drain it again",
+        WORK("drain", work_of_drain, 80),
+};
+
+const RecordKind change_record_kind = {
+        .path = OURS "changes/*",
+        ABOUT("0.2.0", "Who changed a storage last. Written under the lock of storage.cfg."),
+        FATE(WITH_STORAGE, REPLACED),
+        .flags = RECORD_DISPOSABLE | RECORD_ANY_NAME,
+        .restore = RESTORE_WITH_STORAGE,
+};
+
+const RecordKind vg_record_kind = {
+        .path = OURS "vgs/*.json",
+        ABOUT("0.3.0", "The UUID and LUNs of a shared storage's volume group. Written by the storage's worker."),
+        FATE(WITH_STORAGE, REPLACED),
+        .flags = RECORD_OPAQUE,
+        .restore = RESTORE_WITH_STORAGE,
+};
+
+const RecordKind local_vg_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "vgs/*.json",
+        ABOUT("0.3.0", "The UUID and LUNs of any storage's volume group, as this node knows them."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind former_vg_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "former-vgs/*.json",
+        ABOUT("0.3.0", "The UUID and LUNs of a removed storage's volume group. May be deleted."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind vg_writer_record_kind = {
+        .path = OURS "vg-writers/*",
+        ABOUT("0.4.0", "The write lock of a shared volume group that has no lock manager, named "
+                       "GROUP@NODE. The file is empty only if the node is known to be a physical "
+                       "machine."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+};
+
+const RecordKind local_vg_writer_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "vg-writers/*",
+        ABOUT("0.4.0", "Shows by its flock that the worker with a volume group's write lock still "
+                       "runs."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+};
+
+const RecordKind separation_record_kind = {
+        .path = OURS "separate/*.json",
+        ABOUT("0.2.0", "The journal of a separation. Written before each step."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_HAS_MESSAGES,
+        .patience_s = 60, /* it changes the votes itself */
+        SEPARATION,
+        WORK("separation", work_of_separation, 120),
+};
+
+const RecordKind separation_copy_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "separate.json",
+        ABOUT("0.2.0", "The journal of a separation, on the node that leaves."),
+        FATE(KEPT, DROPPED),
+        .flags = RECORD_HAS_MESSAGES,
+        SEPARATION,
+        WORK("separation", work_of_separation, 130),
+};
+
+const RecordKind fenced_record_kind = {
+        .path = OURS "fencing/state.json",
+        ABOUT("0.2.0", "The fenced nodes. Written under the lock `storaged-fence`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_HAS_MESSAGES,
+        .version = 1,
+        .is_valid = is_fenced,
+        .damage = "{path} is damaged or from a newer release",
+        .remedy = "restore it, or remove it and fence the nodes again",
+        WORK("fence", work_of_fences, 140),
+};
+
+const RecordKind fence_node_record_kind = {
+        .path = OURS "fencing/node-*.json",
+        ABOUT("0.2.0", "A node's addresses, NVMe host identifier and capabilities."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+};
+
+const RecordKind leaving_record_kind = {
+        .path = OURS "leaving/*",
+        ABOUT("0.2.0", "A node whose removal is unfinished."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_OPAQUE,
+        WORK("node-removal", work_of_leaving, 160),
+};
+
+const RecordKind removed_nodes_record_kind = {
+        .path = OURS "removed-nodes",
+        ABOUT("0.2.0", "The nodes that were removed. Written under the lock `storaged-renewal`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_OPAQUE,
+        .restore = RESTORE_MISSING,
+        .lock = "storaged-renewal",
+};
+
+const RecordKind authority_record_kind = {
+        .path = OURS "ca.*",
+        ABOUT("0.1.0", "The certificate authority. Written under the lock `storaged-certificates`."),
+        FATE(RENEWED, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind node_cert_record_kind = {
+        .path = OURS "nodes/*",
+        ABOUT("0.1.0", "A node's certificate. Written under the lock `storaged-certificates`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind node_key_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "node.key",
+        ABOUT("0.2.0", "This node's private key, which never leaves the node."),
+        FATE(RENEWED, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind https_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "https/*",
+        ABOUT("0.2.0", "The certificates and keys for HTTPS."),
+        FATE(RENEWED, RENEWED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind https_fingerprint_record_kind = {
+        .path = OURS "https-*.sha256",
+        ABOUT("0.2.0", "The fingerprint of a node's certificate for HTTPS."),
+        FATE(RENEWED, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind ticket_keys_record_kind = {
+        .path = OURS "ticket.keys",
+        ABOUT("0.2.0", "The keys that sign login tickets, as lines `v1 CREATED SECRET`. Renewed daily, "
+                       "under the lock `storaged-ticket-keys`."),
+        FATE(RENEWED, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind sessions_record_kind = {
+        .path = OURS "sessions",
+        ABOUT("0.3.0", "Since when each user's tickets are valid, as lines `v1 USER SINCE OPEN PASSWORD "
+                       "NEXT`. Written at a user's first login and when the user changes, under the lock "
+                       "`storaged-sessions`."),
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind abandoned_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "abandoned-workers",
+        ABOUT("0.2.0", "The workers that hang, so that a restart of storaged does not end their alarms."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind task_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "tasks/*",
+        ABOUT("0.1.0", "A task's log, appended line by line. The name is the UPID, which escapes characters "
+                       "with `~`."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE | RECORD_NESTED,
+};
+
+const RecordKind task_results_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "task-results.json",
+        ABOUT("0.2.0", "The results of recent tasks. Written when storaged stops."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind lock_record_kind = {
+        .path = "priv/lock/*",
+        ABOUT("0.1.0", "A cluster lock: a directory, whose time is renewed every 30 s."),
+        FATE(RENEWED, REPLACED),
+        .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+};
+
+const RecordKind own_lock_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "locks/*",
+        ABOUT("0.1.0", "A lock that this node holds, so that the locks of a killed daemon are found. The "
+                       "file `.boot` has the last boot ID."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE | RECORD_ANY_NAME,
+};
+
+const RecordKind *const core_record_kinds[] = {
+        &lease_record_kind,
+        &local_lease_record_kind,
+        &ticket_record_kind,
+        &shared_disk_record_kind,
+        &hold_record_kind,
+        &twins_record_kind,
+        &managed_record_kind,
+        &running_record_kind,
+        &removal_record_kind,
+        &mark_record_kind,
+        &local_mark_record_kind,
+        &drain_record_kind,
+        &change_record_kind,
+        &vg_record_kind,
+        &local_vg_record_kind,
+        &former_vg_record_kind,
+        &vg_writer_record_kind,
+        &local_vg_writer_record_kind,
+        &separation_record_kind,
+        &separation_copy_record_kind,
+        &fenced_record_kind,
+        &fence_node_record_kind,
+        &leaving_record_kind,
+        &removed_nodes_record_kind,
+        &authority_record_kind,
+        &node_cert_record_kind,
+        &node_key_record_kind,
+        &https_record_kind,
+        &https_fingerprint_record_kind,
+        &ticket_keys_record_kind,
+        &sessions_record_kind,
+        &abandoned_record_kind,
+        &task_record_kind,
+        &task_results_record_kind,
+        &lock_record_kind,
+        &own_lock_record_kind,
+        NULL,
+};

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `ceph`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "modules/ceph/ceph.h"
+#include "modules/ceph/keyrings.h"
+#include "modules/ceph/record-kinds.h"
+
+extern const Route ceph_routes[]; /* ceph-api.c */
+
+const Module ceph_module = {
+        .name = "ceph",
+        .routes = MODULE_ROUTES(ceph_routes),
+        .tasks = MODULE_TASKS(&ceph_keyrings_duty),
+        .records = ceph_record_kinds,
+        .hooks = {
+                .repair_offered = ceph_auto_repair,
+        },
+};

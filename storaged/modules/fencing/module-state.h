@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The state that the module `fencing` keeps in each Core. Each comment names the file that owns the member. */
+#include "core/module.h"
+
+typedef struct FencingModuleState {
+        struct Fencing *upkeep; /* upkeep.h; NULL: passive */
+} FencingModuleState;
+
+FencingModuleState *fencing_module_state(const Core *c);

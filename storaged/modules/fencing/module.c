@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `fencing`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "core/problem/problem.h"
+#include "modules/fencing/auto-fence.h"
+#include "modules/fencing/fence-status.h"
+#include "modules/fencing/module-state.h"
+#include "modules/fencing/power.h"
+#include "modules/fencing/record-kinds.h"
+#include "modules/fencing/roster.h"
+#include "modules/fencing/upkeep.h"
+
+extern const Route fence_routes[];        /* fence-api.c */
+extern const Route fence_device_routes[]; /* fence-device-api.c */
+
+static ModuleState state = { .size = sizeof(FencingModuleState) };
+
+FencingModuleState *fencing_module_state(const Core *c)
+{
+        return module_get_state(c, &state);
+}
+
+static const ProblemCheck problem_checks[] = {
+        { "fencing", problems_of_fences, .order = 10 },
+        { "fence devices", problems_of_fence_devices, .order = 20 },
+        { 0 },
+};
+
+const Module fencing_module = {
+        .name = "fencing",
+        .needs = MODULE_NEEDS("guest", "ha-state"),
+        .routes = MODULE_ROUTES(fence_routes, fence_device_routes),
+        .tasks = MODULE_TASKS(&fencing_duty, &auto_fence_duty, &power_duty, &fencing_options_duty),
+        .records = fencing_record_kinds,
+        .problem_checks = problem_checks,
+        .state = &state,
+        .open = fencing_open,
+        .close = fencing_close,
+};

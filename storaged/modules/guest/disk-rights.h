@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* Derives a caller's rights on disks from the rights on the libvirt guests that own them. */
+#include "api/request.h"
+
+/* Looks the owners up, if they can matter to the request. Then calls `fn` with the request. */
+void disk_owners_find(Request *r, reply_fn fn);

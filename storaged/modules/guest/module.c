@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `guest`; see README.md. */
+#include "api/params.h"
+#include "api/request.h"
+#include "api/route.h"
+#include "base/try.h"
+#include "core/module.h"
+#include "core/problem/problem.h"
+#include "modules/guest/agent.h"
+#include "modules/guest/claim/claim.h"
+#include "modules/guest/claim/double-use.h"
+#include "modules/guest/disk-rights.h"
+#include "modules/guest/domain/ceph-login.h"
+#include "modules/guest/domain/definitions.h"
+#include "modules/guest/domain/libvirtd.h"
+#include "modules/guest/domain/published-domain.h"
+#include "modules/guest/domain/superseded.h"
+#include "modules/guest/domain/unsaved.h"
+#include "modules/guest/follow.h"
+#include "modules/guest/in-use.h"
+#include "modules/guest/incidents.h"
+#include "modules/guest/inventory.h"
+#include "modules/guest/module-state.h"
+#include "modules/guest/pauses.h"
+#include "modules/guest/publish-running.h"
+#include "modules/guest/record-kinds.h"
+#include "modules/guest/removal-preview.h"
+#include "modules/guest/renamed.h"
+#include "modules/guest/resume.h"
+#include "modules/guest/volume-details.h"
+
+extern const Route claim_routes[]; /* claim/claim-api.c */
+extern const Route uses_routes[];  /* uses-api.c */
+
+static ModuleState state = { .size = sizeof(GuestModuleState) };
+
+GuestModuleState *guest_module_state(const Core *c)
+{
+        return module_get_state(c, &state);
+}
+
+static int check_storage_change(Job *j, const StorageConfig *next, struct storaged_error *err)
+{
+        TRY(job_check_place_in_use(j, next, err));
+        return job_ceph_login_check_change(j, next, err);
+}
+
+static void claim_for_request(Request *r, const VolumeCall *call, reply_fn fn)
+{
+        ClaimOptions options = {
+                .reclaim = params_get_bool(&r->params, "reclaim", false),
+                .settle = params_get_bool(&r->params, "settle", false),
+                .peer = request_get(r, "migrated-from"),
+                .guest = call->op == VOLUME_ACTIVATE ? json_get_uint(call->args, "guest", 0) : 0,
+        };
+
+        claim_call(r->core, call, &options, fn, r);
+}
+
+static int add_volume_details(Job *j, const char *storage, const char *words, json_object *rows,
+                              struct storaged_error *err)
+{
+        unsigned details = 0;
+
+        if (strstr(words, "guest"))
+                details |= DETAILS_GUEST;
+        if (strstr(words, "holders"))
+                details |= DETAILS_HOLDERS;
+        if (strstr(words, "snapshots"))
+                details |= DETAILS_SNAPSHOTS;
+        return job_add_volume_details(j, storage, details, rows, err);
+}
+
+static void deinit_module(Core *c)
+{
+        (void) sd_event_source_disable_unref(TAKE(guest_module_state(c)->definitions_watch));
+        follow_end(c);
+        publish_domains_end(c);
+        publish_running_end(c);
+        guest_agents_end(c);
+        inventory_end(c);
+        incidents_end(c);
+}
+
+static const ProblemCheck problem_checks[] = {
+        { "libvirt", problems_of_libvirtd, .order = 150 },
+        { "definitions", problems_of_unsaved, .order = 160 },
+        { "guests", follow_report_conflicts, .order = 170 },
+        { "guests", incidents_report, .order = 180 },
+        { "paused guests", problems_of_paused_guests, .order = 190 },
+        { 0 },
+};
+
+const Module guest_module = {
+        .name = "guest",
+        .needs = MODULE_NEEDS("ha-state"),
+        .routes = MODULE_ROUTES(claim_routes, uses_routes),
+        .tasks = MODULE_TASKS(&claim_ha_duty, &double_use_duty, &rename_duty, &resume_duty, &ceph_login_duty, &configs_duty, &definitions_duty, &superseded_duty, &publish_running_duty, &follow_duty),
+        .records = guest_record_kinds,
+        .problem_checks = problem_checks,
+        .state = &state,
+        .hooks = {
+                .check_storage_change = check_storage_change,
+                .check_in_use = check_in_use,
+                .call_volume = claim_for_request,
+                .add_volume_details = add_volume_details,
+                .preview_removal = removal_preview_query,
+                .find_disk_owners = disk_owners_find,
+        },
+        .close = pauses_end,
+        .deinit = deinit_module,
+};

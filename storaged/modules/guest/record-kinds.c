@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/guest/record-kinds.h"
+
+#include "core/job/record-table.h"
+
+static int work_of_migration(json_object *record, Work w, WorkList *list)
+{
+        w.object = WORK_TEXT(record, "guest");
+        w.step = WORK_TEXT(record, "state");
+        return str_eq(w.step, "taken") ? 0 : work_list_add(list, &w);
+}
+
+const RecordKind double_use_record_kind = {
+        .path = OURS "double-use/*.json",
+        ABOUT("0.5.0", "The disks that two guests of Proxmox VE had when a node was upgraded."),
+        .decision = "0082",
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .version = 1,
+};
+
+const RecordKind saved_guest_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "saved/*.json",
+        ABOUT("0.3.0", "The leases of a guest whose memory is saved. Written when the guest stops."),
+        FATE(KEPT, KEPT),
+        .remedy = "remove it, and boot the guest with `virsh start --force-boot`",
+};
+
+const RecordKind unleased_guests_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "unleased-guests.json",
+        ABOUT("0.4.0", "The files of guests that have no volume. The hook reads them while "
+                       "storaged is down."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
+const RecordKind stored_definition_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "stored-definitions/*.json",
+        ABOUT("0.4.0", "Which version of libvirt's definition last matched the running guest."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
+const RecordKind guest_run_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "guest-runs/*.json",
+        ABOUT("0.5.0", "A guest that has started, until storaged sees it end with a saved definition."),
+        .decision = "0102",
+        FATE(KEPT, KEPT),
+        .flags = RECORD_DISPOSABLE,
+};
+
+const RecordKind migration_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "migrations/*.json",
+        ABOUT("0.3.0", "The journal of a guest's migration. Written before each step."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_NEWLINE,
+        .version = 1,
+        .name_key = "id",
+        .required = KEYS("guest", "uuid", "state", "source", "target"),
+        .remedy = "make sure that only one node has its guest, then remove it",
+        WORK("guest-migration", work_of_migration, 20),
+};
+
+const RecordKind export_record_kind = {
+        .place = RECORD_IN_RUN,
+        .path = "guest-exports/*",
+        ABOUT("0.4.0", "Says that a guest is being exported. Written before libvirt's backup begins."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind definitions_record_kind = {
+        .path = OURS "definitions/*.json",
+        ABOUT("0.3.0", "The volumes of a node's guests. That node writes them a second after a "
+                       "definition has changed."),
+        FATE(WITH_NODE, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .version = 1,
+};
+
+const RecordKind domain_record_kind = {
+        .path = OURS "domains/*.json",
+        ABOUT("0.4.0", "A guest's definition, snapshots, checkpoints, UEFI variables, TPM state and "
+                       "autostart. The guest's node writes them a second after a new definition, and else "
+                       "within a minute."),
+        FATE(WITH_NODE, REPLACED),
+        .flags = RECORD_NEWLINE | RECORD_DISPOSABLE,
+        .version = 1,
+        .required = KEYS("node", "name", "xml"),
+};
+
+const RecordKind superseded_record_kind = {
+        .path = OURS "superseded/*.json",
+        ABOUT("0.4.0", "Says that `guest recover` has replaced a node's definition of a guest. That "
+                       "node removes the definition and the record."),
+        FATE(WITH_NODE, REPLACED),
+        .flags = RECORD_DISPOSABLE,
+        .required = KEYS("node", "name", "uuid", "to"),
+};
+
+const RecordKind rename_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "renames/*.json",
+        ABOUT("0.4.0", "A rename of a volume that guests must follow after a crash. Written before the "
+                       "rename."),
+        FATE(WITH_STORAGE, KEPT),
+        .flags = RECORD_NEWLINE | RECORD_BY_VOLUME | RECORD_DISPOSABLE,
+        .required = KEYS("volid"),
+};
+
+const RecordKind policy_record_kind = {
+        .path = OURS "resume.json",
+        ABOUT("0.2.0", "How paused guests are resumed. Written under the lock `storaged-resume`."),
+        FATE(KEPT, REPLACED),
+        .flags = RECORD_NEWLINE,
+        .restore = RESTORE_ALWAYS,
+        .damage = "can't read {path}: it is damaged",
+        .remedy = "remove it, then set the policy again",
+        .lock = "storaged-resume",
+};
+
+const RecordKind *const guest_record_kinds[] = {
+        &double_use_record_kind,
+        &saved_guest_record_kind,
+        &unleased_guests_record_kind,
+        &stored_definition_record_kind,
+        &guest_run_record_kind,
+        &migration_record_kind,
+        &export_record_kind,
+        &definitions_record_kind,
+        &domain_record_kind,
+        &superseded_record_kind,
+        &rename_record_kind,
+        &policy_record_kind,
+        NULL,
+};

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `ha-state`; see README.md. */
+#include "core/module.h"
+#include "modules/ha-state/fenceable.h"
+#include "modules/ha-state/module-state.h"
+#include "modules/ha-state/record-kinds.h"
+#include "modules/ha-state/store.h"
+#include "modules/ha-state/survivor.h"
+
+static ModuleState state = { .size = sizeof(HaStateModuleState) };
+
+HaStateModuleState *ha_state_module_state(const Core *c)
+{
+        return module_get_state(c, &state);
+}
+
+const Module ha_state_module = {
+        .name = "ha-state",
+        .tasks = MODULE_TASKS(&ha_use_duty),
+        .records = ha_state_record_kinds,
+        .state = &state,
+        .hooks = {
+                .check_activation = job_fenceable_check,
+                .check_node_is_reset = ha_check_no_survivor,
+        },
+};

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/ha-state/record-kinds.h"
+
+#include "core/job/record-table.h"
+
+/* Such a record has one writer, which replaces it if it is damaged. */
+#define HA_NOTE .flags = (RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_HAS_MESSAGES)
+
+const RecordKind ha_guest_record_kind = {
+        .path = OURS "ha/guests/*.json",
+        ABOUT("0.3.0", "A resource's owner and state. Written under the lock `storaged-ha`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE,
+        .version = 1,
+        .remedy = "remove it, and HA looks for the guest again",
+};
+
+const RecordKind ha_definition_record_kind = {
+        .path = OURS "ha/guests/*.xml",
+        ABOUT("0.3.0", "A guest's definition. The guest's node writes it when it changes."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind ha_profile_record_kind = {
+        .path = OURS "ha/profiles/*.json",
+        ABOUT("0.3.0", "The storages and memory that a guest needs. The guest's node writes them when "
+                       "they change."),
+        FATE(DROPPED, REPLACED),
+        HA_NOTE,
+};
+
+const RecordKind ha_node_record_kind = {
+        .path = OURS "ha/nodes/*.json",
+        ABOUT("0.3.0", "A node's state. Written under the lock `storaged-ha`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE,
+        .version = 1,
+        .remedy = "power node '{name}' off, then remove it",
+};
+
+const RecordKind ha_report_record_kind = {
+        .path = OURS "ha/reports/*.json",
+        ABOUT("0.3.0", "What a node reports about its resources."),
+        FATE(DROPPED, REPLACED),
+        HA_NOTE,
+};
+
+const RecordKind ha_mode_record_kind = {
+        .path = OURS "ha/mode.json",
+        ABOUT("0.3.0", "Whether HA is armed. Written under the lock `storaged-ha`."),
+        FATE(DROPPED, REPLACED),
+        .flags = RECORD_NEWLINE,
+        .version = 1,
+        .remedy = "remove it, which arms HA",
+};
+
+const RecordKind ha_synced_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "ha-definitions/*",
+        ABOUT("0.3.0", "The definition that this node and the cluster last agreed on. Beside it are "
+                       "definitions that HA has deleted or replaced (ID.xml), and outdated firmware "
+                       "state (UUID)."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_OPAQUE,
+};
+
+const RecordKind *const ha_state_record_kinds[] = {
+        &ha_guest_record_kind,  &ha_definition_record_kind, &ha_profile_record_kind, &ha_node_record_kind,
+        &ha_report_record_kind, &ha_mode_record_kind,       &ha_synced_record_kind,  NULL,
+};

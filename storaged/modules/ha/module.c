@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `ha`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "core/problem/problem.h"
+#include "modules/ha/agent.h"
+#include "modules/ha/can-fence.h"
+#include "modules/ha/disks.h"
+#include "modules/ha/doctor-ha.h"
+#include "modules/ha/fitness.h"
+#include "modules/ha/manager.h"
+#include "modules/ha/module-state.h"
+#include "modules/ha/presence.h"
+#include "modules/ha/problems.h"
+#include "modules/ha/record-kinds.h"
+#include "modules/ha/resident.h"
+#include "modules/ha/setup.h"
+#include "modules/ha/suspend.h"
+
+extern const Route ha_routes[];       /* ha-api.c */
+extern const Route ha_agent_routes[]; /* ha-agent-api.c */
+
+static ModuleState state = { .size = sizeof(HaModuleState) };
+
+HaModuleState *ha_module_state(const Core *c)
+{
+        return module_get_state(c, &state);
+}
+
+static bool has_ha_agent(const Core *c)
+{
+        return ha_module_state(c)->agent;
+}
+
+static void start_module(Core *c)
+{
+        (void) c;
+        ha_agent_open();
+}
+
+static const ProblemCheck problem_checks[] = {
+        { "high availability", problems_of_ha, .order = 30 },
+        { 0 },
+};
+
+static const DoctorCheck doctor_checks[] = {
+        { "HA setup", check_ha, .order = 200 },
+        { 0 },
+};
+
+const Module ha_module = {
+        .name = "ha",
+        .needs = MODULE_NEEDS("fencing", "guest", "ha-state", "members", "migration", "proxmox"),
+        .routes = MODULE_ROUTES(ha_routes, ha_agent_routes),
+        .tasks = MODULE_TASKS(&ha_presence_duty, &ha_manager_duty, &ha_agent_duty, &ha_can_fence_duty, &ha_suspend_duty, &ha_fitness_duty, &ha_tickets_duty),
+        .records = ha_record_kinds,
+        .problem_checks = problem_checks,
+        .doctor_checks = doctor_checks,
+        .state = &state,
+        .hooks = {
+                .check_definition = job_ha_check_storage,
+                .find_guest_alias = resident_find_other_id,
+                .check_fencing_mode = job_ha_check_fencing_mode,
+                .has_ha_agent = has_ha_agent,
+        },
+        .start = start_module,
+        .close = ha_manager_close,
+        .deinit = ha_agent_end,
+};

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The routes for the doctor, the list of problems, a storage's health, and unfinished work. */
+#include "access/access.h"
+#include "api/details.h"
+#include "api/visible.h"
+#include "core/config/cluster-file.h"
+#include "core/config/foreign.h"
+#include "modules/health/doctor/examination.h"
+#include "modules/health/doctor/problem-views.h"
+#include "wire/json-rows.h"
+#include "wire/message-codes.h"
+
+static void list_conflicts(Request *r)
+{
+        request_reply_take(r, conflicts_to_json(&r->core->paths));
+}
+
+static void examine_node(Request *r)
+{
+        cluster_files_check(r->core);
+        (params_get_bool(&r->params, "shared", true) ? doctor_run : doctor_run_own)(r->core, request_on_problems, r);
+}
+
+static void examine_cluster(Request *r)
+{
+        cluster_files_check(r->core);
+        doctor_run_all(r->core, request_on_problems, r);
+}
+
+static void on_problems(void *request, const Reply *reply, const struct storaged_error *err)
+{
+        const Request *r = request;
+        /* The route of a node has checked that itself. */
+        bool is_auditor = request_get(r, "node") || access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
+        AUTO_JSON *rows = err ? NULL : visible_problems(r, reply->data, is_auditor);
+
+        if (rows)
+                request_on_problems(request, &(Reply) { .data = rows }, NULL);
+        else
+                request_fail(request, -ENOMEM, err);
+}
+
+static void list_node_problems(Request *r)
+{
+        problems_query(r->core, on_problems, r);
+}
+
+static void list_problems(Request *r)
+{
+        problems_query_all(r->core, on_problems, r);
+}
+
+static void check_upgrade(Request *r)
+{
+        doctor_run_upgrade(r->core, request_on_reply, r);
+}
+
+static void tell_clock(Request *r)
+{
+        request_reply_take(r, doctor_clock_to_json());
+}
+
+static void get_health(Request *r)
+{
+        const StorageConfig *s = config_find(r->core->config, request_get(r, "storage"));
+        AUTO_JSON *rows = NULL;
+        json_object *row;
+
+        if (!s || !storage_is_foreign(r->core->schema, s)) {
+                health_query(r->core, request_get(r, "storage"), request_on_reply, r);
+                return;
+        }
+        rows = json_object_new_array();
+        row = json_push_object(rows);
+        if (json_add_string(row, "severity", "info") < 0 || json_add_string(row, "code", "SERVED_BY_PVE") < 0 ||
+            message_code_add(row, "summary", FOREIGN_REASON) < 0 || json_add_bool01(row, "repairable", false) < 0)
+                request_fail(r, -ENOMEM, NULL);
+        else
+                request_reply(r, rows);
+}
+
+static void list_cluster_work(Request *r)
+{
+        work_query(r->core, true, request_on_reply, r);
+}
+
+static void list_node_work(Request *r)
+{
+        work_query(r->core, false, request_on_reply, r);
+}
+
+static const ParamSpec problem_params[] = { AFFECTS_PARAM, { 0 } };
+
+static const ParamSpec doctor_params[] = {
+        AFFECTS_PARAM,
+        { .name = "shared",
+          .type = PARAM_BOOLEAN,
+          .description = "Examine the records that all nodes share, too. Default: 1." },
+        { 0 },
+};
+
+const Route doctor_routes[] = {
+        { "GET", "/cluster/conflicts", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Conflicts: files that this node's cluster file system has set aside, because the majority "
+                         "had different versions.",
+          .handler = list_conflicts },
+        { "GET", "/nodes/{node}/doctor", doctor_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+          .description = "Problems of this node, and what to do.", .handler = examine_node },
+        { "GET", "/cluster/doctor", problem_params, .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Problems of all nodes, and differences between them.", .handler = examine_cluster },
+        { "GET", "/nodes/{node}/problems", problem_params, .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+          .description = "Problems that this node knows of, without an examination.", .handler = list_node_problems },
+        { "GET", "/cluster/problems", problem_params, .permission = PERMIT_FILTERED,
+          .description = "Problems that the nodes know of, without an examination.", .handler = list_problems },
+        { "GET", "/cluster/upgrade-check", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Whether this node may restart its daemons now: not if there is a warning or an error.",
+          .handler = check_upgrade },
+        { "GET", "/nodes/{node}/clock", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+          .description = "Time and version of the node, for comparisons.", .handler = tell_clock },
+        { "GET", "/nodes/{node}/storage/{storage}/health",
+          .permission = PERMIT("/storage/{storage}", PRIV_DATASTORE_AUDIT),
+          .description = "What is wrong with the storage, and what to do.", .handler = get_health },
+        { "GET", "/cluster/work", .permission = PERMIT("/", PRIV_SYS_AUDIT),
+          .description = "Unfinished work of all nodes, and the commands that continue or undo it.",
+          .handler = list_cluster_work },
+        { "GET", "/nodes/{node}/work", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
+          .description = "Unfinished work whose journals are on this node.", .handler = list_node_work },
+        { 0 },
+};

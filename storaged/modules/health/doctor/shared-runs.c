@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Lets many callers share one run of the doctor. The run begins after they have asked, so that it shows what they have
+ * just repaired. */
+#include "base/clock.h"
+#include "base/macro.h"
+#include "modules/health/doctor/examination.h"
+#include "wire/json.h"
+
+#define RUNS_MAX 2 /* so that one slow run delays nobody */
+
+typedef struct Caller {
+        struct Caller *next;
+        Core *core;
+        reply_fn fn;
+        void *userdata;
+} Caller;
+
+static Caller *waiting, *waiting_for_own;
+static unsigned n_runs;
+
+static void run_for_waiting(void);
+
+/* Each caller gets a copy, which it may change. */
+static void on_examined(void *userdata, const Reply *reply, const struct storaged_error *err)
+{
+        n_runs--;
+        for (Caller *next = userdata; next;) {
+                struct storaged_error why = STORAGED_ERROR_INIT;
+                AUTO(freep) Caller *caller = next;
+                AUTO_JSON *rows = NULL;
+
+                next = caller->next;
+                if (!err && json_object_deep_copy(reply->data, &rows, NULL) < 0)
+                        (void) error_oom(&why);
+                caller->fn(caller->userdata, rows ? &(Reply) { .data = rows } : NULL, why.code ? &why : err);
+        }
+        run_for_waiting();
+}
+
+static void run_for_waiting(void)
+{
+        static bool is_own; /* the two kinds take turns */
+        Caller *callers;
+
+        if (n_runs == RUNS_MAX || (!waiting && !waiting_for_own))
+                return;
+        is_own = !waiting || (waiting_for_own && !is_own);
+        callers = is_own ? TAKE(waiting_for_own) : TAKE(waiting);
+        n_runs++;
+        doctor_begin(callers->core, is_own ? doctor_examine_own : doctor_examine, on_examined, callers);
+}
+
+static void add_caller(Caller **list, Core *c, reply_fn fn, void *userdata)
+{
+        struct storaged_error err = STORAGED_ERROR_INIT;
+        Caller *caller = malloc(sizeof(*caller));
+
+        if (!caller) {
+                (void) error_oom(&err);
+                fn(userdata, NULL, &err);
+                return;
+        }
+        *caller = (Caller) { *list, c, fn, userdata };
+        *list = caller;
+        run_for_waiting();
+}
+
+void doctor_run(Core *c, reply_fn fn, void *userdata)
+{
+        add_caller(&waiting, c, fn, userdata);
+}
+
+void doctor_run_own(Core *c, reply_fn fn, void *userdata)
+{
+        add_caller(&waiting_for_own, c, fn, userdata);
+}
+
+json_object *doctor_clock_to_json(void)
+{
+        AUTO_JSON *o = json_object_new_object();
+        double now = (double) clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
+
+        if (!o || json_add(o, "time", json_object_new_double(now)) < 0 ||
+            json_add_string(o, "version", STORAGED_VERSION) < 0)
+                return NULL;
+        return TAKE(o);
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `libvirt`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "core/volume/migrate.h"
+#include "modules/libvirt/arrival.h"
+#include "modules/libvirt/bind-rights.h"
+#include "modules/libvirt/checkpoints.h"
+#include "modules/libvirt/export.h"
+#include "modules/libvirt/hook/event.h"
+#include "modules/libvirt/module-state.h"
+#include "modules/libvirt/record-kinds.h"
+
+extern const Route guest_routes[]; /* guest-api.c */
+
+static ModuleState state = { .size = sizeof(LibvirtModuleState) };
+
+LibvirtModuleState *libvirt_module_state(const Core *c)
+{
+        return module_get_state(c, &state);
+}
+
+static void start_module(Core *c)
+{
+        recovery_set_watcher(c->recovery, arrival_watch);
+}
+
+static void deinit_module(Core *c)
+{
+        json_object_put(TAKE(libvirt_module_state(c)->announced));
+}
+
+const Module libvirt_module = {
+        .name = "libvirt",
+        .needs = MODULE_NEEDS("guest", "ha", "ha-state", "migration", "move"),
+        .routes = MODULE_ROUTES(guest_routes),
+        .tasks = MODULE_TASKS(&checkpoints_duty, &hook_events_duty, &bind_rights_duty, &export_duty),
+        .records = libvirt_record_kinds,
+        .state = &state,
+        .hooks = {
+                .bind_rights = job_bind_rights,
+        },
+        .start = start_module,
+        .deinit = deinit_module,
+};

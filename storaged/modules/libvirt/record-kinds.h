@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The kinds of record that the module `libvirt` stores. record-kinds.c describes each. */
+#include "core/job/record.h"
+
+extern const RecordKind hook_event_record_kind;
+
+/* Lists all of these kinds, and ends with NULL. */
+extern const RecordKind *const libvirt_record_kinds[];

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The kinds of record that the module `migration` stores. record-kinds.c describes each. */
+#include "core/job/record.h"
+
+extern const RecordKind autostart_record_kind;
+
+/* Lists all of these kinds, and ends with NULL. */
+extern const RecordKind *const migration_record_kinds[];

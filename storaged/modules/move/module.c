@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `move`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "modules/move/move.h"
+#include "modules/move/record-kinds.h"
+
+extern const Route move_routes[];    /* move-api.c */
+extern const Route next_id_routes[]; /* next-id-api.c */
+
+const Module move_module = {
+        .name = "move",
+        .needs = MODULE_NEEDS("guest", "ha-state", "thin"),
+        .routes = MODULE_ROUTES(move_routes, next_id_routes),
+        .tasks = MODULE_TASKS(&move_settle_duty, &move_lost_duty),
+        .records = move_record_kinds,
+};

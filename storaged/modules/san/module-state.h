@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The state that the module `san` keeps in each Core. Each comment names the file that owns the member. */
+#include "core/module.h"
+
+typedef struct SanModuleState {
+        struct MultipathConfig *multipath; /* multipath-config.h; NULL: passive */
+        struct Luns *luns;                 /* lun.h; NULL: passive */
+} SanModuleState;
+
+SanModuleState *san_module_state(const Core *c);

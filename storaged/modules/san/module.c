@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `san`; see README.md. */
+#include "api/route.h"
+#include "base/try.h"
+#include "core/module.h"
+#include "host/worker.h"
+#include "modules/san/doctor-groups.h"
+#include "modules/san/lun-dependents.h"
+#include "modules/san/lun-job.h"
+#include "modules/san/lun-parked.h"
+#include "modules/san/lun.h"
+#include "modules/san/module-state.h"
+#include "modules/san/multipath-config.h"
+#include "modules/san/multipath-recheck.h"
+#include "modules/san/record-kinds.h"
+#include "modules/san/vg-majority.h"
+#include "modules/san/vg-protect.h"
+#include "modules/san/vg-writers.h"
+
+extern const Route lun_routes[]; /* lun-api.c */
+extern const Route vg_routes[];  /* vg-api.c */
+
+static ModuleState state = { .size = sizeof(SanModuleState) };
+
+SanModuleState *san_module_state(const Core *c)
+{
+        return module_get_state(c, &state);
+}
+
+static void after_definition(Job *j, Defining *d, bool is_written)
+{
+        if (is_written)
+                vg_protect_on_defined(j, d);
+}
+
+static void init_module(Core *c)
+{
+        worker_pool_set_group_check(c->workers, vg_majority_check, c);
+}
+
+static int open_module(Core *c)
+{
+        TRY(luns_new(&san_module_state(c)->luns, c));
+        return multipath_config_new(&san_module_state(c)->multipath, c);
+}
+
+static void stop_module(Core *c)
+{
+        SanModuleState *san = san_module_state(c);
+
+        san->luns = luns_free(san->luns);
+        san->multipath = multipath_config_free(san->multipath);
+}
+
+static const DoctorCheck doctor_checks[] = {
+        { "shared volume groups", check_group_protection, .order = 210 },
+        { 0 },
+};
+
+const Module san_module = {
+        .name = "san",
+        .needs = MODULE_NEEDS("fencing", "guest", "ha-state", "proxmox"),
+        .routes = MODULE_ROUTES(lun_routes, vg_routes),
+        .tasks = MODULE_TASKS(&multipath_config_duty, &recheck_duty, &lun_parked_duty, &lun_remove_duty, &vg_majority_duty, &vg_writers_duty),
+        .records = san_record_kinds,
+        .doctor_checks = doctor_checks,
+        .state = &state,
+        .hooks = {
+                .refresh_files = multipath_config_freshen,
+                .after_clean_stop = vg_majority_record_stop,
+                .check_definition = job_lun_check_dependents,
+                .after_definition = after_definition,
+                .after_manage = vg_protect_new_disks,
+                .before_unmanage = vg_protect_clear_for_unmanage,
+        },
+        .init = init_module,
+        .open = open_module,
+        .stop = stop_module,
+};

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#pragma once
+/* The kinds of record that the module `san` stores. record-kinds.c describes each. */
+#include "core/job/record.h"
+
+extern const RecordKind setup_record_kind;
+extern const RecordKind lun_removal_record_kind;
+extern const RecordKind stopped_node_record_kind;
+extern const RecordKind activation_skip_record_kind;
+extern const RecordKind multipath_applied_record_kind;
+extern const RecordKind multipath_wwids_record_kind;
+extern const RecordKind lvm_devices_record_kind;
+
+/* Lists all of these kinds, and ends with NULL. */
+extern const RecordKind *const san_record_kinds[];

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `separate`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "modules/separate/record-kinds.h"
+#include "modules/separate/separate.h"
+
+extern const Route separate_routes[]; /* separate-api.c */
+
+const Module separate_module = {
+        .name = "separate",
+        .needs = MODULE_NEEDS("ceph", "fencing", "guest", "ha-state", "members", "move", "san"),
+        .routes = MODULE_ROUTES(separate_routes),
+        .tasks = MODULE_TASKS(&separate_duty),
+        .records = separate_record_kinds,
+};

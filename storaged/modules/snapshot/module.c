@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The descriptor of the module `snapshot`; see README.md. */
+#include "api/route.h"
+#include "core/module.h"
+#include "modules/snapshot/record-kinds.h"
+#include "modules/snapshot/snapshot-api.h"
+#include "modules/snapshot/snapshot.h"
+
+extern const Route snapshot_routes[]; /* snapshot-api.c */
+
+const Module snapshot_module = {
+        .name = "snapshot",
+        .needs = MODULE_NEEDS("guest", "thin"),
+        .routes = MODULE_ROUTES(snapshot_routes),
+        .tasks = MODULE_TASKS(&snapshot_duty, &rollback_duty),
+        .records = snapshot_record_kinds,
+        .hooks = {
+                .handle_live_change = volume_handle_live,
+        },
+};

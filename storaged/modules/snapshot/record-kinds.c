@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "modules/snapshot/record-kinds.h"
+
+#include "core/job/record-table.h"
+
+static int work_of_migration(json_object *record, Work w, WorkList *list)
+{
+        w.object = WORK_TEXT(record, "guest");
+        w.step = WORK_TEXT(record, "state");
+        return str_eq(w.step, "taken") ? 0 : work_list_add(list, &w);
+}
+
+const RecordKind snapshot_record_kind = {
+        .place = RECORD_ON_NODE,
+        .path = "snapshots/*.json",
+        ABOUT("0.3.0", "The journal of a live snapshot. Written before the guest is changed or paused."),
+        FATE(KEPT, KEPT),
+        .flags = RECORD_NEWLINE,
+        .version = 1,
+        .required = KEYS("guest", "state", "snapshot"),
+        .remedy = "stop its guest without resuming it, then remove it",
+        WORK("snapshot", work_of_migration, 30),
+};
+
+const RecordKind *const snapshot_record_kinds[] = {
+        &snapshot_record_kind,
+        NULL,
+};
