@@ -38,7 +38,7 @@ LIBS_PVESM := $(LIBS_COMMON)
 
 LIB_DIRS := $(filter-out %/verifier,$(sort $(shell find $(addprefix storaged/,base wire host cluster core access api modules) -type d)))
 MAINS := storaged/main.c storaged/host/worker/worker-main.c
-NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-pulse.c)
+NOT_BUILT := $(if $(HAVE_COROSYNC),storaged/cluster/corosync-none.c,storaged/cluster/corosync.c storaged/cluster/corosync-quorum-check.c)
 LIB_SRC := $(filter-out $(MAINS) $(NOT_BUILT),$(wildcard $(LIB_DIRS:%=%/*.c)))
 LIB_OBJ := $(LIB_SRC:%.c=$(B)/obj/%.o)
 CLI_SRC := $(wildcard cli/*.c cli/commands/*.c)

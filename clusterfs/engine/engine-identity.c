@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "clusterfs/engine/strangers.h"
+#include "clusterfs/engine/foreign-nodes.h"
 
 #define AUTHORITY_FILE CLUSTER_ID_DIR "/ca.crt"
 

@@ -113,7 +113,7 @@ static inline void store_tmp_dropp(StoreTmp *tmp)
                 (void) tree_remove_all(tmp->tree, tmp->rel, 64);
 }
 
-/* Removes marks that are older than a day: their checks were killed (mark.c). */
+/* Removes marks that are older than a day: their checks were killed (move-state.c). */
 void store_remove_old_marks(FileStore *fs);
 /* Removes the file `rel` if its name is that of a partial file, and it was abandoned (partial.c). */
 void store_expire_partial(FileStore *fs, const char *dir, const char *name);

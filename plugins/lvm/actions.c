@@ -35,7 +35,7 @@
 #include "lvm/locks/lock-daemons.h"
 #include "lvm/locks/locks.h"
 #include "lvm/reach.h"
-#include "lvm/room.h"
+#include "lvm/free-space.h"
 #include "lvm/skip.h"
 #include "lvm/thin.h"
 #include "wire/json-rows.h"

@@ -27,7 +27,7 @@
 #include "lvm/layers/chain.h"
 #include "lvm/layers/template.h"
 #include "lvm/locks/lost.h"
-#include "lvm/room.h"
+#include "lvm/free-space.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
 #include "wire/on-remove.h"

@@ -15,7 +15,7 @@
 #include "lvm/layers/layer.h"
 #include "lvm/layers/links.h"
 #include "lvm/layers/template.h"
-#include "lvm/room.h"
+#include "lvm/free-space.h"
 #include "lvm/space.h"
 #include "lvm/thin.h"
 

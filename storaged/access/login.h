@@ -3,7 +3,7 @@
 /* Who is calling: passwords, second factors, tickets and API tokens. The parts are in access/login/. */
 #include "core/config/cluster-file.h"
 #include "access/users.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define LOGIN_ID_SIZE (USER_ID_MAX + 256) /* of a user or token */
 #define LOGIN_SECRET_SIZE 37

@@ -4,7 +4,7 @@
  * read-only without it.
  */
 #include "cluster/member-source.h"
-#include "cluster/pulse.h"
+#include "cluster/quorum-check.h"
 
 int member_source_new(MemberSource **ret, const MemberEvents *events, sd_event *event)
 {

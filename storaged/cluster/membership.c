@@ -19,7 +19,7 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "cluster/member-source.h"
-#include "cluster/pulse.h"
+#include "cluster/quorum-check.h"
 #include "wire/config/coroconf.h"
 
 #define ONLINE_MAX 256u

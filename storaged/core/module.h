@@ -27,7 +27,7 @@ typedef struct Module {
         const char *const *needs;
 
         const struct Route *const *routes;         /* tables of routes; api/route.h */
-        const struct Duty *const *tasks;           /* the background tasks that events wake; core/job/duty.h */
+        const struct Duty *const *tasks;           /* the background tasks that events wake; core/job/background-task.h */
         const struct RecordKind *const *records;   /* what the module stores; core/job/record.h */
         const struct ProblemCheck *problem_checks; /* cheap checks, which raise alarms; core/problem/problem.h */
         const struct DoctorCheck *doctor_checks;   /* checks that only the doctor runs; core/problem/doctor.h */

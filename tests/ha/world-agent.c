@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A node's guard and agent, and the guests that they act on. */
-#include "cluster/pulse.h"
+#include "cluster/quorum-check.h"
 #include "world.h"
 
 #define WORK_USEC SECONDS(1)

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/log.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define RETRY_USEC (10 * USEC_PER_SEC)
 

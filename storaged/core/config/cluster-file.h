@@ -5,7 +5,7 @@
  * one that Proxmox VE takes if it knows the file. A file with `parse` is also kept in memory in its parsed form, so
  * logins and permission checks go on while that directory hangs.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 
 /* A constant for each file. Those with `parse` must be given to cluster_files_open(). */

@@ -26,7 +26,7 @@
 #include "core/config/oversize.h"
 #include "core/config/schema.h"
 #include "core/job/aside.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define CONFIG_SIZE_MAX (16u << 20)
 #define CONFIG_MODE 0640

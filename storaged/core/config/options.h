@@ -3,7 +3,7 @@
 /* The cluster's options in datacenter.cfg. */
 #include <storaged/types.h>
 
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 
 /* A missing file has no options. */

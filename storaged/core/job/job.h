@@ -28,7 +28,7 @@
  *   local files that must keep an order  an Offload (base/offload.h) of the room's own
  * job_write_config() has a thread to itself (Core.writes), so that a write that hangs delays no read.
  *
- * Work that nobody has requested, and that starts on an event or a timer, is a duty (job/duty.h).
+ * Work that nobody has requested, and that starts on an event or a timer, is a duty (job/background-task.h).
  */
 #include <storaged/error.h>
 

@@ -5,7 +5,7 @@
  * guard does not run; -ETIMEDOUT: it hangs, and may still carry the call out. After a call, guard_state_read() shows
  * its effect. `asked_usec` is now_usec() from before the records were read.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "wire/protocol/guard-protocol.h"
 
 /* Runs the duty whenever the guard's state changes, as when it pauses the guests. The caller frees *ret. */

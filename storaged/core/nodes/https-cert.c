@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "cluster/https-files.h"
 #include "cluster/membership.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "wire/json.h"

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "cluster/remote.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define LINKS_PORT 8016
 

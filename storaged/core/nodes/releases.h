@@ -10,7 +10,7 @@
  * - unknown: it is offline, has just joined, or only votes. Nothing is refused because of it. But an old storaged may
  *   start there at any moment, so callers take the precautions that are safe beside every release.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define RELEASE_PREVIOUS "0.4.0"
 

@@ -6,7 +6,7 @@
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/releases.h"

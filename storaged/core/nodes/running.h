@@ -4,7 +4,7 @@
  * What a node has last published: the volumes that its running guests use without a lease
  * (modules/guest/publish-running.c). While the node is a member and its storaged is silent, that record answers for it.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Whether the node has let a question time out, and has not answered since. Asking it would only cost time. */
 bool running_is_late(const Core *c, const char *node);

@@ -20,7 +20,7 @@
 #include "core/config/pairs.h"
 #include "core/config/pve-ceph.h"
 #include "core/config/secret.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/config/traits.h"
 #include "core/job/job.h"
 #include "core/nodes/nodes.h"

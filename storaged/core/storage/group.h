@@ -2,7 +2,7 @@
 #pragma once
 /* What the daemon knows of a storage's volume group. Its worker writes the record (plugins/common-lvm/pin.c). */
 #include "core/config/config.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/nodes/everywhere.h"
 #include "wire/vg-record.h"

@@ -2,7 +2,7 @@
 #pragma once
 /* The last result of the check that all nodes reach the same storage, and the check when a node joins. */
 #include "base/str.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 typedef struct Proofs Proofs;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The storages in use on this node. Each has a queue of calls, and borrows a worker (host/lender.h) that gets them
+ * The storages in use on this node. Each has a queue of calls, and borrows a worker (host/shared-pool.h) that gets them
  * one by one. The state is refreshed on demand; and by a timer if the
  * type is probed, because a dead server does not report itself, or if the storage was not well and may have recovered.
  *
@@ -18,7 +18,7 @@
 #include "base/strmap.h"
 #include "base/vec.h"
 #include "core/storage/storage-queue.h"
-#include "core/storage/survey.h"
+#include "core/storage/status-batch.h"
 #include "wire/json.h"
 #include "wire/space.h"
 

@@ -13,7 +13,7 @@
 #include "core/config/traits.h"
 #include "core/job/task.h"
 #include "core/storage/action.h"
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 #include "core/volume/removal.h"
 #include "core/volume/unleased.h"
 

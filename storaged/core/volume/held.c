@@ -6,7 +6,7 @@
 #include "cluster/file-cache.h"
 #include "core/config/traits.h"
 #include "core/record-kinds.h"
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 #include "core/volume/lease.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"

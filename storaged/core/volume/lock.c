@@ -11,7 +11,7 @@
 #include "core/config/traits.h"
 #include "core/nodes/releases.h"
 #include "core/storage/group.h"
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 #include "core/storage/vg-nodes.h"
 #include "wire/volname.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Migration of all disks of a guest, and the recovery of migrations that a crash interrupted. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/volume/ticket.h"
 
 typedef struct Recovery Recovery;

@@ -10,7 +10,7 @@
 #include "cluster/file-cache.h"
 #include "core/nodes/fenced.h"
 #include "core/record-kinds.h"
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 #include "core/volume/alias.h"
 #include "core/volume/lock.h"
 #include "core/volume/shared-disk.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the records say about a volume, under all ids that its storage has or had (core/storage/twins.h). */
-#include "core/volume/hold.h"
-#include "core/volume/mark.h"
+/* What the records say about a volume, under all ids that its storage has or had (core/storage/storage-aliases.h). */
+#include "core/volume/operation-lock.h"
+#include "core/volume/move-state.h"
 #include "core/volume/ticket.h"
 
 /* One id of the volume, and what was found under it. */

@@ -2,7 +2,7 @@
 #pragma once
 /* The removal of a snapshot is noted on its node before it begins, so that it is finished after a crash. */
 #include "base/str.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 typedef struct Removal {
         char *volume, *snapshot, *user;

@@ -16,7 +16,7 @@
 #include "core/config/foreign.h"
 #include "core/config/guest-files.h"
 #include "core/config/traits.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/nodes/far-import.h"
 #include "core/nodes/node-call.h"

@@ -2,7 +2,7 @@
 #pragma once
 /* Finishes the zeroing or discarding of removed volumes (volume-wipe.c) in the background. */
 #include "core/config/config.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define WIPE_REAP_TIMEOUT_USEC (120 * USEC_PER_SEC)
 

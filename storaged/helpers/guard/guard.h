@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The state of storaged-guard. */
-#include "cluster/pulse.h"
+#include "cluster/quorum-check.h"
 #include "modules/ha-state/rules/guard.h"
 #include "wire/protocol/guard-protocol.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Writes the keyrings that storages on Proxmox VE's own Ceph lack, such as those that release 0.4.0 has added. */
 extern const Duty ceph_keyrings_duty;

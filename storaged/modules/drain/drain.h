@@ -4,7 +4,7 @@
  * Empties a storage for maintenance (docs/drain.md). A request is {"storage", "user", "to": [ids], "parallel"?,
  * "bwlimit"?, "drop_snapshots"?, "partial"?}; these functions copy it.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #define DRAIN_PARALLEL_MAX 16
 

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "core/job/each.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Without our HA: fences a lost node that guests wait for, and unfences it when it has rebooted. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /*
  * For a node that keeps the others from using these storages. Does nothing unless it counts as gone, one of them can

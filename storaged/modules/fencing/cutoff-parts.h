@@ -2,7 +2,7 @@
 #pragma once
 /* The parts of cutoff.c that fence-node.c uses, too. All need a locked roster. */
 #include "modules/fencing/cutoff.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 
 typedef struct Cutoff {
         Job *job;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* `pvesm fence` and `pvesm unfence`: one node and all shared storages. */
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 
 enum fence_node_work {
         FENCE_NODE,

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "cluster/membership.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 
 /* --- the status */
 

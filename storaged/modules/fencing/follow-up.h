@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What a fence needs after it was made. upkeep.c says when. */
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 
 /*
  * Compares two readings of the record. Appends the entries that `self` made without a majority and that are gone to the

@@ -8,7 +8,7 @@
 #include "modules/fencing/module-state.h"
 #include "modules/fencing/power.h"
 #include "modules/fencing/record-kinds.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/fencing/upkeep.h"
 
 extern const Route fence_routes[];        /* fence-api.c */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Switches a node off and on with the agent of its fence device. -ENOENT: it has none. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/problem/problem.h"
 #include "modules/fencing/device.h"
 

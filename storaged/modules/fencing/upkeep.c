@@ -26,7 +26,7 @@
 #include "modules/fencing/idle-watchdog.h"
 #include "modules/fencing/module-state.h"
 #include "modules/fencing/record-kinds.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
 #include "modules/fencing/watchdog.h"

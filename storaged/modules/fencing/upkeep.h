@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What each node does by itself for fencing: its record, its reservation key, its watchdog, and fencing lost nodes. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Keeps the record and the watchdog, and wakes the other duties of upkeep.c. */
 extern const Duty fencing_duty;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Leases follow what guests have open. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/problem/problem.h"
 #include "modules/guest/inventory.h"
 

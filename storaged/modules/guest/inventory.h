@@ -5,7 +5,7 @@
  * are the <vmid>.conf files in the cluster directory, the processes of a node, libvirt, and the headers of images. A
  * volume's name is never taken as evidence. Read it once for a command, and pass it on.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "wire/guest.h"
 
 #define GUEST_HAS_PATH "its configuration has the path: change that to the volume id"

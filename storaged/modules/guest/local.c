@@ -11,7 +11,7 @@
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/configs.h"
 #include "modules/guest/domain/definitions.h"

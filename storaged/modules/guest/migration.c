@@ -15,7 +15,7 @@
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
-#include "modules/guest/namesake.h"
+#include "modules/guest/name-conflict.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Each node publishes which shared volumes its running guests use without a lease; core/nodes/running.h reads that. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 extern const Duty publish_running_duty;
 void publish_running_end(Core *c);

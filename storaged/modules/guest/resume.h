@@ -2,7 +2,7 @@
 #pragma once
 /* Resumes the guests of this node that an I/O error has paused, once their storages are back. */
 #include "core/volume/access.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/problem/problem.h"
 #include "core/storage/storage.h"
 #include "wire/guest.h"

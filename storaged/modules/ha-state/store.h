@@ -6,7 +6,7 @@
  *
  * On Proxmox VE the files below ha/ belong to its own manager, so there the store is always empty.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/ha-state/rules/agent.h"
 
 #define HA_LOCK "storaged-ha"

@@ -26,7 +26,7 @@
 #include "modules/ha/module-state.h"
 #include "modules/ha/own-node.h"
 #include "modules/ha/reach.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 #include "modules/migration/migration.h"
 
 #define PERIOD_USEC (10 * USEC_PER_SEC)

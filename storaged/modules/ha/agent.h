@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The agent of high availability: it carries out the manager's orders for this node's guests, and reports. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "wire/config/ha-config.h"
 
 extern const Duty ha_agent_duty;

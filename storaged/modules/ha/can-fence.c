@@ -11,7 +11,7 @@
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/survivor.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 
 #define ASK_USEC (300 * USEC_PER_SEC) /* nothing announces a new export hook */
 #define DELAY_USEC USEC_PER_SEC

@@ -9,7 +9,7 @@
 #include "core/volume/access.h"
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "wire/json-rows.h"
 
 #define TAKEOVERS_AT_ONCE 8

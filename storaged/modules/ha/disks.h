@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The volumes of an HA guest that this node is about to start, or has stopped. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/ha-state/store.h"
 
 enum ha_holder {

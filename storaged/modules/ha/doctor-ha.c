@@ -7,7 +7,7 @@
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/fenceable.h"
 #include "modules/ha-state/store.h"
-#include "modules/ha/outlook.h"
+#include "modules/ha/failure-plan.h"
 #include "wire/json-rows.h"
 
 static const char *find_offline_node(const Core *c)

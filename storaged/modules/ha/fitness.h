@@ -2,8 +2,8 @@
 /* Each node checks whether each resource would start on it. Its report has the answers. */
 #pragma once
 
-#include "core/job/duty.h"
-#include "modules/ha/resident.h"
+#include "core/job/background-task.h"
+#include "modules/ha/local-resource.h"
 
 extern const Duty ha_fitness_duty;
 

@@ -7,7 +7,7 @@
 #include "base/macro.h"
 #include "core/nodes/nodes.h"
 #include "modules/ha/admin.h"
-#include "modules/ha/outlook.h"
+#include "modules/ha/failure-plan.h"
 #include "modules/ha/sections.h"
 #include "modules/ha/setup.h"
 #include "modules/ha/status.h"

@@ -7,7 +7,7 @@
 #include "cluster/membership.h"
 #include "modules/ha/actions.h"
 #include "modules/ha/presence.h"
-#include "modules/ha/story.h"
+#include "modules/ha/failover-task.h"
 #include "modules/ha/view.h"
 
 static bool has_changes(const HaStore *s, const HaDecision *d)

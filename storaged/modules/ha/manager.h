@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* The manager: decides after each event and at the times that the decision names, writes, and acts. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 extern const Duty ha_manager_duty;
 

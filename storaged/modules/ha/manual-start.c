@@ -9,7 +9,7 @@
  * That is safe: the guard knows the process, and a stopped guest leaves its node only by a new report or by a proof.
  */
 #include "modules/ha/module-state.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 
 #include "base/log.h"
 #include "modules/guest/domain/domain.h"

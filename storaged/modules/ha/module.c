@@ -13,7 +13,7 @@
 #include "modules/ha/presence.h"
 #include "modules/ha/problems.h"
 #include "modules/ha/record-kinds.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 #include "modules/ha/setup.h"
 #include "modules/ha/suspend.h"
 

@@ -9,10 +9,10 @@
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "modules/fencing/locks.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/ha-state/store.h"
-#include "modules/ha/beats.h"
+#include "modules/ha/heartbeats.h"
 #include "modules/ha/manager.h"
 #include "modules/ha/module-state.h"
 #include "modules/ha/record-kinds.h"
@@ -24,7 +24,7 @@ typedef struct HaPresence {
         json_object *beats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
         json_object *times; /* {NODE: {"published", "member"}}: when it last was either, by our wall clock */
         json_object *files; /* {NODE: its last stored beat} */
-        int fd;             /* for beats.h */
+        int fd;             /* for heartbeats.h */
         bool is_hearing;
         bool was_out;         /* of the majority, since the last reading: the others may have a new manager */
         bool may_have_missed; /* some that were sent */

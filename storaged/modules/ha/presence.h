@@ -4,7 +4,7 @@
  * Which nodes have a storaged that works, and which of them is the manager. While HA is used, each node writes a sign
  * of life to the cluster directory every few seconds. Safety does not depend on there being only one manager.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 extern const Duty ha_presence_duty;
 

@@ -7,7 +7,7 @@
 #include "base/macro.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha/presence.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 #include "modules/ha/view.h"
 
 #define FAILOVER_SHOWN_S 3600

@@ -11,7 +11,7 @@
 #include "modules/guest/agent.h"
 #include "modules/ha/agent.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 #include "wire/json-rows.h"
 
 #define STATUS_AGE_USEC (30 * USEC_PER_SEC)

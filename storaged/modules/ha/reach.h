@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Finds out which HA guests have lost their disks together with a storage. The agent wants it with each round. */
 extern const Duty ha_reach_duty;

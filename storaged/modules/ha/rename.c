@@ -4,7 +4,7 @@
  * `domain`. libvirt is not asked, because its hook may be waiting for this to start the guest.
  */
 #include "modules/ha-state/record-kinds.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 
 #include "base/log.h"
 #include "core/job/record.h"

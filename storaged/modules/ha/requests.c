@@ -8,7 +8,7 @@
 #include "modules/ha/agent.h"
 #include "modules/ha/module-state.h"
 #include "modules/ha/presence.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 #include "modules/migration/migration.h"
 
 #define SERVICE ".service"

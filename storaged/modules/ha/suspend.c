@@ -17,7 +17,7 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/rules/guard.h"
 #include "modules/ha/module-state.h"
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 
 #define LEAD_S 3u /* before the freeze */
 #define AT_ONCE 16

@@ -3,6 +3,6 @@
  */
 #pragma once
 
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 extern const Duty ha_suspend_duty;

@@ -6,7 +6,7 @@
  *
  * A command: job_ha_view_lock(), a function of modules/ha-state/rules/command.h on view.cluster, job_ha_view_write().
  */
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/ha-state/report.h"
 #include "modules/ha-state/rules/decide.h"
 #include "modules/ha-state/store.h"

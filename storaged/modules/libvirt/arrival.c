@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"

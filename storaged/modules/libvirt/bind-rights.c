@@ -6,7 +6,7 @@
 #include "core/config/cluster-file.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/domain/domain.h"
-#include "modules/guest/namesake.h"
+#include "modules/guest/name-conflict.h"
 #include "wire/domain-xml.h"
 
 /* Reads only names and UUIDs, so neither libvirtd nor a storage has to answer. */

@@ -2,7 +2,7 @@
 #pragma once
 /* Keeps the bindings of user.cfg (access/bindings.h) in step with libvirt's guests. */
 #include "access/access.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Runs when user.cfg or a definition on this node has changed. */
 extern const Duty bind_rights_duty;

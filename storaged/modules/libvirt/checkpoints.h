@@ -4,7 +4,7 @@
  * A rollback, a conversion or a crash ends the dirty bitmaps of a disk. libvirt keeps the checkpoints that name them,
  * and can't delete those, so that even the next full backup fails. Only a running guest shows which they are.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Deletes such checkpoints of this libvirt guest, in the background. */
 void checkpoints_prune_soon(Core *c, const char *name);

@@ -14,7 +14,7 @@
 #include "modules/guest/domain/published-domain.h"
 #include "modules/guest/domain/stranded.h"
 #include "modules/guest/domain/superseded.h"
-#include "modules/guest/namesake.h"
+#include "modules/guest/name-conflict.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/guest/volumes.h"
 #include "wire/command-name.h"

@@ -6,7 +6,7 @@
  *   votes, timeout, force             the command's parameters
  *   backup                            only for a join: where the old tree is kept
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/steps.h"
 
 #define BOOTSTRAP_STATE_DIR "/var/lib/storaged/clusterfs"

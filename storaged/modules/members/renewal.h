@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* When a node leaves, the cluster replaces its keys. Any node completes that after a crash. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/steps.h"
 
 #define RENEWAL_E_PENDING 1

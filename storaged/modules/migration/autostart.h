@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /*
  * Starts libvirt's guests with autostart, once for each boot, in the order of `guest policy`. libvirt tries that

@@ -5,7 +5,7 @@
  * mirrors it through the relay. The node that does not keep the guest frees its own copies. A file that is no
  * volume becomes one, and stays behind as after a move.
  */
-#include "core/volume/hold.h"
+#include "core/volume/operation-lock.h"
 #include "modules/migration/journal.h"
 #include "wire/guest.h"
 

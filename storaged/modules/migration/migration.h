@@ -5,7 +5,7 @@
  * Both nodes keep a journal, and finish or undo a migration by themselves after a crash. The target resumes the guest
  * only on the source's word that its own copy has ended as a result of this migration.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* The texts are borrowed. What is NULL or not `has_…` comes from datacenter.cfg. */
 typedef struct MigrationRequest {

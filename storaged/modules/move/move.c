@@ -3,7 +3,7 @@
  * A request to move volumes. All are planned before the first is touched. Then the disks of each running guest move
  * together, and every other volume alone; templates go first, so that their clones can stay linked.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/storage/action.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"

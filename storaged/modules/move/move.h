@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Moving volumes to another storage, whether their guest runs or not. All of it runs on this node. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/guest/inventory.h"
 
 /* One look at the guests and overlays for the plans of all volumes of a storage. Zeroed: not taken yet. */

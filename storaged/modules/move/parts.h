@@ -45,7 +45,7 @@ void move_finish_pass(const Move *m);
 /* The rows of job_move(); or those of job_move_plan(), with "guest" and "source". */
 int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret, struct storaged_error *err);
 
-/* --- marks.c. A file has none. */
+/* --- move-states.c. A file has none. */
 /* Its state is MARK_NONE if there is none. *ret must be empty. */
 int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err);
 /* 1 if the volume has the mark of this move, 0 if not. */
@@ -88,7 +88,7 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Creates the target of a volume that nobody writes to, fills it and verifies it. */
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 
-/* --- room.c */
+/* --- free-space.c */
 /* Makes the device of a thin target at least that large, or full-size. */
 int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err);
 /* Adds a step to one that is full. */
@@ -104,7 +104,7 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err);
 /* Ends the mirror, and sets the live side of each disk. */
 int mirror_settle(Job *j, Move *m, struct storaged_error *err);
 
-/* --- settle.c */
+/* --- reconcile.c */
 /* What makes a guest's configuration name that side. It borrows from the disk. */
 GuestSwitch move_disk_switch_to(const MoveDisk *d, enum move_side side);
 /* Writes the intent to switch. */

@@ -4,7 +4,7 @@
  * What is known about a volume that is to move. Answers of other rooms are read once, into the first three structs.
  * Each keeps its answer in `json`, because the journal has it verbatim; their texts are borrowed from it.
  */
-#include "core/volume/mark.h"
+#include "core/volume/move-state.h"
 #include "modules/guest/inventory.h"
 
 /* From volume_info(). */

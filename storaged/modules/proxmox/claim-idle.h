@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Gives up the leases that Proxmox VE's tasks leave behind, so that no start has to wait for a node that is off. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 extern const Duty claim_idle_duty;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Notices when storaged's plugin stops working on this node, as it may after an upgrade of Proxmox VE. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/problem/problem.h"
 
 /* Repeats the check of the plugin. Runs only on a node of Proxmox VE. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Keeps a copy of the settings that Proxmox VE deletes if it rewrites storage.cfg without storaged's plugin. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/problem/problem.h"
 
 /* Updates the copies after each change of storage.cfg, and notes what is missing from that file. */

@@ -2,7 +2,7 @@
 #pragma once
 /* Jobs on the LUNs of the whole cluster: scan, resize, remove. Each is a task. */
 #include "base/clock.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/steps.h"
 #include "core/storage/action.h"
 

@@ -5,7 +5,7 @@
  * on a node while neither file exists and none was ever applied there.
  */
 #include "core/core.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 typedef struct MultipathConfig MultipathConfig;
 

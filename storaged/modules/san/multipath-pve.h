@@ -4,7 +4,7 @@
  * What storaged has to respect where Proxmox VE manages multipath. Proxmox VE then owns the maps and the list of
  * WWIDs, which it derives from multipath.cfg. docs/internals/luns.md describes the handover.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/san/multipath-entries.h"
 
 #define MULTIPATH_FILE "multipath.cfg"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Turns on multipath's recheck_wwid on a node that has a storage on a multipath map. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* The storages or the node's multipath configuration have changed. */
 void multipath_recheck_soon(Core *c);

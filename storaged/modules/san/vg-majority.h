@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Decides whether this side of the cluster may change the metadata of a shared volume group. See decision 0090. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* What a side with a quorum, but without a majority, knows about a node that it can't reach. */
 typedef struct MissingNode {

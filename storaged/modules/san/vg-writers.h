@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Removes the marks of changes to volume groups (plugins/common-lvm/writer.c) whose writers can no longer write. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 typedef struct WriterFacts {
         bool is_online;

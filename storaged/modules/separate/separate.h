@@ -4,7 +4,7 @@
  * Separates a node from the cluster, with its guests and on a storage of its own. A node that stays runs each command
  * as a task, and asks the leaving node for its parts. Only the last steps run on that node without the others.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/steps.h"
 
 enum separate_phase {

@@ -7,7 +7,7 @@
  * QEMU or the node dies. It tells the next storaged which guest to look at.
  */
 #include "core/storage/limit.h"
-#include "core/volume/hold.h"
+#include "core/volume/operation-lock.h"
 #include "core/volume/volume.h"
 #include "modules/guest/control.h"
 #include "modules/snapshot/layers.h"
@@ -117,7 +117,7 @@ int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storage
 /* --- rollback.c: for disks that are held, and have passed their checks */
 int rollback_run(Job *j, Change *c, struct storaged_error *err);
 
-/* --- settle.c */
+/* --- reconcile.c */
 /* Frees the layers that were replaced, and the spare room of that snapshot. A failure is only logged. */
 void settle_space(Job *j, Change *c, const char *image);
 /* For volumes that agree with the guest: one of libvirt returns to their paths, and the journal is removed. */

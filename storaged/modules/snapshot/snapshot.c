@@ -8,7 +8,7 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/inventory.h"
-#include "modules/guest/namesake.h"
+#include "modules/guest/name-conflict.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 

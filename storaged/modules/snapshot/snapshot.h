@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Snapshots of running guests, and of all disks of a guest (docs/thin.md). */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 enum snapshot_action { SNAPSHOT_ADD, SNAPSHOT_REMOVE, SNAPSHOT_ROLLBACK, SNAPSHOT_LIST, SNAPSHOT_RESIZE };
 

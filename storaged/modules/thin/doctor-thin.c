@@ -7,7 +7,7 @@
 #include "core/storage/storage.h"
 #include "core/volume/managed.h"
 #include "core/volume/unleased.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/proxmox/thin-nodes.h"
 #include "wire/volname.h"
 

@@ -4,7 +4,7 @@
 #include "core/module.h"
 #include "core/problem/problem.h"
 #include "modules/thin/doctor-thin.h"
-#include "modules/thin/loan.h"
+#include "modules/thin/temp-extension.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/record-kinds.h"
 #include "modules/thin/thin.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The routes by which Proxmox VE has a thin disk extended for the duration of one of its jobs. */
 #include "api/routes/volume-api.h"
-#include "modules/thin/loan.h"
+#include "modules/thin/temp-extension.h"
 
 static void room(Request *r)
 {

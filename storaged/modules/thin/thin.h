@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Thin disks: volumes whose devices start small, and that this node extends while its guests write (docs/thin.md). */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 extern const Duty thin_duty;
 /* After the jobs have ended, and before guest_agents_end(). */

@@ -13,7 +13,7 @@
 #include "core/config/traits.h"
 #include "host/guest-process.h"
 #include "modules/thin/extend.h"
-#include "modules/thin/loan.h"
+#include "modules/thin/temp-extension.h"
 #include "modules/thin/module-state.h"
 
 #define DISKSTATS "/proc/diskstats"

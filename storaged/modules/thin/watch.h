@@ -5,9 +5,9 @@
  *
  *   watch.c   reads the kernel's I/O counters, and starts the others when they have work
  *   serve.c   for each storage: lists its active thin disks, and extends them
- *   look.c    finds their guests, asks how far they have written, sets thresholds, and resumes them
+ *   poll.c    finds their guests, asks how far they have written, sets thresholds, and resumes them
  *   listen.c  hears the events of those thresholds
- *   loan.c    reduces a volume that has too much room
+ *   temp-extension.c    reduces a volume that has too much room
  *
  * Disks and guests may go away during a wait. Storages stay until storaged ends.
  */
@@ -110,7 +110,7 @@ void thin_serve(Core *c, ThinStorage *s);
 /* Whether a guest would wait for its growth, which may then take the reserve. */
 bool thin_disk_is_for_guest(const ThinDisk *d);
 
-/* --- look.c */
+/* --- poll.c */
 enum guest_agent thin_guest_get_agent(const ThinGuest *g);
 void thin_guest_free(ThinGuest *g);
 /* Asks it at that time, unless it is due earlier. */

@@ -45,7 +45,7 @@ UNSEEN = re.compile("|".join((
     r"storaged/(main\.c|core/daemon\.c|helpers/guard/)",  # the start of a daemon
     r"storaged/api/(http/|[\w-]+\.c)|guest-permission\.c",  # malformed requests
     r"access/login/(attempt|auth\w*)\.c",  # why a login was refused is only logged
-    r"modules/(backup/|libvirt/hook/|members/qdevice|guest/claim/claim|proxmox/claim|thin/loan)",  # routes without a page
+    r"modules/(backup/|libvirt/hook/|members/qdevice|guest/claim/claim|proxmox/claim|thin/temp-extension)",  # routes without a page
 )))
 
 

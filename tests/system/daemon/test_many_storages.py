@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from hangfs import HangFs
 from harness import BUILD, DaemonTest, MiB, children_of, main, needs_root, tmpfs, wait_until
 
-POOL_SIZE = 8  # storaged/host/lender.c
+POOL_SIZE = 8  # storaged/host/shared-pool.c
 
 
 def names(n, prefix="s"):

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "cluster/member-source.h"
 #include "cluster/membership.h"
-#include "cluster/pulse.h"
+#include "cluster/quorum-check.h"
 #include "tests/unit/scratch.h"
 
 /* membership.c calls these; here they are the test's. */

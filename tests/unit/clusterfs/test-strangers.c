@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "clusterfs/engine/strangers.h"
+#include "clusterfs/engine/foreign-nodes.h"
 
 /* id: 'A' is confirmed, 'a' is the same but proposed, 0 is none. */
 static MemberState member(uint32_t nodeid, uint64_t term, char id, const char *removed)

@@ -20,7 +20,7 @@
 #include "core/config/config.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/pauses.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/job/task.h"
 #include "modules/modules.h"

@@ -8,7 +8,7 @@
 
 #include "modules/guest/inventory.h"
 #include "modules/guest/migration.h"
-#include "modules/guest/namesake.h"
+#include "modules/guest/name-conflict.h"
 #include "modules/guest/pauses.h"
 #include "modules/guest/policy.h"
 #include "modules/guest/resume.h"

@@ -5,7 +5,7 @@
 #include <libvirt/virterror.h>
 #include <libxml/parser.h>
 
-#include "helpers/guest/libvirt/needs.h"
+#include "helpers/guest/libvirt/disk-refs.h"
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
 #include "wire/guest.h"

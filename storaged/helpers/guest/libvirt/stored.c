@@ -9,7 +9,7 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "helpers/guest/libvirt/domain.h"
-#include "helpers/guest/libvirt/needs.h"
+#include "helpers/guest/libvirt/disk-refs.h"
 #include "wire/json-rows.h"
 
 #define SAVE_HEADER_SIZE 92 /* of a memory image; the definition follows, and ends with a NUL */

@@ -4,7 +4,7 @@
  * Volumes for a guest manager that does not keep its leases in order. Proxmox VE often does not deactivate, tells only
  * the target of a migration, and never says how that ended. A claim works it out from the guests' configurations.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/volume/ticket.h"
 #include "core/volume/volume.h"

@@ -2,7 +2,7 @@
 #pragma once
 /* Keeps libvirt's guests able to log in to the Ceph clusters of RBD storages. */
 #include "core/config/config.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* -EOPNOTSUPP: libvirt's guests on this node could not open the storage's volumes. Other types pass. */
 int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* libvirt keeps its definitions on the node. Each node publishes their volumes, for the time when it can't be asked. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/guest/inventory.h"
 
 #define DEFINITION_PATH_SIZE 320

@@ -4,7 +4,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/last-run.h"
 #include "modules/guest/record-kinds.h"

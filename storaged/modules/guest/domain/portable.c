@@ -14,7 +14,7 @@
 #include "core/job/record.h"
 #include "core/nodes/releases.h"
 #include "core/storage/storage.h"
-#include "core/volume/hold.h"
+#include "core/volume/operation-lock.h"
 #include "modules/guest/domain/outdated.h"
 #include "modules/guest/domain/published-domain.h"
 #include "modules/guest/incidents.h"

@@ -4,7 +4,7 @@
  * The cluster's copy of all that libvirt keeps about a guest on its node: the definition, the snapshots and the
  * checkpoints. There is one for each UUID, written by the node that has defined the guest first, or run it last.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 /* Publishes this node's guests, except those of HA. */
 extern const Duty publish_domains_duty;

@@ -4,7 +4,7 @@
  * The definition that a node still has of a guest that was recovered elsewhere. It lacks what has changed since, so the
  * node must not start it. One that was stored after the recovery is meant.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "wire/guest.h"
 
 /* On the node that has taken the guest from g->node, and starts it with `xml`; NULL: it does not start it. */

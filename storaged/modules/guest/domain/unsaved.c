@@ -5,7 +5,7 @@
 #include <fcntl.h>
 
 #include "base/log.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/last-run.h"

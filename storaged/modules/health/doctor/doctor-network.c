@@ -10,7 +10,7 @@
 #include "core/nodes/links.h"
 #include "modules/health/doctor/examination.h"
 #include "modules/fencing/follow-up.h"
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/fenceable.h"

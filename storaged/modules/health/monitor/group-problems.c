@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "core/config/traits.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
 #include "core/volume/state.h"

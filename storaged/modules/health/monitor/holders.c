@@ -7,7 +7,7 @@
 
 #include "cluster/membership.h"
 #include "cluster/watch.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/volume/held.h"
 #include "modules/health/module-state.h"

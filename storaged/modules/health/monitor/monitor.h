@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* Events, history, metrics and alarms: how they start and end, and what wakes them. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/health/monitor/alarms.h"
 #include "modules/health/monitor/delivery.h"
 #include "modules/health/monitor/events.h"

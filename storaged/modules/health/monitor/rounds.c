@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/timer.h"
 #include "core/config/foreign.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/storage/storage.h"
 #include "modules/ha-state/store.h"
 #include "modules/health/module-state.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* An event of a libvirt guest, as its hook reports it, and the notes that it leaves on this node. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/guest/domain/outdated.h"
 #include "modules/guest/domain/saved.h"
 

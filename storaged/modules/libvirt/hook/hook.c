@@ -27,7 +27,7 @@
 #include "modules/libvirt/checkpoints.h"
 #include "modules/libvirt/hook/definition.h"
 #include "modules/libvirt/hook/memory.h"
-#include "modules/libvirt/hook/rivals.h"
+#include "modules/libvirt/hook/conflicts.h"
 #include "modules/libvirt/module-state.h"
 #include "modules/migration/autostart.h"
 #include "modules/migration/migration.h"

@@ -4,7 +4,7 @@
  * to blame. Then every entry is handed back, to be asked alone with a deadline of its own, and no new ones are accepted
  * until that call has ended.
  */
-#include "core/storage/survey.h"
+#include "core/storage/status-batch.h"
 
 #include <stdlib.h>
 

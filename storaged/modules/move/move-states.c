@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Writes and lists marks (core/volume/mark.h). They change under the volume's lock, like the leases they guard. */
+/* Writes and lists marks (core/volume/move-state.h). They change under the volume's lock, like the leases they guard. */
 #include "core/record-kinds.h"
 #include "modules/move/parts.h"
 

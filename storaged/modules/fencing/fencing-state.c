@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A dead node can't be asked for its addresses, so each node keeps a record of them. */
-#include "modules/fencing/roster.h"
+#include "modules/fencing/fencing-state.h"
 
 #include <errno.h>
 #include <ifaddrs.h>

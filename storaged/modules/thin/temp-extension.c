@@ -5,14 +5,14 @@
  * volume, and while the volume is closed. A running guest is paused only while its device is shortened, and we hold
  * its monitor, so nobody can continue it. The volume follows afterwards.
  */
-#include "modules/thin/loan.h"
+#include "modules/thin/temp-extension.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
 
 #include "base/fault.h"
 #include "base/log.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"

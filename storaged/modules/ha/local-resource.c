@@ -3,7 +3,7 @@
  * A job that fails is repeated after a pause, and has answered nothing. A step that fails is an answer: the job
  * succeeds, and the manager decides about another try.
  */
-#include "modules/ha/resident.h"
+#include "modules/ha/local-resource.h"
 
 #include <poll.h>
 #include <signal.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* `ha-manager plan` and doctor show the same answer. */
-#include "modules/ha/outlook.h"
+#include "modules/ha/failure-plan.h"
 
 #include "base/macro.h"
 #include "cluster/membership.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/guest/namesake.h"
+#include "modules/guest/name-conflict.h"
 
 #include <errno.h>
 

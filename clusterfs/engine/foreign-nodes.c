@@ -4,7 +4,7 @@
  * judgement that counts is that of the member whom the fewest refuse. The age of a tree is no proof: a node that ran
  * alone can have any term.
  */
-#include "clusterfs/engine/strangers.h"
+#include "clusterfs/engine/foreign-nodes.h"
 
 /* All members had stored a confirmed identity. A tree without it is older, and is replaced, or it is foreign. */
 static bool is_foreign_to(const MemberState *a, const MemberState *b)

@@ -3,7 +3,7 @@
  * libvirt's XML has paths in many places, and gains more with each release. So every attribute and text is looked at.
  * The nearest element with a row in the table gives the role; a volume that is named anywhere else is not understood.
  */
-#include "helpers/guest/libvirt/needs.h"
+#include "helpers/guest/libvirt/disk-refs.h"
 
 #include <libxml/parser.h>
 

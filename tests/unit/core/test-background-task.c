@@ -13,7 +13,7 @@
 #include "base/timer.h"
 #include "base/macro.h"
 #include "core/job/aside.h"
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "tests/unit/core/play.h"
 
 #define HOUR_USEC (3600 * USEC_PER_SEC)

@@ -4,7 +4,7 @@
  * Room that a thin disk has only for a while: for a job of Proxmox VE, which fails at the end of the device instead of
  * waiting, or for data that its guest has trimmed since.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "modules/thin/rules.h"
 
 /* Lends it to the process that has activated the volume here. Reply: {"size", "warning"?}. Both copy their texts. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/ha/beats.h"
+#include "modules/ha/heartbeats.h"
 
 #include <sys/socket.h>
 

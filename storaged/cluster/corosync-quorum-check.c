@@ -4,7 +4,7 @@
  * group of its own. It may block for ever, and shares nothing with the event loop but a socket: it writes the beats
  * there, and ends when the other side is closed.
  */
-#include "cluster/pulse.h"
+#include "cluster/quorum-check.h"
 
 #include <corosync/cpg.h>
 #include <corosync/votequorum.h>

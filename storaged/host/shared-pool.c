@@ -8,7 +8,7 @@
  * Invariants: a borrower has a worker exactly while it is on a `busy` or `idle` list. Only idle workers are taken away.
  * `served` is called from the event loop only.
  */
-#include "host/lender.h"
+#include "host/shared-pool.h"
 
 #include <errno.h>
 #include <stdlib.h>

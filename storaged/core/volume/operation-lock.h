@@ -5,7 +5,7 @@
  * a published one also has a record, by which the other nodes see it. A hold is void once its record is gone. That
  * happens if a guest needs the volume, or if the task's node is offline; the task finds out at its end.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/volume/lease.h"
 
 enum hold_kind {

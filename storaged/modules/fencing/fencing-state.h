@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /* What the cluster directory knows for fencing: the nodes, their addresses and keys, who is fenced, and cluster.cfg. */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 #include "core/job/job.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/removed.h"

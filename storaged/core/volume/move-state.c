@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Where marks are kept. modules/move writes them, and access.c says what they forbid. */
-#include "core/volume/mark.h"
+#include "core/volume/move-state.h"
 
 #include <assert.h>
 #include <errno.h>

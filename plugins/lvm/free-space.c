@@ -3,7 +3,7 @@
  * Our copy engine says before each write how much data the image will have. Other programs don't, so they borrow room
  * for the worst case.
  */
-#include "lvm/room.h"
+#include "lvm/free-space.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -2,7 +2,7 @@
 #pragma once
 /* Gets the status of many storages of a pooled type with one call to one worker. */
 #include "core/storage/storage.h"
-#include "host/lender.h"
+#include "host/shared-pool.h"
 
 typedef struct Survey Survey;
 

@@ -3,7 +3,7 @@
  * A Duty is constant. What changes is in a DutyState, which is made when the duty is first wanted, so an idle daemon
  * has neither memory nor timers for it. Every run but those of duty_begin() and duty_add() starts from the one timer.
  */
-#include "core/job/duty.h"
+#include "core/job/background-task.h"
 
 #include <assert.h>
 #include <errno.h>

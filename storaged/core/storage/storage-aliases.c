@@ -8,7 +8,7 @@
  * A storage is compared with the others once. But an empty directory may only lack its mount, so it proves no
  * difference: `compared` stays 0, and it is compared again later. So are known pairs, since a mount may be replaced.
  */
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "modules/libvirt/hook/rivals.h"
+#include "modules/libvirt/hook/conflicts.h"
 
 #include <sys/stat.h>
 

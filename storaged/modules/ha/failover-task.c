@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Times count from Corosync's report of the loss. A new manager begins a task of its own for what is left. */
-#include "modules/ha/story.h"
+#include "modules/ha/failover-task.h"
 
 #include <sys/param.h>
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A record is {"volume", "node", "kind", "operation"}. Its name begins with a digest of the volume's name. */
-#include "core/volume/hold.h"
+#include "core/volume/operation-lock.h"
 
 #include <inttypes.h>
 
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/record-kinds.h"
-#include "core/storage/twins.h"
+#include "core/storage/storage-aliases.h"
 #include "wire/json-build.h"
 
 static const char *const kind_names[HOLD_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
