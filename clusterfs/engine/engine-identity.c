@@ -105,7 +105,7 @@ void engine_make_identity(Engine *e)
 /* --- strangers */
 
 static const char *const reasons[] = {
-        [STRANGER_FOREIGN] = "has the tree of another cluster", [STRANGER_REMOVED] = "was removed from the cluster"
+        [ORIGIN_FOREIGN] = "has the tree of another cluster", [ORIGIN_REMOVED] = "was removed from the cluster"
 };
 
 static void stay_out(Engine *e)
@@ -148,7 +148,7 @@ bool engine_refuse_strangers(Engine *e)
         for (size_t i = 0; i < e->peers.n; i++)
                 if (e->peers.items[i].has_state)
                         states[n++] = e->peers.items[i].state;
-        if (!strangers_find(states, n, found)) {
+        if (!foreign_nodes_find(states, n, found)) {
                 log_error("the nodes have the trees of different clusters, and none has a majority: read-only. See "
                           "IDENTITY in clusterfs(8)");
                 stay_out(e);
@@ -156,7 +156,7 @@ bool engine_refuse_strangers(Engine *e)
         }
         for (size_t i = 0; i < n; i++) {
                 do_all_check &= states[i].has_identity;
-                if (found[i] != STRANGER_NO)
+                if (found[i] != ORIGIN_MEMBER)
                         refuse(e, &states[i], found[i]);
         }
         /* The first release counts a stranger's state until it has left, and all must come to the same term. */

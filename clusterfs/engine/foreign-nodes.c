@@ -15,14 +15,14 @@ static bool is_foreign_to(const MemberState *a, const MemberState *b)
 static enum stranger judge(const MemberState *by, const MemberState *s)
 {
         if (!by->has_identity || !s->has_identity)
-                return STRANGER_NO;
+                return ORIGIN_MEMBER;
         if (is_foreign_to(by, s) || is_foreign_to(s, by))
-                return STRANGER_FOREIGN;
+                return ORIGIN_FOREIGN;
         /* A node that joins anew has no history. */
         for (size_t i = 0; s->last.term > 0 && i < by->removed.n; i++)
                 if (by->removed.items[i].nodeid == s->nodeid && !removals_has(&s->removed, by->removed.items[i]))
-                        return STRANGER_REMOVED;
-        return STRANGER_NO;
+                        return ORIGIN_REMOVED;
+        return ORIGIN_MEMBER;
 }
 
 /* A member of the first release sends no identity. It sides with those that were in its last term. */
@@ -30,31 +30,31 @@ static bool refuses(const MemberState *states, size_t n, const MemberState *by, 
 {
         for (size_t i = 0; !by->has_identity && by->last.term > 0 && i < n; i++)
                 if (states[i].last.term == by->last.term && states[i].last.nonce == by->last.nonce &&
-                    judge(&states[i], s) != STRANGER_NO)
+                    judge(&states[i], s) != ORIGIN_MEMBER)
                         return true;
-        return judge(by, s) != STRANGER_NO;
+        return judge(by, s) != ORIGIN_MEMBER;
 }
 
-bool strangers_find(const MemberState *states, size_t n, enum stranger ret[static SYNC_MEMBERS_MAX])
+bool foreign_nodes_find(const MemberState *states, size_t n, enum stranger ret[static SYNC_MEMBERS_MAX])
 {
         size_t refusals[SYNC_MEMBERS_MAX] = { 0 }, fewest = SIZE_MAX;
         bool is_judge[SYNC_MEMBERS_MAX] = { 0 };
 
         for (size_t i = 0; i < n; i++) {
-                ret[i] = STRANGER_NO;
+                ret[i] = ORIGIN_MEMBER;
                 for (size_t k = 0; k < n; k++) {
                         refusals[i] += refuses(states, n, &states[k], &states[i]);
-                        is_judge[i] |= judge(&states[i], &states[k]) != STRANGER_NO;
+                        is_judge[i] |= judge(&states[i], &states[k]) != ORIGIN_MEMBER;
                 }
                 if (is_judge[i] && refusals[i] < fewest)
                         fewest = refusals[i];
         }
         for (size_t i = 0; i < n; i++)
                 for (size_t k = 0; is_judge[i] && refusals[i] == fewest && k < n; k++)
-                        if (ret[k] == STRANGER_NO)
+                        if (ret[k] == ORIGIN_MEMBER)
                                 ret[k] = judge(&states[i], &states[k]);
         for (size_t i = 0; i < n; i++)
-                if (is_judge[i] && refusals[i] == fewest && ret[i] != STRANGER_NO)
+                if (is_judge[i] && refusals[i] == fewest && ret[i] != ORIGIN_MEMBER)
                         return false;
         return true;
 }

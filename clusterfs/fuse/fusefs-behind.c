@@ -73,7 +73,7 @@ static int on_settle(sd_event_source *s, uint64_t usec, void *userdata)
         return 0;
 }
 
-static void settle_later(FuseFs *fs)
+static void reconcile_later(FuseFs *fs)
 {
         int enabled = SD_EVENT_OFF;
 
@@ -103,7 +103,7 @@ int behind_note_name(FuseFs *fs, Handle *h)
         h->dir = o.dir;
         h->is_put = h->is_truncated;
         h->sequence = engine_sequence(fs->engine);
-        settle_later(fs);
+        reconcile_later(fs);
         return 0;
 }
 

@@ -75,7 +75,7 @@ static const char *place_of(const Seen *one)
 }
 
 /* Whether the two can't both belong to the group. Paths of one LUN can, if it has no multipath map. */
-static bool are_rivals(const Seen *a, const Seen *b)
+static bool are_conflicts(const Seen *a, const Seen *b)
 {
         return a->is_candidate && b->is_candidate &&
                (!str_eq(a->pv.vg_uuid, b->pv.vg_uuid) ||
@@ -87,11 +87,11 @@ static const Seen *settle(Survey *s, const Seen **ret_rival)
 {
         SURVEY_EACH (a, s)
                 SURVEY_EACH (b, s)
-                        if (a->is_preferred && !b->is_preferred && are_rivals(a, b))
+                        if (a->is_preferred && !b->is_preferred && are_conflicts(a, b))
                                 b->is_candidate = false;
         SURVEY_EACH (a, s)
                 SURVEY_EACH (b, s)
-                        if (are_rivals(a, b)) {
+                        if (are_conflicts(a, b)) {
                                 *ret_rival = b;
                                 return a;
                         }
@@ -128,7 +128,7 @@ static const Seen *drop_known_copies(const LvmCmd *c, Survey *s, const char *vg)
 
                 if (one->is_candidate)
                         pin_read_sibling(&c->pin, vg, one->pv.vg_uuid, &sibling);
-                if (vg_record_exists(&sibling) && vg_record_judge(&sibling, &one->pv) == VG_KIN_COPY) {
+                if (vg_record_exists(&sibling) && vg_record_judge(&sibling, &one->pv) == VG_MATCH_COPY) {
                         one->is_candidate = false;
                         dropped = one;
                 }
@@ -155,7 +155,7 @@ static int check_former(const LvmCmd *c, const Survey *s, const char *vg, struct
                 pin_read_former(&c->pin, one->pv.vg_uuid, &former);
                 pin_read_sibling(&c->pin, vg, one->pv.vg_uuid, &sibling);
                 if (vg_record_exists(&former) && !vg_record_exists(&sibling) &&
-                    vg_record_judge(&former, &one->pv) == VG_KIN_COPY)
+                    vg_record_judge(&former, &one->pv) == VG_MATCH_COPY)
                         return error_set_param(
                                 err, -ENOTUNIQ, "vgname",
                                 "%s: %s has a copy of volume group \"%s\", which was on %s before. Only if the copy "
@@ -202,9 +202,9 @@ static void choose_by_record(const VgRecord *record, Survey *s)
         const Seen *one, *rival = NULL;
 
         SURVEY_EACH (each, s) {
-                enum vg_kin kin = vg_record_judge(record, &each->pv);
+                enum vg_match kin = vg_record_judge(record, &each->pv);
 
-                each->is_candidate = kin == VG_KIN_OWN || kin == VG_KIN_ADDED;
+                each->is_candidate = kin == VG_MATCH_OWN || kin == VG_MATCH_ADDED;
                 if (each->is_candidate)
                         each->pv.vg_uuid = record->uuid;
         }
@@ -225,16 +225,16 @@ static int refuse_missing(const LvmCmd *c, const Survey *s, const char *vg, stru
                                        c->what, vg);
         vg_record_list_luns(record, &b);
         SURVEY_EACH (one, s) {
-                enum vg_kin kin = vg_record_judge(record, &one->pv);
+                enum vg_match kin = vg_record_judge(record, &one->pv);
 
-                if (kin == VG_KIN_NONE)
+                if (kin == VG_MATCH_NONE)
                         continue;
-                if (kin == VG_KIN_NAMESAKE)
+                if (kin == VG_MATCH_NAME_CONFLICT)
                         strbuf_addf(&b, "; %s has another group of that name (UUID %s, not %s)", place_of(one),
                                     one->pv.vg_uuid, record->uuid);
                 else
                         strbuf_addf(&b, "; %s has %s", place_of(one),
-                                    kin == VG_KIN_COPY ? "a copy of it" : "one of several copies");
+                                    kin == VG_MATCH_COPY ? "a copy of it" : "one of several copies");
                 strbuf_addf(&b, ". Only if that replaces the group for good, run `pvesm vg accept %s`", vg);
                 break;
         }
@@ -284,7 +284,7 @@ bool search_recall(LvmCmd *c)
                 char lun[WWID_SIZE];
 
                 disk_get_lun(pv->device, lun);
-                if (!pv->device[0] || vg_record_judge(record, &(VgFound) { "", "", pv->uuid, lun }) != VG_KIN_OWN ||
+                if (!pv->device[0] || vg_record_judge(record, &(VgFound) { "", "", pv->uuid, lun }) != VG_MATCH_OWN ||
                     strlist_adds(&devices, pv->device) < 0)
                         return false;
         }

@@ -564,12 +564,12 @@ static int measure_thin(Act *a)
 
 static int lend_thin(Act *a)
 {
-        return room_lend(a->l, a->args, &a->answer, a->err);
+        return free_space_lend(a->l, a->args, &a->answer, a->err);
 }
 
 static int trim_thin(Act *a)
 {
-        return room_trim(a->l, a->args, a->err);
+        return free_space_trim(a->l, a->args, a->err);
 }
 
 static int grow_thin(Act *a)
@@ -828,10 +828,11 @@ const struct storaged_action lvm_actions[] = {
         { "thin-list", "List the thin disks that are active on this node.", STORAGE | READ, p_none },
         { "thin-measure", "Show where the image of an active thin disk ends.", STORAGE | READ, grow_measure_params },
         { "thin-lend", "Extend a thin disk for a program that can't wait for room.", STORAGE, p_volume },
-        { "thin-trim", "Reduce it again afterwards.", STORAGE, room_trim_params },
+        { "thin-trim", "Reduce it again afterwards.", STORAGE, free_space_trim_params },
         { "thin-grow", "Extend the logical volume of an active thin disk.", STORAGE, grow_params },
         { "link-layers", "Give the images of an active volume paths that survive a rename.", STORAGE, p_volume },
-        { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE, room_trim_params },
+        { "bypass-top", "Empty the layer that a running guest has merged and closed.", STORAGE,
+          free_space_trim_params },
         { "protect-layers", "Make the snapshots of an active volume read-only.", STORAGE, p_volume },
         { "check-merge", "Check that a running guest could merge a snapshot.", STORAGE, p_snapshot },
         GROUP_ACTIONS,

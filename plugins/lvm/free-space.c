@@ -50,7 +50,7 @@ static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
 
-int room_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userdata, struct storaged_error *err)
+int free_space_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userdata, struct storaged_error *err)
 {
         char path[PATH_MAX];
         Target t = { .l = l, .name = name };
@@ -75,12 +75,12 @@ int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn
 {
         if (!is_writable || !str_eq(vol->format, "qcow2"))
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" must be opened by its path", vol->name);
-        return room_write(self, vol->name, fn, userdata, err);
+        return free_space_write(self, vol->name, fn, userdata, err);
 }
 
 /* --- other programs */
 
-const struct storaged_property room_trim_params[] = {
+const struct storaged_property free_space_trim_params[] = {
         { .name = "volume",
           .type = STORAGED_PROPERTY_STRING,
           .flags = STORAGED_PROPERTY_REQUIRED,
@@ -107,7 +107,7 @@ static int find_volume(Lvm *l, const struct storaged_config *args, struct storag
         return r ?: lvm_find(l, vol->name, ret, err);
 }
 
-int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
+int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
@@ -123,7 +123,7 @@ int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, str
         if (strstr(vol.name, "-fleece-")) /* it gets only what its guest overwrites during a backup */
                 wanted = MIN(limit, lvm_round_up(l, share_ahead(lv->bytes, end, FLEECING_STEPS * l->thin_step)));
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
-        size = lvm_round_up(l, share_for_loan(lv->bytes, end, wanted, spare));
+        size = lvm_round_up(l, share_for_temp_extension(lv->bytes, end, wanted, spare));
         r = lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err);
         if (r < 0)
                 return r;
@@ -158,7 +158,7 @@ static int trim_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct storaged
         return r;
 }
 
-int room_trim(Lvm *l, const struct storaged_config *args, struct storaged_error *err)
+int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         enum LvmHold hold = LVM_NOT_HELD;

@@ -4,11 +4,11 @@
 #include "lvm/lvm.h"
 
 /* Passes the qcow2 image of an active LV to `fn`, as a target of the copy engine. A thin one grows as it is written. */
-int room_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
+int free_space_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
 int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata, STORAGED_ERR);
 
 /* The action thin-lend: room for a writer that fails at the end of the LV. Answer: {"size", "wanted", "limit"}. */
-int room_lend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
+int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
 /* The action thin-trim: takes back what it has not used. -EBUSY: that is worthwhile, but the volume is open. */
-int room_trim(Lvm *l, const struct storaged_config *args, STORAGED_ERR);
-extern const struct storaged_property room_trim_params[];
+int free_space_trim(Lvm *l, const struct storaged_config *args, STORAGED_ERR);
+extern const struct storaged_property free_space_trim_params[];

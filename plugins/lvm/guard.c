@@ -164,12 +164,12 @@ static bool is_hosts_own(const struct storaged_host *host, const HostPv *pv, boo
         if (is_guests(pv->device)) /* or an RBD image or ZFS volume of the host's own */
                 return dm_each(pv->vg, pv->uuid, note_open, NULL, NULL) > 0;
         if (pin_load(&cmd.pin, pv->vg, NULL) > 0) { /* a storage's group, but no copy or namesake of it */
-                enum vg_kin kin;
+                enum vg_match kin;
 
                 disk_get_lun(pv->device, lun);
                 kin = vg_record_judge(&cmd.pin.record, &(VgFound) { pv->vg, pv->uuid, pv->pv_uuid, lun });
-                if (kin != VG_KIN_NAMESAKE)
-                        return kin == VG_KIN_OWN || kin == VG_KIN_ADDED;
+                if (kin != VG_MATCH_NAME_CONFLICT)
+                        return kin == VG_MATCH_OWN || kin == VG_MATCH_ADDED;
                 return is_active(pv); /* the host may have booted from it */
         }
         return is_wanted || (pv->lock_type[0] && strcmp(pv->lock_type, "none") != 0) || is_active(pv);

@@ -394,7 +394,7 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
         char base[LVM_NAME_MAX];
 
         if (r == 0)
-                r = replace_settle(l, vol, true, err);
+                r = replace_reconcile(l, vol, true, err);
         if (r == 0 && !str_eq(lvm_get_present_name(l, vol->name), vol->name))
                 r = chain_settle(l, vol, true, err);
         if (r == 0 && !vg_find(&l->state, vol->name))

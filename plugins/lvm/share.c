@@ -14,7 +14,7 @@ uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least)
  * The job's further disks and the guests need space, too. So a disk that does not fit well gets half of what it could
  * have, and again half when it has used half of that.
  */
-uint64_t share_for_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
+uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare)
 {
         uint64_t room = size - MIN(size, end), share = (room + spare) / 2;
 

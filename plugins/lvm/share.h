@@ -9,7 +9,7 @@
 /* How much of `wanted` a guest gets: a quarter of what is free, or `least`, so that the others get some, too. */
 uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least);
 /* The new size of an LV whose image ends at `end`, for a program that can't wait for room. */
-uint64_t share_for_loan(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare);
+uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare);
 /* The size that restores the room `ahead` of the image's end, once half of that is used. */
 uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead);
 /*

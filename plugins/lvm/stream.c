@@ -21,18 +21,18 @@
 
 /* --- export */
 
-typedef struct Holds {
+typedef struct OpLocks {
         Lvm *l;
         struct storaged_error *err;
         char names[LINKS_MAX + 1][LVM_NAME_MAX];
         enum LvmHold holds[LINKS_MAX + 1];
         size_t n;
         char base[LVM_NAME_MAX];
-} Holds;
+} OpLocks;
 
 static int hold_link(void *userdata, const VgLv *lv, const char *snap)
 {
-        Holds *h = userdata;
+        OpLocks *h = userdata;
         int r;
 
         (void) snap;
@@ -45,7 +45,7 @@ static int hold_link(void *userdata, const VgLv *lv, const char *snap)
         return r;
 }
 
-static void holds_free(Holds *h)
+static void holds_free(OpLocks *h)
 {
         while (h && h->n > 0) {
                 h->n--;
@@ -55,7 +55,7 @@ static void holds_free(Holds *h)
                 (void) template_let_go(h->l, h->base, NULL); /* others may read it */
         free(h);
 }
-DEFINE_CLEANUP(Holds *, holds_free)
+DEFINE_CLEANUP(OpLocks *, holds_free)
 
 /* QEMU opens whatever the headers name. A sound snapshot can be exported even if newer images are damaged. */
 static int check_headers(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
@@ -79,7 +79,7 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
 {
         Lvm *l = self;
         bool is_qcow2 = strcmp(vol->format, "qcow2") == 0;
-        AUTO(holds_freep) Holds *h = calloc(1, sizeof(*h));
+        AUTO(holds_freep) OpLocks *h = calloc(1, sizeof(*h));
         char name[LVM_NAME_MAX];
         const VgLv *lv = NULL;
         int r;
@@ -89,7 +89,7 @@ int lvm_export_stream(void *self, STORAGED_VOL, const char *stream_format, const
                                        vol->volname, stream_format, with_snapshots ? " with snapshots" : "");
         if (!h)
                 return error_set(err, -ENOMEM, "out of memory");
-        *h = (Holds) { .l = l, .err = err };
+        *h = (OpLocks) { .l = l, .err = err };
         (void) snprintf(name, sizeof(name), "%.127s", vol->name);
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
         if (r == 0)
@@ -133,7 +133,7 @@ static int import_qcow2(Lvm *l, const char *name, struct storaged_stream *s, str
 {
         int r = layer_format(l, name, "", (s->bytes + 511) / 512 * 512, err);
 
-        return r < 0 ? r : room_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
+        return r < 0 ? r : free_space_write(l, name, receive_image, &(Import) { l->host, s, err }, err);
 }
 
 /* Refresh the state: another node may have changed the group while we waited for the lock. */

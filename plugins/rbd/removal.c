@@ -246,7 +246,7 @@ static int finish_removal(RbdStore *s, const Removal *removal, bool only_small, 
                 if (r < 0)
                         return image_fail(s, r, "free", removal->name, err);
         } else {
-                r = trash_settle_move(s, removal, err);
+                r = trash_reconcile_move(s, removal, err);
                 if (r != 0)
                         return r;
         }

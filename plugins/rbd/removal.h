@@ -25,4 +25,4 @@ int trash_put(RbdStore *s, const Removal *removal);
 /* Whether a removal by storaged has put the image into the trash; `ret_node` gets the node that did. */
 bool trash_find_remover(RbdStore *s, const rbd_trash_image_info_t *info, char ret_node[static REMOVAL_NODE_MAX]);
 /* Completes or undoes an interrupted move to the trash. 0: the image is in the trash; or REMOVAL_E_UNDONE. */
-int trash_settle_move(RbdStore *s, const Removal *removal, STORAGED_ERR);
+int trash_reconcile_move(RbdStore *s, const Removal *removal, STORAGED_ERR);

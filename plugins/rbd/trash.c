@@ -114,7 +114,7 @@ static int finish_move(RbdStore *s, const Removal *removal)
         return rbd_trash_move(s->io, removal->name, DEFERMENT_S);
 }
 
-int trash_settle_move(RbdStore *s, const Removal *removal, STORAGED_ERR)
+int trash_reconcile_move(RbdStore *s, const Removal *removal, STORAGED_ERR)
 {
         int r = is_living(s, removal->name, removal->id);
 

@@ -73,4 +73,4 @@ const char *login_get_realm_type(Core *c, const char *realm);
 int login_add_tfa_locks(Core *c, const char *userid, json_object *row);
 
 /* Replaces the key that signs tickets when it is a day old. */
-extern const Duty login_key_duty;
+extern const BackgroundTask login_key_background_task;

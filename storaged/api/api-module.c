@@ -35,5 +35,5 @@ const Module api_module = {
                               scan_routes, config_routes, action_routes, cluster_routes, cert_routes, login_routes,
                               realm_routes, tfa_routes, user_routes, token_routes, group_routes, role_routes,
                               acl_routes, pool_routes, machine_routes, transfer_routes, download_routes, chain_routes),
-        .tasks = MODULE_TASKS(&login_key_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&login_key_background_task),
 };

@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* The whole pages within `buf` are no longer resident, and read as zeros. */
+/* The whole pages within `buf` are no longer local resource, and read as zeros. */
 static inline void pages_release(char *buf, size_t size)
 {
         size_t page = (size_t) getpagesize(), before = -(uintptr_t) buf % page;

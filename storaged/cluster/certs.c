@@ -153,7 +153,7 @@ static void survey_deinit(Survey *s)
         strlist_deinit(&s->certs);
 }
 
-static int survey_add(Survey *s, const Files *f, const CertsPlace *p, const char *name)
+static int status_batch_add(Survey *s, const Files *f, const CertsPlace *p, const char *name)
 {
         bool is_key = str_ends_with(name, ".key");
         AUTO(freep) char *node = NULL, *path = NULL;
@@ -178,7 +178,7 @@ static int survey(Survey *s, const Files *f, const CertsPlace *p, struct storage
         if (r == -ENOENT)
                 return 0;
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = survey_add(s, f, p, names.items[i]);
+                r = status_batch_add(s, f, p, names.items[i]);
         return r < 0 ? error_set(err, r, "can't read the directory %s: %s", f->nodes, fs_strerror(r)) : 0;
 }
 

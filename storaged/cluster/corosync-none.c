@@ -25,19 +25,20 @@ void member_source_reread(MemberSource *s)
         (void) s;
 }
 
-int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata)
+int quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec,
+                     quorum_check_fn fn, void *userdata)
 {
         (void) ret, (void) event, (void) interval_usec, (void) silence_usec, (void) fn, (void) userdata;
         return -EOPNOTSUPP;
 }
 
-Pulse *pulse_free(Pulse *p)
+QuorumCheck *quorum_check_free(QuorumCheck *p)
 {
         (void) p;
         return NULL;
 }
 
-int pulse_open_channel(void)
+int quorum_check_open_channel(void)
 {
         return -EOPNOTSUPP;
 }

@@ -25,8 +25,8 @@
 #define LAST_CALL_USEC (2 * USEC_PER_SEC)
 #define THREAD_STACK (2u << 20) /* cpg_dispatch() has a buffer of 1 MiB */
 
-struct Pulse {
-        pulse_fn fn;
+struct QuorumCheck {
+        quorum_check_fn fn;
         void *userdata;
         uint64_t silence_usec;
         sd_event_source *io, *timer;
@@ -109,7 +109,7 @@ static bool round_trip(Sender *s)
 /* A Corosync that wakes up may deliver one message with the token that it held when it stopped, but not a second. */
 static bool beat(Sender *s)
 {
-        PulseBeat b = { .usec = now_usec() };
+        QuorumCheckResult b = { .usec = now_usec() };
         struct votequorum_info info;
         cs_error_t r;
 
@@ -128,7 +128,7 @@ static bool beat(Sender *s)
 }
 
 /* A beat that Corosync has held up is old when it arrives, so the next one follows at once. */
-static bool beat_and_rest(Sender *s)
+static bool heartbeat_and_rest(Sender *s)
 {
         uint64_t now, next = now_usec() + s->interval_usec;
 
@@ -161,7 +161,7 @@ static void keep_beating(Sender *s)
                 return;
         if (votequorum_initialize(&s->votequorum, NULL) == CS_OK) {
                 for (bool is_up = join(s); is_up;)
-                        is_up = beat_and_rest(s);
+                        is_up = heartbeat_and_rest(s);
                 (void) votequorum_finalize(s->votequorum);
         }
         close_cpg(s);
@@ -192,7 +192,7 @@ static void on_channel_members(cpg_handle_t h, const struct cpg_name *group, con
         for (size_t i = 0; i < n_left; i++)
                 is_gap |= left[i].reason != CPG_REASON_NODEDOWN;
         if (is_gap)
-                pass_on(h, PULSE_GAP, sizeof(PULSE_GAP) - 1);
+                pass_on(h, QUORUM_CHECK_GAP, sizeof(QUORUM_CHECK_GAP) - 1);
 }
 
 static bool relay(Sender *s, char *buffer)
@@ -202,7 +202,7 @@ static bool relay(Sender *s, char *buffer)
 
         if ((poll(fds, 2, -1) < 0 && errno != EINTR) || ((fds[0].revents | fds[1].revents) & ~POLLIN))
                 return false;
-        len = recv(s->fd, buffer, PULSE_MESSAGE_MAX, MSG_DONTWAIT);
+        len = recv(s->fd, buffer, QUORUM_CHECK_MESSAGE_MAX, MSG_DONTWAIT);
         if (len > 0 && multicast(s, buffer, (size_t) len) != CS_OK)
                 return false;
         return cpg_dispatch(s->cpg, CS_DISPATCH_ALL) == CS_OK;
@@ -210,7 +210,7 @@ static bool relay(Sender *s, char *buffer)
 
 static void keep_relaying(Sender *s)
 {
-        AUTO(freep) char *buffer = malloc(PULSE_MESSAGE_MAX);
+        AUTO(freep) char *buffer = malloc(QUORUM_CHECK_MESSAGE_MAX);
 
         if (!buffer || !open_cpg(s, &(cpg_callbacks_t) { on_channel_message, on_channel_members }))
                 return;
@@ -256,7 +256,7 @@ static int sender_start(int *fd, void (*work)(Sender *s), uint64_t interval_usec
         return 0;
 }
 
-static void expect(Pulse *p, uint64_t usec)
+static void expect(QuorumCheck *p, uint64_t usec)
 {
         (void) sd_event_source_set_time(p->timer, now_usec() + usec);
         (void) sd_event_source_set_enabled(p->timer, SD_EVENT_ONESHOT);
@@ -264,8 +264,8 @@ static void expect(Pulse *p, uint64_t usec)
 
 static int on_beat(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
-        Pulse *p = userdata;
-        PulseBeat b;
+        QuorumCheck *p = userdata;
+        QuorumCheckResult b;
 
         (void) source, (void) events;
         if (recv(fd, &b, sizeof(b), MSG_DONTWAIT) != (ssize_t) sizeof(b))
@@ -279,7 +279,7 @@ static int on_beat(sd_event_source *source, int fd, uint32_t events, void *userd
 /* It may be this process that was stopped, so the thread gets some more time. */
 static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
 {
-        Pulse *p = userdata;
+        QuorumCheck *p = userdata;
 
         (void) source, (void) usec;
         if (p->is_overdue) {
@@ -291,17 +291,18 @@ static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
-DEFINE_CLEANUP(Pulse *, pulse_free)
+DEFINE_CLEANUP(QuorumCheck *, quorum_check_free)
 
-int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata)
+int quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec,
+                     quorum_check_fn fn, void *userdata)
 {
-        AUTO(pulse_freep) Pulse *p = malloc(sizeof(*p));
+        AUTO(quorum_check_freep) QuorumCheck *p = malloc(sizeof(*p));
         AUTO(closep) int ours = -EBADF, theirs = -EBADF;
         int r, pair[2];
 
         if (!p)
                 return -ENOMEM;
-        *p = (Pulse) { .fn = fn, .userdata = userdata, .silence_usec = silence_usec };
+        *p = (QuorumCheck) { .fn = fn, .userdata = userdata, .silence_usec = silence_usec };
         if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
                 return -errno;
         ours = pair[0];
@@ -319,7 +320,7 @@ int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t sil
         return r;
 }
 
-Pulse *pulse_free(Pulse *p)
+QuorumCheck *quorum_check_free(QuorumCheck *p)
 {
         if (!p)
                 return NULL;
@@ -329,7 +330,7 @@ Pulse *pulse_free(Pulse *p)
         return NULL;
 }
 
-int pulse_open_channel(void)
+int quorum_check_open_channel(void)
 {
         AUTO(closep) int ours = -EBADF, theirs = -EBADF;
         int pair[2];

@@ -44,8 +44,8 @@ struct Membership {
         size_t n_online;
         bool is_cluster, has_list, has_quorum, is_quorate;
         bool is_lost_told;
-        Pulse *pulse;
-        uint64_t pulse_usec;
+        QuorumCheck *pulse;
+        uint64_t quorum_check_usec;
         bool is_pulse_requested;
         bool is_pulse_majority; /* at the last beat this side had quorum, and no other side could have had it */
         bool is_silent;         /* the beats have stopped, so what Corosync said last is void */
@@ -99,7 +99,7 @@ static bool is_most(const Membership *m, uint64_t votes)
         return votes >= membership_get_majority(m);
 }
 
-static void on_beat(void *userdata, const PulseBeat *beat);
+static void on_beat(void *userdata, const QuorumCheckResult *beat);
 
 /* A complete cluster needs no pulse, and stays idle. */
 static void keep_pulse(Membership *m)
@@ -110,11 +110,11 @@ static void keep_pulse(Membership *m)
         for (size_t i = 0; i < m->list.nodes.n; i++)
                 is_wanted |= !is_reported(m, &m->list.nodes.items[i]);
         if (!is_wanted || !m->is_quorate || !m->has_list) {
-                m->pulse = pulse_free(m->pulse);
+                m->pulse = quorum_check_free(m->pulse);
                 m->is_silent = m->is_pulse_majority = false;
         } else if (!m->pulse) {
-                r = pulse_new(&m->pulse, m->event, USEC_PER_SEC, membership_get_stall_usec(m) + SILENCE_MARGIN_USEC,
-                              on_beat, m);
+                r = quorum_check_new(&m->pulse, m->event, USEC_PER_SEC,
+                                     membership_get_stall_usec(m) + SILENCE_MARGIN_USEC, on_beat, m);
                 if (r < 0)
                         log_full(LOG_ERR, r, NULL, "cluster: can't send messages through Corosync");
         }
@@ -172,7 +172,7 @@ static uint64_t count_node_votes(const Membership *m)
 }
 
 /* Notes that somebody has lowered or restored the expected votes, with any program. */
-static void follow_expected_votes(Membership *m, const PulseBeat *beat)
+static void follow_expected_votes(Membership *m, const QuorumCheckResult *beat)
 {
         const uint64_t configured = m->list.expected_votes > 0 ? m->list.expected_votes : count_node_votes(m);
 
@@ -186,15 +186,15 @@ static void follow_expected_votes(Membership *m, const PulseBeat *beat)
         }
 }
 
-static void on_beat(void *userdata, const PulseBeat *beat)
+static void on_beat(void *userdata, const QuorumCheckResult *beat)
 {
         Membership *m = userdata;
         bool was_majority = membership_is_majority(m), was_silent = m->is_silent;
 
         m->is_silent = !beat;
         m->is_pulse_majority = beat && beat->is_quorate && is_most(m, beat->threshold);
-        if (pulse_beat_is_majority(beat, membership_get_majority(m)))
-                m->pulse_usec = beat->usec;
+        if (quorum_check_is_majority(beat, membership_get_majority(m)))
+                m->quorum_check_usec = beat->usec;
         if (beat)
                 follow_expected_votes(m, beat);
         if (m->is_silent != was_silent)
@@ -416,7 +416,7 @@ const char *membership_get_split_option(const Membership *m)
 
 uint64_t membership_get_pulse_usec(const Membership *m)
 {
-        return m->pulse_usec;
+        return m->quorum_check_usec;
 }
 
 void membership_request_pulse(Membership *m, bool is_requested)
@@ -545,7 +545,7 @@ Membership *membership_free(Membership *m)
         if (!m)
                 return NULL;
         (void) member_source_free(m->source);
-        (void) pulse_free(m->pulse);
+        (void) quorum_check_free(m->pulse);
         VEC_DEINIT(&m->list.nodes);
         for (size_t i = 0; i < m->conf.n; i++)
                 free(m->conf.items[i].path);

@@ -6,34 +6,35 @@
 
 #include <systemd/sd-event.h>
 
-typedef struct Pulse Pulse;
+typedef struct QuorumCheck QuorumCheck;
 
 /* What votequorum said after a round trip. */
-typedef struct PulseBeat {
+typedef struct QuorumCheckResult {
         uint64_t usec; /* CLOCK_MONOTONIC; when the message was sent */
         bool is_quorate;
         uint32_t votes;     /* of this side, with those that the quorum device has given to it */
         uint32_t threshold; /* the votes that make a quorum now */
         uint32_t expected;  /* the expected votes that are in effect; 0: unknown */
-} PulseBeat;
+} QuorumCheckResult;
 
 /* With auto_tie_breaker, half of the votes are quorate although the threshold is more than half. */
-static inline bool pulse_beat_is_majority(const PulseBeat *beat, uint64_t majority)
+static inline bool quorum_check_is_majority(const QuorumCheckResult *beat, uint64_t majority)
 {
         return beat && beat->is_quorate && (beat->votes >= majority || beat->threshold >= majority);
 }
 
-/* `beat` NULL: there has been none for the time that pulse_new() was given. It may free the pulse. */
-typedef void (*pulse_fn)(void *userdata, const PulseBeat *beat);
+/* `beat` NULL: there has been none for the time that quorum_check_new() was given. It may free the pulse. */
+typedef void (*quorum_check_fn)(void *userdata, const QuorumCheckResult *beat);
 
-int pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn, void *userdata);
-Pulse *pulse_free(Pulse *p);
+int quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec,
+                     quorum_check_fn fn, void *userdata);
+QuorumCheck *quorum_check_free(QuorumCheck *p);
 
-#define PULSE_GAP "\n"
-#define PULSE_MESSAGE_MAX (128u << 10)
+#define QUORUM_CHECK_GAP "\n"
+#define QUORUM_CHECK_MESSAGE_MAX (128u << 10)
 
 /*
  * A socket, or -errno. Each packet that is sent to it arrives at those of all nodes, this one included, unless the
- * cluster is split. PULSE_GAP arrives when one of them has joined, or has ended while its node lives on.
+ * cluster is split. QUORUM_CHECK_GAP arrives when one of them has joined, or has ended while its node lives on.
  */
-int pulse_open_channel(void);
+int quorum_check_open_channel(void);

@@ -17,8 +17,10 @@
 
 const Module core_module = {
         .name = "core",
-        .tasks = MODULE_TASKS(&cluster_files_duty, &options_duty, &links_duty, &group_duty, &twins_duty, &hold_duty,
-                              &proof_duty, &removal_duty, &wipe_leftovers_duty, &recovery_duty, &releases_duty,
-                              &running_records_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(
+                &cluster_files_background_task, &options_background_task, &links_background_task,
+                &group_background_task, &storage_aliases_background_task, &op_lock_background_task,
+                &proof_background_task, &removal_background_task, &wipe_leftovers_background_task,
+                &recovery_background_task, &releases_background_task, &running_records_background_task),
         .records = core_record_kinds,
 };

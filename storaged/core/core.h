@@ -39,7 +39,7 @@ typedef struct Schema Schema;
 typedef struct StorageConfig StorageConfig;
 typedef struct Streams Streams;
 typedef struct TaskStore TaskStore;
-typedef struct VolumeHold VolumeHold;
+typedef struct OpLock OpLock;
 typedef struct VolumeJob VolumeJob;
 typedef struct Watch Watch;
 typedef struct WorkerPool WorkerPool;
@@ -94,14 +94,14 @@ struct Core {
         HttpsCert *https_cert;      /* core/nodes/https-cert.h; NULL: no HTTPS port */
         LIST_HEAD(, Job) jobs;      /* core/job/job.h; the newest first */
         unsigned n_jobs;
-        const struct Duty *const *duties;   /* core/job/background-task.h; NULL ends; NULL: passive */
-        LIST_HEAD(, DutyState) duty_states; /* core/job/background-task.c */
-        Streams *streams;                   /* core/nodes/stream.h */
-        Proofs *proofs;                     /* core/storage/proof.h */
-        Gather *gather;                     /* core/nodes/gather.h */
-        json_object *first_seen;            /* wire/first-seen.h */
-        VolumeHold *holds;                  /* core/volume/operation-lock.c */
-        json_object *node_records;          /* each node's fence_node_record_kind, as modules/fencing read it last */
+        const struct BackgroundTask *const *background_tasks; /* core/job/background-task.h; NULL ends; NULL: passive */
+        LIST_HEAD(, BackgroundTaskState) background_task_states; /* core/job/background-task.c */
+        Streams *streams;                                        /* core/nodes/stream.h */
+        Proofs *proofs;                                          /* core/storage/proof.h */
+        Gather *gather;                                          /* core/nodes/gather.h */
+        json_object *first_seen;                                 /* wire/first-seen.h */
+        OpLock *holds;                                           /* core/volume/operation-lock.c */
+        json_object *node_records; /* each node's fence_node_record_kind, as modules/fencing read it last */
         void (*on_ticket)(Core *c, const struct VolumeRecords *v); /* with `recovery`: one was read or written */
         Recovery *recovery;                                        /* core/volume/migrate.h */
         unsigned gone_after_s, node_grace_s;                       /* DaemonOptions */
@@ -111,7 +111,7 @@ struct Core {
         struct {
                 char digest[DIGEST_SHA1_HEX]; /* of the storage.cfg for which an update was begun */
                 uint64_t wait_end_usec;
-        } twins; /* core/storage/storage-aliases.c */
+        } storage_aliases; /* core/storage/storage-aliases.c */
         sd_event_source *config_watch;
         bool is_stopping;    /* nothing new may begin */
         bool is_passive;     /* storages, tasks and locks are NULL */

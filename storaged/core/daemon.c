@@ -173,7 +173,8 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         Core *c = userdata;
 
         (void) source;
-        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = event->len > 0 ? event->name : NULL, .is_local = true });
+        background_tasks_notify(
+                c, &(BackgroundEvent) { WAKE_ON_FILE, .path = event->len > 0 ? event->name : NULL, .is_local = true });
         if (event->len == 0 || str_eq(event->name, "storage.cfg"))
                 config_read_begin(c, on_read, c);
         return 0;
@@ -212,7 +213,7 @@ static void on_cluster_change(void *userdata, const char *path)
                 guard(c);
         if (!path || str_eq(path, "storage.cfg"))
                 config_read_begin(c, on_read, c);
-        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = path });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_FILE, .path = path });
 }
 
 static int watch(Core *c, struct storaged_error *err)
@@ -370,15 +371,15 @@ static void on_cluster_answers(Core *c)
         if (make_directories(c, &err) < 0)
                 log_error("%s", err.text);
         membership_refresh(c->members);
-        duties_notify(c, &(DutyEvent) { DUTY_ON_FILE });
-        duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_FILE });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_READY });
 }
 
 static void on_config_changed(Core *c)
 {
         if (c->storages)
                 storage_table_sync(c->storages);
-        duties_notify(c, &(DutyEvent) { DUTY_ON_CONFIG });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_CONFIG });
 }
 
 /* ASan builds replace the configuration after each wait of a job, so that any use of the old one is reported. */
@@ -396,17 +397,17 @@ static void on_job_waited(Core *c)
 
 static void on_members_changed(Core *c)
 {
-        duties_notify(c, &(DutyEvent) { DUTY_ON_MEMBERS });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_MEMBERS });
 }
 
 static void on_status_known(Core *c, const char *storage)
 {
-        duties_notify(c, &(DutyEvent) { DUTY_ON_STATUS, .storage = storage });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_STATUS, .storage = storage });
 }
 
 static void on_luns_changed(Core *c, json_object *inventory)
 {
-        duties_notify(c, &(DutyEvent) { DUTY_ON_LUNS, .inventory = inventory });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_LUNS, .inventory = inventory });
 }
 
 static int check_change(Job *j, const StorageConfig *next, struct storaged_error *err)
@@ -419,7 +420,7 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         TRY(MODULES_CHECK(check_definition, j, d, err));
         if (!d->storage) /* its leases must still be found afterwards */
-                TRY(job_twins_update(j, d->id, err));
+                TRY(job_storage_aliases_update(j, d->id, err));
         if (d->storage && !d->is_forced)
                 TRY(d->is_new ? job_held_check_new_id(j, d->storage, err) : check_change(j, d->storage, err));
         return MODULES_CHECK(before_definition, j, d, err);
@@ -432,7 +433,7 @@ static void on_defined(Job *j, Defining *d, bool is_written)
 
         MODULES_NOTIFY(after_definition, j, d, is_written);
         if (is_written)
-                (void) job_twins_update(j, d->id, &ignored);
+                (void) job_storage_aliases_update(j, d->id, &ignored);
         if (is_written && storage_get_volume_group(d->storage) &&
             (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
                 unleased_adopt(j, d);
@@ -498,7 +499,8 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
 
         r = worker_pool_new(&c->workers, c->event, o->worker_path, &limits);
         if (r >= 0)
-                r = access_open(c) ?: cluster_files_open(c, (const ClusterFileType *const[]) { &twins_file, NULL });
+                r = access_open(c)
+                            ?: cluster_files_open(c, (const ClusterFileType *const[]) { &storage_aliases_file, NULL });
         if (r >= 0)
                 r = login_open(c, o->worker_path);
         if (r < 0)
@@ -562,7 +564,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         c->events = &events;
         c->event = sd_event_ref(event);
         c->is_passive = o->is_passive;
-        c->duties = o->is_passive ? NULL : modules_get_tasks();
+        c->background_tasks = o->is_passive ? NULL : modules_get_background_tasks();
         c->gone_after_s = o->gone_after_s > 0 ? o->gone_after_s : GONE_AFTER_S;
         c->node_grace_s = o->node_grace_s;
         c->stall_wait_s = o->stall_wait_s;
@@ -597,11 +599,11 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         r = watch(c, err);
         if (r < 0)
                 return r;
-        duties_notify(c, &(DutyEvent) { DUTY_ON_START });
+        background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_START });
         if (c->is_late)
                 config_read_later(c);
         else
-                duties_notify(c, &(DutyEvent) { DUTY_ON_READY });
+                background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_READY });
         *ret = TAKE(c);
         return 0;
 }
@@ -629,7 +631,7 @@ Core *daemon_free(Core *c)
         config_file_end(c);
         is_hanging = !aside_end(c);
         jobs_end(c);
-        duties_end(c);
+        background_tasks_end(c);
         if (!is_hanging)
                 MODULES_NOTIFY(after_clean_stop, c);
         if (c->locks)

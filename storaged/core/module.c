@@ -29,7 +29,7 @@
 static struct {
         REGISTRY_LIST(const Module *) modules;
         REGISTRY_LIST(const struct Route *) routes;
-        REGISTRY_LIST(const struct Duty *) tasks;
+        REGISTRY_LIST(const struct BackgroundTask *) background_tasks;
         REGISTRY_LIST(const struct RecordKind *) records;
         REGISTRY_LIST(ProblemCheck) problem_checks;
         REGISTRY_LIST(DoctorCheck) doctor_checks;
@@ -57,8 +57,8 @@ static void add_entries(const Module *module)
 {
         for (size_t i = 0; module->routes && module->routes[i]; i++)
                 REGISTRY_ADD(registry.routes, module->routes[i]);
-        for (size_t i = 0; module->tasks && module->tasks[i]; i++)
-                REGISTRY_ADD(registry.tasks, module->tasks[i]);
+        for (size_t i = 0; module->background_tasks && module->background_tasks[i]; i++)
+                REGISTRY_ADD(registry.background_tasks, module->background_tasks[i]);
         for (size_t i = 0; module->records && module->records[i]; i++)
                 REGISTRY_ADD(registry.records, module->records[i]);
         for (const ProblemCheck *check = module->problem_checks; check && check->name; check++)
@@ -116,9 +116,9 @@ const struct Route *const *modules_get_routes(void)
         return registry.routes.items;
 }
 
-const struct Duty *const *modules_get_tasks(void)
+const struct BackgroundTask *const *modules_get_background_tasks(void)
 {
-        return registry.tasks.items;
+        return registry.background_tasks.items;
 }
 
 const struct RecordKind *const *modules_get_records(void)

@@ -12,7 +12,7 @@
 /* Write the lists of a descriptor. Each list ends with NULL. */
 #define MODULE_NEEDS(...) ((const char *const[]) { __VA_ARGS__, NULL })
 #define MODULE_ROUTES(...) ((const struct Route *const[]) { __VA_ARGS__, NULL })
-#define MODULE_TASKS(...) ((const struct Duty *const[]) { __VA_ARGS__, NULL })
+#define MODULE_BACKGROUND_TASKS(...) ((const struct BackgroundTask *const[]) { __VA_ARGS__, NULL })
 
 /* Describes a struct that a module keeps in each Core. The struct starts as zeros. */
 typedef struct ModuleState {
@@ -26,9 +26,10 @@ typedef struct Module {
         /* The modules whose headers this one may include. tools/check-layers enforces the list. */
         const char *const *needs;
 
-        const struct Route *const *routes;         /* tables of routes; api/route.h */
-        const struct Duty *const *tasks;           /* the background tasks that events wake; core/job/background-task.h */
-        const struct RecordKind *const *records;   /* what the module stores; core/job/record.h */
+        const struct Route *const *routes; /* tables of routes; api/route.h */
+        const struct BackgroundTask *const
+                *background_tasks;               /* the background tasks that events wake; core/job/background-task.h */
+        const struct RecordKind *const *records; /* what the module stores; core/job/record.h */
         const struct ProblemCheck *problem_checks; /* cheap checks, which raise alarms; core/problem/problem.h */
         const struct DoctorCheck *doctor_checks;   /* checks that only the doctor runs; core/problem/doctor.h */
         ModuleState *state;
@@ -60,7 +61,7 @@ size_t modules_count(void);
 
 /* These return the entries of all modules as one list. The checks are sorted by their `order`. */
 const struct Route *const *modules_get_routes(void);
-const struct Duty *const *modules_get_tasks(void);
+const struct BackgroundTask *const *modules_get_background_tasks(void);
 const struct RecordKind *const *modules_get_records(void);
 const struct ProblemCheck *modules_get_problem_checks(void);
 const struct DoctorCheck *modules_get_doctor_checks(void);

@@ -185,7 +185,7 @@ const RecordKind shared_disk_record_kind = {
         .remedy = "share the volume again; it still counts as a shared disk",
 };
 
-const RecordKind hold_record_kind = {
+const RecordKind op_lock_record_kind = {
         .path = OURS "holds/*.json",
         ABOUT("0.4.0", "Keeps writers off a volume during a copy, export or merge. Removed when the task "
                        "ends."),
@@ -194,7 +194,7 @@ const RecordKind hold_record_kind = {
         .required = KEYS("volume", "node", "kind", "operation"),
 };
 
-const RecordKind twins_record_kind = {
+const RecordKind storage_aliases_record_kind = {
         .path = OURS "twins.json",
         ABOUT("0.4.0", "Which shared storages have the same volumes. Written under the lock "
                        "`storaged-twins`, after a change of storage.cfg."),
@@ -230,7 +230,7 @@ const RecordKind removal_record_kind = {
         WORK("snapshot", work_of_removal, 40),
 };
 
-const RecordKind mark_record_kind = {
+const RecordKind volume_move_state_record_kind = {
         .path = OURS "marks/*.json",
         ABOUT("0.2.0", "Says that a shared volume is part of a move or of an unfinished rollback. Written "
                        "under the volume's lock."),
@@ -239,7 +239,7 @@ const RecordKind mark_record_kind = {
         WORK("move", work_of_mark, 60),
 };
 
-const RecordKind local_mark_record_kind = {
+const RecordKind local_volume_move_state_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "marks/*.json",
         ABOUT("0.2.0", "Says that a local volume is part of a move or of an unfinished rollback."),
@@ -468,13 +468,13 @@ const RecordKind *const core_record_kinds[] = {
         &local_lease_record_kind,
         &ticket_record_kind,
         &shared_disk_record_kind,
-        &hold_record_kind,
-        &twins_record_kind,
+        &op_lock_record_kind,
+        &storage_aliases_record_kind,
         &managed_record_kind,
         &running_record_kind,
         &removal_record_kind,
-        &mark_record_kind,
-        &local_mark_record_kind,
+        &volume_move_state_record_kind,
+        &local_volume_move_state_record_kind,
         &drain_record_kind,
         &change_record_kind,
         &vg_record_kind,

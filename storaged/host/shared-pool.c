@@ -24,27 +24,27 @@
 #define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* in a queue that does not move */
 
 /* The borrowers of one plugin. */
-struct LenderGroup {
-        LenderGroup *next;
-        Lender *lender;
+struct SharedPoolGroup {
+        SharedPoolGroup *next;
+        SharedPool *shared_pool;
         const char *plugin_path;
         bool is_pooled;
-        BorrowerList urgent, background; /* waiting */
-        BorrowerList busy, idle;         /* the first idle one loses its worker first */
+        PoolClientList urgent, background; /* waiting */
+        PoolClientList busy, idle;         /* the first idle one loses its worker first */
         unsigned n_idle;
         uint64_t served_usec, returned_usec;
 };
 
-struct Lender {
+struct SharedPool {
         WorkerPool *pool;
-        LenderGroup *groups;
+        SharedPoolGroup *groups;
         sd_event_source *soon, *recheck;
 };
 
 /* `list` NULL: only takes it off its list. */
-static void move_to(Borrower *b, BorrowerList *list)
+static void move_to(PoolClient *b, PoolClientList *list)
 {
-        LenderGroup *g = b->group;
+        SharedPoolGroup *g = b->group;
 
         if (b->list)
                 TAILQ_REMOVE(b->list, b, link);
@@ -58,7 +58,7 @@ static void move_to(Borrower *b, BorrowerList *list)
                 TAILQ_INSERT_TAIL(list, b, link);
 }
 
-static Worker *evict(Borrower *b)
+static Worker *evict(PoolClient *b)
 {
         Worker *w = TAKE(b->worker);
 
@@ -68,19 +68,19 @@ static Worker *evict(Borrower *b)
         return w;
 }
 
-static bool has_waiters(const LenderGroup *g)
+static bool has_waiters(const SharedPoolGroup *g)
 {
         return !TAILQ_EMPTY(&g->urgent) || !TAILQ_EMPTY(&g->background);
 }
 
-static bool has_surplus(const LenderGroup *g)
+static bool has_surplus(const SharedPoolGroup *g)
 {
         return g->is_pooled && g->n_idle > POOL_SIZE;
 }
 
-static bool has_work(const Lender *l)
+static bool has_work(const SharedPool *l)
 {
-        for (const LenderGroup *g = l->groups; g; g = g->next)
+        for (const SharedPoolGroup *g = l->groups; g; g = g->next)
                 if (has_waiters(g) || has_surplus(g))
                         return true;
         return false;
@@ -88,34 +88,34 @@ static bool has_work(const Lender *l)
 
 static void schedule(void *userdata)
 {
-        Lender *l = userdata;
+        SharedPool *l = userdata;
 
         if (has_work(l))
                 (void) sd_event_source_set_enabled(l->soon, SD_EVENT_ONESHOT); /* fails only after the loop's end */
 }
 
 /* Busy workers of suspects, or of the others, whose call has run for less than `usec`. */
-static unsigned count_busy(const LenderGroup *g, bool suspects, uint64_t usec)
+static unsigned count_busy(const SharedPoolGroup *g, bool suspects, uint64_t usec)
 {
         unsigned n = 0;
 
-        for (const Borrower *b = TAILQ_FIRST(&g->busy); b; b = TAILQ_NEXT(b, link))
+        for (const PoolClient *b = TAILQ_FIRST(&g->busy); b; b = TAILQ_NEXT(b, link))
                 n += !!(b->flags & BORROW_SUSPECT) == suspects && worker_get_busy_usec(b->worker) < usec;
         return n;
 }
 
 /* Background work and suspects each get a part of the limit only, so that there is room for requests. */
-static bool is_share_used(const LenderGroup *g, bool suspects)
+static bool is_share_used(const SharedPoolGroup *g, bool suspects)
 {
         unsigned n = count_busy(g, suspects, UINT64_MAX);
 
-        return n >= POOL_SIZE && n >= worker_pool_get_limits(g->lender->pool).max_workers / 4;
+        return n >= POOL_SIZE && n >= worker_pool_get_limits(g->shared_pool->pool).max_workers / 4;
 }
 
 /* On a busy machine all calls are slow, and more processes make it worse. So only a request is impatient. */
-static bool has_enough_workers(const Borrower *b)
+static bool has_enough_workers(const PoolClient *b)
 {
-        const LenderGroup *g = b->group;
+        const SharedPoolGroup *g = b->group;
         uint64_t stall = STALL_USEC;
 
         if (!(b->flags & BORROW_URGENT)) {
@@ -127,13 +127,13 @@ static bool has_enough_workers(const Borrower *b)
         return g->n_idle + count_busy(g, false, stall) >= POOL_SIZE;
 }
 
-static void make_room(Lender *l)
+static void make_room(SharedPool *l)
 {
         while (!worker_pool_will_have_room(l->pool)) {
-                Borrower *oldest = NULL;
+                PoolClient *oldest = NULL;
 
-                for (LenderGroup *g = l->groups; g; g = g->next) {
-                        Borrower *b = TAILQ_FIRST(&g->idle);
+                for (SharedPoolGroup *g = l->groups; g; g = g->next) {
+                        PoolClient *b = TAILQ_FIRST(&g->idle);
 
                         if (b && (!oldest || b->since_usec < oldest->since_usec))
                                 oldest = b;
@@ -144,7 +144,7 @@ static void make_room(Lender *l)
         }
 }
 
-static bool take_over_idle(Borrower *b)
+static bool take_over_idle(PoolClient *b)
 {
         while (!b->worker && !TAILQ_EMPTY(&b->group->idle)) {
                 b->worker = evict(TAILQ_FIRST(&b->group->idle));
@@ -154,16 +154,16 @@ static bool take_over_idle(Borrower *b)
         return b->worker;
 }
 
-static bool is_overdue(const Borrower *b)
+static bool is_overdue(const PoolClient *b)
 {
         uint64_t now = now_usec();
 
         return b->list && now - b->since_usec > WAIT_MAX_USEC && now - b->group->served_usec > WAIT_MAX_USEC;
 }
 
-static int find_worker(Borrower *b, struct storaged_error *err)
+static int find_worker(PoolClient *b, struct storaged_error *err)
 {
-        Lender *l = b->group->lender;
+        SharedPool *l = b->group->shared_pool;
         bool shares = b->is_pooled && !(b->flags & BORROW_SUSPECT);
         bool is_complete = shares && has_enough_workers(b);
 
@@ -177,31 +177,31 @@ static int find_worker(Borrower *b, struct storaged_error *err)
                 if (!is_complete)
                         make_room(l);
                 if (!is_overdue(b))
-                        return BORROWER_E_WAITING;
+                        return POOL_CLIENT_E_WAITING;
         }
         b->spec.is_essential = shares; /* storages that hang may have taken all shared workers with them */
         return worker_new(l->pool, &b->spec, &b->worker, err); /* at the limit, this names it */
 }
 
-static int try_serve(Borrower *b, struct storaged_error *err)
+static int try_serve(PoolClient *b, struct storaged_error *err)
 {
         int r = find_worker(b, err);
 
         if (r == 0)
                 b->group->served_usec = now_usec();
-        if (r != BORROWER_E_WAITING)
+        if (r != POOL_CLIENT_E_WAITING)
                 move_to(b, r == 0 ? &b->group->busy : NULL);
         return r;
 }
 
-static void serve_list(BorrowerList *waiting)
+static void serve_list(PoolClientList *waiting)
 {
         while (!TAILQ_EMPTY(waiting)) {
                 struct storaged_error err = STORAGED_ERROR_INIT;
-                Borrower *b = TAILQ_FIRST(waiting);
+                PoolClient *b = TAILQ_FIRST(waiting);
                 int r = try_serve(b, &err);
 
-                if (r == BORROWER_E_WAITING)
+                if (r == POOL_CLIENT_E_WAITING)
                         return;
                 b->served(b->spec.userdata, r < 0 ? &err : NULL);
         }
@@ -209,12 +209,12 @@ static void serve_list(BorrowerList *waiting)
 
 static int on_soon(sd_event_source *source, void *userdata)
 {
-        Lender *l = userdata;
+        SharedPool *l = userdata;
 
         (void) source;
-        for (LenderGroup *g = l->groups; g; g = g->next)
+        for (SharedPoolGroup *g = l->groups; g; g = g->next)
                 serve_list(&g->urgent);
-        for (LenderGroup *g = l->groups; g; g = g->next) {
+        for (SharedPoolGroup *g = l->groups; g; g = g->next) {
                 serve_list(&g->background);
                 while (has_surplus(g))
                         (void) worker_free(evict(TAILQ_FIRST(&g->idle)));
@@ -231,9 +231,9 @@ static int on_recheck(sd_event_source *source, uint64_t usec, void *userdata)
         return on_soon(source, userdata);
 }
 
-static LenderGroup *group_for(Lender *l, const Borrower *b)
+static SharedPoolGroup *group_for(SharedPool *l, const PoolClient *b)
 {
-        LenderGroup *g;
+        SharedPoolGroup *g;
 
         for (g = l->groups; g; g = g->next)
                 if (str_eq(g->plugin_path, b->spec.plugin_path))
@@ -241,8 +241,8 @@ static LenderGroup *group_for(Lender *l, const Borrower *b)
         g = malloc(sizeof(*g));
         if (!g)
                 return NULL;
-        *g = (LenderGroup) {
-                .next = l->groups, .lender = l, .plugin_path = b->spec.plugin_path, .is_pooled = b->is_pooled
+        *g = (SharedPoolGroup) {
+                .next = l->groups, .shared_pool = l, .plugin_path = b->spec.plugin_path, .is_pooled = b->is_pooled
         };
         TAILQ_INIT(&g->urgent);
         TAILQ_INIT(&g->background);
@@ -252,10 +252,10 @@ static LenderGroup *group_for(Lender *l, const Borrower *b)
         return g;
 }
 
-int borrower_acquire(Borrower *b, Lender *l, unsigned flags, struct storaged_error *err)
+int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct storaged_error *err)
 {
-        LenderGroup *g = b->group ? b->group : group_for(l, b);
-        BorrowerList *queue;
+        SharedPoolGroup *g = b->group ? b->group : group_for(l, b);
+        PoolClientList *queue;
         int r;
 
         if (!g)
@@ -266,34 +266,34 @@ int borrower_acquire(Borrower *b, Lender *l, unsigned flags, struct storaged_err
                 move_to(b, &g->busy);
                 return 0;
         }
-        r = has_waiters(g) ? BORROWER_E_WAITING : try_serve(b, err);
+        r = has_waiters(g) ? POOL_CLIENT_E_WAITING : try_serve(b, err);
         queue = b->flags & BORROW_URGENT ? &g->urgent : &g->background;
-        if (r == BORROWER_E_WAITING && b->list != queue) {
+        if (r == POOL_CLIENT_E_WAITING && b->list != queue) {
                 move_to(b, queue);
                 schedule(l);
         }
         return r;
 }
 
-void borrower_rest(Borrower *b)
+void pool_client_rest(PoolClient *b)
 {
         if (!b->list)
                 return;
         if (b->worker)
                 b->group->returned_usec = now_usec();
         move_to(b, b->worker ? &b->group->idle : NULL);
-        schedule(b->group->lender);
+        schedule(b->group->shared_pool);
 }
 
-void borrower_drop(Borrower *b)
+void pool_client_drop(PoolClient *b)
 {
         b->worker = worker_free(b->worker);
-        borrower_rest(b);
+        pool_client_rest(b);
 }
 
-int lender_new(Lender **ret, WorkerPool *pool, sd_event *event)
+int shared_pool_new(SharedPool **ret, WorkerPool *pool, sd_event *event)
 {
-        Lender *l = calloc(1, sizeof(*l));
+        SharedPool *l = calloc(1, sizeof(*l));
         int r;
 
         if (!l)
@@ -303,7 +303,7 @@ int lender_new(Lender **ret, WorkerPool *pool, sd_event *event)
         if (r >= 0)
                 r = sd_event_add_time(event, &l->recheck, CLOCK_MONOTONIC, UINT64_MAX, USEC_PER_MSEC, on_recheck, l);
         if (r < 0) {
-                (void) lender_free(l);
+                (void) shared_pool_free(l);
                 return r;
         }
         worker_pool_watch(pool, schedule, l);
@@ -311,13 +311,13 @@ int lender_new(Lender **ret, WorkerPool *pool, sd_event *event)
         return 0;
 }
 
-Lender *lender_free(Lender *l)
+SharedPool *shared_pool_free(SharedPool *l)
 {
         if (!l)
                 return NULL;
         worker_pool_watch(l->pool, NULL, NULL);
         while (l->groups) {
-                LenderGroup *g = l->groups;
+                SharedPoolGroup *g = l->groups;
 
                 l->groups = g->next;
                 free(g);

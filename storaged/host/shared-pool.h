@@ -8,13 +8,13 @@
 
 #include "host/worker.h"
 
-typedef struct Lender Lender;
-typedef struct LenderGroup LenderGroup;
-typedef TAILQ_HEAD(BorrowerList, Borrower) BorrowerList;
+typedef struct SharedPool SharedPool;
+typedef struct SharedPoolGroup SharedPoolGroup;
+typedef TAILQ_HEAD(PoolClientList, PoolClient) PoolClientList;
 
 /* Embedded in its owner, who fills in the first part. The callbacks get spec.userdata. */
-typedef struct Borrower {
-        WorkerSpec spec; /* `gone` must call borrower_drop() */
+typedef struct PoolClient {
+        WorkerSpec spec; /* `gone` must call pool_client_drop() */
         bool is_pooled;  /* the plugin has STORAGED_PLUGIN_POOLED */
         /* The wait is over: there is a worker now, or `err` says why not. */
         void (*served)(void *userdata, const struct storaged_error *err);
@@ -22,30 +22,30 @@ typedef struct Borrower {
         void (*evicted)(void *userdata);
 
         Worker *worker; /* or NULL */
-        LenderGroup *group;
-        BorrowerList *list; /* the one that it is on, or NULL */
-        TAILQ_ENTRY(Borrower) link;
+        SharedPoolGroup *group;
+        PoolClientList *list; /* the one that it is on, or NULL */
+        TAILQ_ENTRY(PoolClient) link;
         unsigned flags;
         uint64_t since_usec; /* on that list */
-} Borrower;
+} PoolClient;
 
 enum {
         BORROW_URGENT = 1 << 0,  /* for a request: served before background work, and keeps its worker longer */
         BORROW_SUSPECT = 1 << 1, /* the call is likely to hang: it gets a new process, not one that others rely on */
 };
 
-enum { BORROWER_E_WAITING = 1 };
+enum { POOL_CLIENT_E_WAITING = 1 };
 
-int lender_new(Lender **ret, WorkerPool *pool, sd_event *event);
+int shared_pool_new(SharedPool **ret, WorkerPool *pool, sd_event *event);
 /* All borrowers must have been dropped. */
-Lender *lender_free(Lender *l);
+SharedPool *shared_pool_free(SharedPool *l);
 
 /*
- * 0: b->worker is the caller's until borrower_rest(). BORROWER_E_WAITING: `served` is called later; asking again
+ * 0: b->worker is the caller's until pool_client_rest(). POOL_CLIENT_E_WAITING: `served` is called later; asking again
  * meanwhile is fine. Else -errno with `err`.
  */
-int borrower_acquire(Borrower *b, Lender *l, unsigned flags, struct storaged_error *err);
+int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct storaged_error *err);
 /* There is nothing more to do: stops waiting, or lets others have the worker. */
-void borrower_rest(Borrower *b);
+void pool_client_rest(PoolClient *b);
 /* Stops waiting, or frees the worker. The borrower can be used again, or freed. */
-void borrower_drop(Borrower *b);
+void pool_client_drop(PoolClient *b);

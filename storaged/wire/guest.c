@@ -15,60 +15,60 @@
 #define RAW STORAGED_FORMAT_RAW
 #define ANY_IMAGE (STORAGED_FORMAT_RAW | STORAGED_FORMAT_QCOW2 | STORAGED_FORMAT_VMDK)
 #define FILE_SYSTEM (STORAGED_FORMAT_RAW | STORAGED_FORMAT_SUBVOL)
-#define OF_VMID_CONF                                                                       \
-        { [NEED_DISK] = ANY_IMAGE,      [NEED_UNUSED] = ANY_IMAGE, [NEED_EFI] = ANY_IMAGE, \
-          [NEED_CLOUDINIT] = ANY_IMAGE, [NEED_TPM] = RAW,          [NEED_MEMORY] = RAW }
+#define OF_VMID_CONF                                                                                   \
+        { [DISK_REF_DISK] = ANY_IMAGE,      [DISK_REF_UNUSED] = ANY_IMAGE, [DISK_REF_EFI] = ANY_IMAGE, \
+          [DISK_REF_CLOUDINIT] = ANY_IMAGE, [DISK_REF_TPM] = RAW,          [DISK_REF_MEMORY] = RAW }
 
 const GuestOwner guest_owners[GUEST_OWNER_MAX] = {
         [GUEST_QEMU] = { "qemu", OF_VMID_CONF },
-        [GUEST_LIBVIRT] = { "libvirt", { [NEED_DISK] = ANY_IMAGE } },
-        [GUEST_PVE] = { "pve", OF_VMID_CONF, { [NEED_DISK] = FILE_SYSTEM, [NEED_UNUSED] = FILE_SYSTEM } },
+        [GUEST_LIBVIRT] = { "libvirt", { [DISK_REF_DISK] = ANY_IMAGE } },
+        [GUEST_PVE] = { "pve", OF_VMID_CONF, { [DISK_REF_DISK] = FILE_SYSTEM, [DISK_REF_UNUSED] = FILE_SYSTEM } },
         [GUEST_NONE] = { "none" },
 };
 
-static const char *const roles[NEED_ROLE_MAX] = {
-        [NEED_UNKNOWN] = "unknown",   [NEED_DISK] = "disk",
-        [NEED_BACKING] = "backing",   [NEED_DATA_FILE] = "data-file",
-        [NEED_UNUSED] = "unused",     [NEED_MEMORY] = "memory",
-        [NEED_EFI] = "efi",           [NEED_TPM] = "tpm",
-        [NEED_NVRAM] = "nvram",       [NEED_DIRECTORY] = "directory",
-        [NEED_MEDIUM] = "medium",     [NEED_CLOUDINIT] = "cloud-init",
-        [NEED_SNIPPET] = "snippet",   [NEED_HOOK] = "hookscript",
-        [NEED_ARGUMENT] = "argument", [NEED_SCRATCH] = "scratch",
-        [NEED_FILE] = "file",
+static const char *const roles[DISK_REF_ROLE_MAX] = {
+        [DISK_REF_UNKNOWN] = "unknown",   [DISK_REF_DISK] = "disk",
+        [DISK_REF_BACKING] = "backing",   [DISK_REF_DATA_FILE] = "data-file",
+        [DISK_REF_UNUSED] = "unused",     [DISK_REF_MEMORY] = "memory",
+        [DISK_REF_EFI] = "efi",           [DISK_REF_TPM] = "tpm",
+        [DISK_REF_NVRAM] = "nvram",       [DISK_REF_DIRECTORY] = "directory",
+        [DISK_REF_MEDIUM] = "medium",     [DISK_REF_CLOUDINIT] = "cloud-init",
+        [DISK_REF_SNIPPET] = "snippet",   [DISK_REF_HOOK] = "hookscript",
+        [DISK_REF_ARGUMENT] = "argument", [DISK_REF_SCRATCH] = "scratch",
+        [DISK_REF_FILE] = "file",
 };
 
 static const JsonField need_fields[] = {
-        JSON_STRING(Need, slot, "key", JSON_LENIENT),
-        JSON_STRING(Need, section, "section", JSON_LENIENT),
-        JSON_STRING(Need, volid, "volume", JSON_LENIENT),
-        JSON_STRING(Need, path, "path", JSON_LENIENT),
-        JSON_STRING(Need, format, "format", JSON_LENIENT),
-        JSON_STRING(Need, host_disk, "host-disk", JSON_LENIENT),
-        JSON_STRING(Need, device_id, "device-id", JSON_LENIENT),
-        JSON_STRING(Need, pinned, "pinned", JSON_LENIENT),
-        JSON_STRING(Need, io_status, "io-status", JSON_LENIENT),
-        JSON_STRING(Need, device, "device", JSON_LENIENT),
-        JSON_STRING(Need, qdev, "qdev", JSON_LENIENT),
-        JSON_STRING(Need, node_name, "node-name", JSON_LENIENT),
-        JSON_UINT(Need, size, "size", JSON_LENIENT),
-        JSON_BOOL(Need, is_drive, "drive", JSON_LENIENT),
-        JSON_BOOL(Need, is_configured, "configured", JSON_LENIENT),
-        JSON_BOOL(Need, is_attached, "attached", JSON_LENIENT),
-        JSON_BOOL(Need, is_written, "written", JSON_LENIENT),
-        JSON_BOOL(Need, is_in_snapshot, "snapshot", JSON_LENIENT),
-        JSON_BOOL(Need, is_everywhere, "shared", JSON_LENIENT),
-        JSON_BOOL(Need, has_fixed_chain, "fixed-chain", JSON_LENIENT),
-        JSON_BOOL(Need, is_unresolved, "unresolved", JSON_LENIENT),
-        JSON_BOOL(Need, is_optional, "optional", JSON_LENIENT),
-        JSON_BOOL(Need, never_pauses, "never-pauses", JSON_LENIENT),
-        JSON_BOOL(Need, can_unmap, "unmaps", JSON_LENIENT),
-        JSON_BOOL(Need, has_zero_detection, "detect-zeroes", JSON_LENIENT),
-        JSON_BOOL(Need, is_readonly, "readonly", JSON_LENIENT, JSON_ALWAYS),
-        JSON_BOOL(Need, is_cdrom, "cdrom", JSON_LENIENT, JSON_ALWAYS),
-        JSON_BOOL(Need, is_shareable, "shareable", JSON_LENIENT, JSON_ALWAYS),
-        JSON_STRINGS(Need, aliases, "aliases", JSON_LENIENT),
-        JSON_TREE(Need, mirror, "mirror"),
+        JSON_STRING(DiskRef, slot, "key", JSON_LENIENT),
+        JSON_STRING(DiskRef, section, "section", JSON_LENIENT),
+        JSON_STRING(DiskRef, volid, "volume", JSON_LENIENT),
+        JSON_STRING(DiskRef, path, "path", JSON_LENIENT),
+        JSON_STRING(DiskRef, format, "format", JSON_LENIENT),
+        JSON_STRING(DiskRef, host_disk, "host-disk", JSON_LENIENT),
+        JSON_STRING(DiskRef, device_id, "device-id", JSON_LENIENT),
+        JSON_STRING(DiskRef, pinned, "pinned", JSON_LENIENT),
+        JSON_STRING(DiskRef, io_status, "io-status", JSON_LENIENT),
+        JSON_STRING(DiskRef, device, "device", JSON_LENIENT),
+        JSON_STRING(DiskRef, qdev, "qdev", JSON_LENIENT),
+        JSON_STRING(DiskRef, node_name, "node-name", JSON_LENIENT),
+        JSON_UINT(DiskRef, size, "size", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_drive, "drive", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_configured, "configured", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_attached, "attached", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_written, "written", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_in_snapshot, "snapshot", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_everywhere, "shared", JSON_LENIENT),
+        JSON_BOOL(DiskRef, has_fixed_chain, "fixed-chain", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_unresolved, "unresolved", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_optional, "optional", JSON_LENIENT),
+        JSON_BOOL(DiskRef, never_pauses, "never-pauses", JSON_LENIENT),
+        JSON_BOOL(DiskRef, can_unmap, "unmaps", JSON_LENIENT),
+        JSON_BOOL(DiskRef, has_zero_detection, "detect-zeroes", JSON_LENIENT),
+        JSON_BOOL(DiskRef, is_readonly, "readonly", JSON_LENIENT, JSON_ALWAYS),
+        JSON_BOOL(DiskRef, is_cdrom, "cdrom", JSON_LENIENT, JSON_ALWAYS),
+        JSON_BOOL(DiskRef, is_shareable, "shareable", JSON_LENIENT, JSON_ALWAYS),
+        JSON_STRINGS(DiskRef, aliases, "aliases", JSON_LENIENT),
+        JSON_TREE(DiskRef, mirror, "mirror"),
         { 0 },
 };
 
@@ -94,18 +94,18 @@ static const JsonField guest_fields[] = {
         { 0 },
 };
 
-void need_deinit(Need *n)
+void disk_ref_deinit(DiskRef *n)
 {
         json_struct_deinit(need_fields, n);
-        *n = (Need) { 0 };
+        *n = (DiskRef) { 0 };
 }
 
 void guest_deinit(Guest *g)
 {
         json_struct_deinit(guest_fields, g);
-        for (size_t i = 0; i < g->needs.n; i++)
-                need_deinit(&g->needs.items[i]);
-        VEC_DEINIT(&g->needs);
+        for (size_t i = 0; i < g->disk_refs.n; i++)
+                disk_ref_deinit(&g->disk_refs.items[i]);
+        VEC_DEINIT(&g->disk_refs);
         strlist_deinit(&g->comments);
         *g = (Guest) { 0 };
 }
@@ -119,31 +119,31 @@ int guest_set_id(Guest *g)
         return str_printf(&g->id, "pid-%llu", (unsigned long long) g->pid);
 }
 
-int guest_add_need(Guest *g, Need *n)
+int guest_add_disk_ref(Guest *g, DiskRef *n)
 {
-        int r = n->slot ? VEC_PUSH(&g->needs, *n) : -ENOMEM;
+        int r = n->slot ? VEC_PUSH(&g->disk_refs, *n) : -ENOMEM;
 
         if (r < 0)
-                need_deinit(n);
-        *n = (Need) { 0 };
+                disk_ref_deinit(n);
+        *n = (DiskRef) { 0 };
         return r;
 }
 
 /* --- questions */
 
-const char *need_role_to_string(enum need_role role)
+const char *disk_ref_role_to_string(enum disk_ref_role role)
 {
         return roles[role];
 }
 
 /* Proxmox VE gives an old machine its drives by -drive, and refuses chains there. It does not check an EFI disk. */
-bool need_rules_out_chains(const Guest *g, const Need *n)
+bool disk_ref_rules_out_chains(const Guest *g, const DiskRef *n)
 {
-        return g->owner == GUEST_PVE && n->role != NEED_EFI && n->role != NEED_TPM && n->role != NEED_BACKING &&
-               (n->is_in_snapshot ? g->has_old_snapshot : g->has_old_machine);
+        return g->owner == GUEST_PVE && n->role != DISK_REF_EFI && n->role != DISK_REF_TPM &&
+               n->role != DISK_REF_BACKING && (n->is_in_snapshot ? g->has_old_snapshot : g->has_old_machine);
 }
 
-uint32_t need_get_formats(const Guest *g, const Need *n)
+uint32_t disk_ref_get_formats(const Guest *g, const DiskRef *n)
 {
         const GuestOwner *owner = &guest_owners[g->owner];
 
@@ -172,7 +172,7 @@ static bool has_word(const char *text, const char *word)
         return false;
 }
 
-bool need_has_id(const Need *n, const char *volid)
+bool disk_ref_has_id(const DiskRef *n, const char *volid)
 {
         for (size_t i = 0; i < n->aliases.n; i++)
                 if (volid_is_same(n->aliases.items[i], volid))
@@ -180,18 +180,18 @@ bool need_has_id(const Need *n, const char *volid)
         return n->volid && volid_is_same(n->volid, volid);
 }
 
-bool need_is_on(const Need *n, const char *volid)
+bool disk_ref_is_on(const DiskRef *n, const char *volid)
 {
-        if (need_has_id(n, volid))
+        if (disk_ref_has_id(n, volid))
                 return true;
-        if (n->role == NEED_DIRECTORY && n->volid && (str_skip(volid, n->volid) ?: "")[0] == '/')
+        if (n->role == DISK_REF_DIRECTORY && n->volid && (str_skip(volid, n->volid) ?: "")[0] == '/')
                 return true; /* the directory of a guest's images */
-        return !n->volid && n->role == NEED_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
+        return !n->volid && n->role == DISK_REF_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
 }
 
-bool need_names_storage(const Need *n, const char *storage)
+bool disk_ref_names_storage(const DiskRef *n, const char *storage)
 {
-        if (n->volid || n->role != NEED_UNKNOWN || !n->path)
+        if (n->volid || n->role != DISK_REF_UNKNOWN || !n->path)
                 return volid_is_on(n->volid, storage);
         for (const char *at = n->path; *at; at++)
                 if ((at == n->path || strchr(GUEST_WORD_ENDS, at[-1])) && volid_is_on(at, storage))
@@ -223,7 +223,7 @@ static bool is_snapshot_of(const char *file, const char *volid)
                volid_is_same(owner, volid);
 }
 
-bool need_is_on_snapshot_of(const Need *n, const char *volid)
+bool disk_ref_is_on_snapshot_of(const DiskRef *n, const char *volid)
 {
         for (size_t i = 0; i < n->aliases.n; i++)
                 if (is_snapshot_of(n->aliases.items[i], volid))
@@ -240,21 +240,21 @@ static bool is_snapshot_file(const char *volid)
                str_ends_with(name, ".qcow2");
 }
 
-bool need_is_snapshot_as_drive(const Need *n)
+bool disk_ref_is_snapshot_as_drive(const DiskRef *n)
 {
         return n->is_drive && n->volid && is_snapshot_file(n->volid);
 }
 
-bool need_is_current(const Need *n)
+bool disk_ref_is_current(const DiskRef *n)
 {
-        return !n->section && n->role != NEED_UNUSED && n->role != NEED_MEMORY && n->role != NEED_SCRATCH;
+        return !n->section && n->role != DISK_REF_UNUSED && n->role != DISK_REF_MEMORY && n->role != DISK_REF_SCRATCH;
 }
 
-bool need_is_in_use(const Guest *g, const Need *n)
+bool disk_ref_is_in_use(const Guest *g, const DiskRef *n)
 {
         if (n->is_attached || n->is_written)
                 return true;
-        if (!need_is_current(n) || (!g->is_running && !g->is_unasked))
+        if (!disk_ref_is_current(n) || (!g->is_running && !g->is_unasked))
                 return false;
         if (g->is_unasked && g->owner == GUEST_LIBVIRT) /* many nodes may define it, so only its lease can tell */
                 return false;
@@ -262,25 +262,25 @@ bool need_is_in_use(const Guest *g, const Need *n)
                 return true;
         /* Proxmox VE frees an unplugged disk before it drops its line. But QEMU does not show what others open for it.
          */
-        return n->role == NEED_TPM || n->role == NEED_DIRECTORY || n->role == NEED_HOOK || n->role == NEED_SNIPPET ||
-               n->role == NEED_UNKNOWN;
+        return n->role == DISK_REF_TPM || n->role == DISK_REF_DIRECTORY || n->role == DISK_REF_HOOK ||
+               n->role == DISK_REF_SNIPPET || n->role == DISK_REF_UNKNOWN;
 }
 
-bool need_is_drive(const Need *n)
+bool disk_ref_is_drive(const DiskRef *n)
 {
         return n->is_drive && !n->section;
 }
 
-bool need_is_unshared(const Need *n)
+bool disk_ref_is_unshared(const DiskRef *n)
 {
         return !n->is_readonly && !n->is_cdrom && !n->is_shareable;
 }
 
-bool need_is_exclusive(const Need *n)
+bool disk_ref_is_exclusive(const DiskRef *n)
 {
-        bool is_disk = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_TPM;
+        bool is_disk = n->role == DISK_REF_DISK || n->role == DISK_REF_EFI || n->role == DISK_REF_TPM;
 
-        return (is_disk || n->role == NEED_DATA_FILE) && !n->is_readonly && !n->is_shareable;
+        return (is_disk || n->role == DISK_REF_DATA_FILE) && !n->is_readonly && !n->is_shareable;
 }
 
 char *volid_without_snapshot(const char *volid)
@@ -321,9 +321,9 @@ bool volid_is_overlay(const char *volid)
         return volid_is_loose(volid) || (suffix && !format_from_string(suffix + 1));
 }
 
-bool need_may_be_overlay(const Need *n)
+bool disk_ref_may_be_overlay(const DiskRef *n)
 {
-        return need_is_unshared(n) && (!n->volid || volid_is_overlay(n->volid));
+        return disk_ref_is_unshared(n) && (!n->volid || volid_is_overlay(n->volid));
 }
 
 bool file_has_same_stem(const char *overlay, const char *base)
@@ -334,111 +334,112 @@ bool file_has_same_stem(const char *overlay, const char *base)
 }
 
 /* Of a running guest only what it has open counts; else what it would open. */
-static bool is_effective(const Guest *g, const Need *n)
+static bool is_effective(const Guest *g, const DiskRef *n)
 {
-        return need_is_current(n) && (n->is_attached || !g->is_running);
+        return disk_ref_is_current(n) && (n->is_attached || !g->is_running);
 }
 
-bool need_is_below_overlay(const Guest *g, const Need *n)
+bool disk_ref_is_below_overlay(const Guest *g, const DiskRef *n)
 {
         if (volid_is_loose(n->volid)) /* debian.web1 may well be one of many clones of debian.qcow2 */
                 return false;
-        GUEST_EACH_NEED (top, g)
+        GUEST_EACH_DISK_REF (top, g)
                 if (top != n && (top->is_drive || top->is_written) && is_effective(g, top) &&
-                    need_may_be_overlay(top) &&
+                    disk_ref_may_be_overlay(top) &&
                     (file_has_same_stem(top->path, n->path) || file_has_same_stem(top->volid, n->volid)))
                         return true;
         return false;
 }
 
-const Need *guest_find_slot(const Guest *g, const Need *n)
+const DiskRef *guest_find_slot(const Guest *g, const DiskRef *n)
 {
-        GUEST_EACH_NEED (drive, g)
+        GUEST_EACH_DISK_REF (drive, g)
                 if (drive->is_drive && is_effective(g, drive) && str_eq(drive->slot, n->slot))
                         return drive;
         return NULL;
 }
 
 /* A data file follows the layer that it belongs to. */
-static bool is_in_top_layer(const Guest *g, const Need *n)
+static bool is_in_top_layer(const Guest *g, const DiskRef *n)
 {
-        for (const Need *above = g->needs.items; n->role == NEED_DATA_FILE && above < n; above++)
-                if (above->role == NEED_BACKING && str_eq(above->slot, n->slot))
+        for (const DiskRef *above = g->disk_refs.items; n->role == DISK_REF_DATA_FILE && above < n; above++)
+                if (above->role == DISK_REF_BACKING && str_eq(above->slot, n->slot))
                         return false;
-        return n->is_drive || n->role == NEED_DATA_FILE;
+        return n->is_drive || n->role == DISK_REF_DATA_FILE;
 }
 
 /* Whether the lease of a lower layer stands for this one. After `virsh blockpull` there is none. */
-static bool has_leased_base(const Guest *g, const Need *n)
+static bool has_leased_base(const Guest *g, const DiskRef *n)
 {
-        for (const Need *below = n + 1; volid_is_overlay(n->volid) && below < g->needs.items + g->needs.n; below++)
-                if (below->role == NEED_BACKING && is_effective(g, below) && str_eq(below->slot, n->slot) &&
+        for (const DiskRef *below = n + 1; volid_is_overlay(n->volid) && below < g->disk_refs.items + g->disk_refs.n;
+             below++)
+                if (below->role == DISK_REF_BACKING && is_effective(g, below) && str_eq(below->slot, n->slot) &&
                     file_has_same_stem(n->volid, below->volid) && !str_eq(n->volid, below->volid))
                         return true;
         return false;
 }
 
-enum need_lease need_get_lease(const Guest *g, const Need *n)
+enum disk_ref_lease disk_ref_get_lease(const Guest *g, const DiskRef *n)
 {
-        const Need *drive = n->is_drive ? n : guest_find_slot(g, n) ?: n;
+        const DiskRef *drive = n->is_drive ? n : guest_find_slot(g, n) ?: n;
 
         if (!n->volid || !is_effective(g, n) || drive->is_cdrom || drive->is_shareable)
-                return NEED_LEASE_NONE;
+                return DISK_REF_LEASE_NONE;
         if (!volid_is_loose(n->volid) && has_leased_base(g, n))
-                return NEED_LEASE_KEEP;
+                return DISK_REF_LEASE_KEEP;
         if (is_in_top_layer(g, n))
-                return drive->is_readonly ? NEED_LEASE_READ : NEED_LEASE_TAKE;
+                return drive->is_readonly ? DISK_REF_LEASE_READ : DISK_REF_LEASE_TAKE;
         if (drive->is_readonly || str_skip(volid_get_file_name(n->volid), "base-"))
-                return NEED_LEASE_NONE;
-        if (n->role == NEED_BACKING && need_is_below_overlay(g, n))
-                return NEED_LEASE_TAKE;
+                return DISK_REF_LEASE_NONE;
+        if (n->role == DISK_REF_BACKING && disk_ref_is_below_overlay(g, n))
+                return DISK_REF_LEASE_TAKE;
         /* An image may be built on the snapshot of another guest's volume. */
-        return is_snapshot_file(n->volid) ? NEED_LEASE_NONE : NEED_LEASE_KEEP;
+        return is_snapshot_file(n->volid) ? DISK_REF_LEASE_NONE : DISK_REF_LEASE_KEEP;
 }
 
-const Need *guest_find_nvram(const Guest *g)
+const DiskRef *guest_find_nvram(const Guest *g)
 {
-        const Need *last = NULL; /* the template has the same role, and comes first */
+        const DiskRef *last = NULL; /* the template has the same role, and comes first */
 
-        GUEST_EACH_NEED (n, g)
-                if (n->role == NEED_NVRAM && need_is_current(n))
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->role == DISK_REF_NVRAM && disk_ref_is_current(n))
                         last = n;
         return last;
 }
 
-const Need *guest_find_need(const Guest *g, const char *volid)
+const DiskRef *guest_find_disk_ref(const Guest *g, const char *volid)
 {
-        const Need *best = NULL;
+        const DiskRef *best = NULL;
         int best_rank = -1;
 
-        for (size_t i = 0; i < g->needs.n; i++) {
-                const Need *n = &g->needs.items[i];
-                int rank = 4 * need_is_in_use(g, n) + 2 * need_is_current(n) + n->is_drive;
+        for (size_t i = 0; i < g->disk_refs.n; i++) {
+                const DiskRef *n = &g->disk_refs.items[i];
+                int rank = 4 * disk_ref_is_in_use(g, n) + 2 * disk_ref_is_current(n) + n->is_drive;
 
-                if (rank > best_rank && need_is_on(n, volid)) {
+                if (rank > best_rank && disk_ref_is_on(n, volid)) {
                         best = n;
                         best_rank = rank;
                 }
         }
-        for (size_t i = 0; !best && i < g->needs.n; i++)
-                if (need_is_on_snapshot_of(&g->needs.items[i], volid))
-                        best = &g->needs.items[i];
+        for (size_t i = 0; !best && i < g->disk_refs.n; i++)
+                if (disk_ref_is_on_snapshot_of(&g->disk_refs.items[i], volid))
+                        best = &g->disk_refs.items[i];
         return best;
 }
 
-const Need *guest_find_drive(const Guest *g, const char *volid)
+const DiskRef *guest_find_drive(const Guest *g, const char *volid)
 {
         if (!g || !volid)
                 return NULL;
-        GUEST_EACH_NEED (n, g)
-                if (need_is_drive(n) && (need_has_id(n, volid) || str_eq(n->path, volid)))
+        GUEST_EACH_DISK_REF (n, g)
+                if (disk_ref_is_drive(n) && (disk_ref_has_id(n, volid) || str_eq(n->path, volid)))
                         return n;
         return NULL;
 }
 
-const Need *guest_find_failed_disk(const Guest *g)
+const DiskRef *guest_find_failed_disk(const Guest *g)
 {
-        GUEST_EACH_NEED (disk, g)
+        GUEST_EACH_DISK_REF (disk, g)
                 if (disk->io_status)
                         return disk;
         return NULL;
@@ -466,18 +467,18 @@ bool guest_has_name(const Guest *g, const char *name)
 /* --- from JSON */
 
 /* A role of a later release is not understood. */
-static enum need_role role_from_json(json_object *o)
+static enum disk_ref_role role_from_json(json_object *o)
 {
         const char *name = json_get_string(o, "role");
 
-        for (enum need_role role = 0; role < NEED_ROLE_MAX; role++)
+        for (enum disk_ref_role role = 0; role < DISK_REF_ROLE_MAX; role++)
                 if (str_eq(roles[role], name))
                         return role;
         if (name)
-                return NEED_UNKNOWN;
+                return DISK_REF_UNKNOWN;
         if (str_eq(json_get_string(o, "key"), "tpmstate0"))
-                return NEED_TPM;
-        return json_get_bool(o, "cdrom", false) ? NEED_MEDIUM : NEED_DISK;
+                return DISK_REF_TPM;
+        return json_get_bool(o, "cdrom", false) ? DISK_REF_MEDIUM : DISK_REF_DISK;
 }
 
 /* What is not an object has no members. */
@@ -486,7 +487,7 @@ static int read_fields(const JsonField *fields, json_object *o, void *ret)
         return json_object_is_type(o, json_type_object) ? json_struct_read(fields, o, ret, NULL) : 0;
 }
 
-int need_from_json(json_object *o, Need *ret)
+int disk_ref_from_json(json_object *o, DiskRef *ret)
 {
         int r = read_fields(need_fields, o, ret);
 
@@ -496,13 +497,13 @@ int need_from_json(json_object *o, Need *ret)
 }
 
 /* Adds a need like `model` for each of these volumes that the guest does not have in that way yet. */
-static int add_listed(Guest *g, json_object *volids, const Need *model)
+static int add_listed(Guest *g, json_object *volids, const DiskRef *model)
 {
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(volids); i++) {
                 const char *volid = json_object_get_string(json_get_row(volids, i)) ?: "";
-                Need *known = (Need *) guest_find_need(g, volid), n = *model;
+                DiskRef *known = (DiskRef *) guest_find_disk_ref(g, volid), n = *model;
 
                 if (known && (!model->is_attached || known->is_attached)) {
                         known->is_written |= model->is_written;
@@ -510,16 +511,16 @@ static int add_listed(Guest *g, json_object *volids, const Need *model)
                 }
                 n.volid = strdup(volid);
                 n.slot = n.volid ? strdup(model->slot) : NULL;
-                r = guest_add_need(g, &n);
+                r = guest_add_disk_ref(g, &n);
         }
         return r;
 }
 
 int guest_from_json(json_object *o, Guest *ret)
 {
-        static const Need written = { NEED_FILE, "open file", .is_attached = true, .is_written = true };
-        static const Need read = { NEED_FILE, "open file", .is_attached = true, .is_readonly = true };
-        static const Need unused = { NEED_UNUSED, "unused", .is_configured = true };
+        static const DiskRef written = { DISK_REF_FILE, "open file", .is_attached = true, .is_written = true };
+        static const DiskRef read = { DISK_REF_FILE, "open file", .is_attached = true, .is_readonly = true };
+        static const DiskRef unused = { DISK_REF_UNUSED, "unused", .is_configured = true };
         json_object *rows = json_get(o, "needs") ?: json_get(o, "disks");
         int r = read_fields(guest_fields, o, ret);
 
@@ -529,11 +530,11 @@ int guest_from_json(json_object *o, Guest *ret)
         ret->is_container = str_eq(json_get_string(o, "type"), "lxc");
         ret->is_persistent = json_get_bool(o, "persistent", false);
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
-                AUTO(need_deinit) Need n = { 0 };
+                AUTO(disk_ref_deinit) DiskRef n = { 0 };
 
-                r = need_from_json(json_get_row(rows, i), &n);
+                r = disk_ref_from_json(json_get_row(rows, i), &n);
                 if (r >= 0)
-                        r = guest_add_need(ret, &n);
+                        r = guest_add_disk_ref(ret, &n);
         }
         if (r >= 0)
                 r = add_listed(ret, json_get(o, "open"), &written);
@@ -553,10 +554,10 @@ static int push_all(json_object *array, const StrList *texts)
         return r;
 }
 
-json_object *need_to_json(const Guest *g, const Need *n)
+json_object *disk_ref_to_json(const Guest *g, const DiskRef *n)
 {
         AUTO_JSON *o = json_object_new_object();
-        uint32_t formats = need_get_formats(g, n);
+        uint32_t formats = disk_ref_get_formats(g, n);
         int r = json_struct_write(need_fields, n, o);
 
         if (r >= 0)
@@ -568,18 +569,18 @@ json_object *need_to_json(const Guest *g, const Need *n)
         return r < 0 ? NULL : TAKE(o);
 }
 
-bool need_is_own(const Need *n)
+bool disk_ref_is_own(const DiskRef *n)
 {
-        return n->is_drive || n->is_written || n->role == NEED_UNUSED || n->role == NEED_MEMORY;
+        return n->is_drive || n->is_written || n->role == DISK_REF_UNUSED || n->role == DISK_REF_MEMORY;
 }
 
-static int add_views(const Need *n, json_object *row, json_object *o)
+static int add_views(const DiskRef *n, json_object *row, json_object *o)
 {
         json_object *volumes = json_get(o, "volumes"), *open = json_get(o, "open");
         bool is_listed = false;
-        int r = need_is_drive(n) ? json_push(json_get(o, "disks"), json_object_get(row)) : 0;
+        int r = disk_ref_is_drive(n) ? json_push(json_get(o, "disks"), json_object_get(row)) : 0;
 
-        if (r < 0 || !n->volid || !need_is_own(n))
+        if (r < 0 || !n->volid || !disk_ref_is_own(n))
                 return r;
         for (size_t i = 0; !is_listed && i < json_count_rows(volumes); i++)
                 is_listed = volid_is_same(json_object_get_string(json_get_row(volumes, i)), n->volid);
@@ -593,19 +594,19 @@ static int add_views(const Need *n, json_object *row, json_object *o)
 json_object *guest_to_json(const Guest *g)
 {
         AUTO_JSON *o = json_object_new_object();
-        json_object *needs = json_ensure(o, "needs", json_object_new_array);
+        json_object *disk_refs = json_ensure(o, "needs", json_object_new_array);
 
-        if (!needs || json_struct_write(guest_fields, g, o) < 0 ||
+        if (!disk_refs || json_struct_write(guest_fields, g, o) < 0 ||
             json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
             json_add_string(o, "owner", guest_owners[g->owner].name) < 0 ||
             (g->owner == GUEST_LIBVIRT && json_add_bool01(o, "persistent", g->is_persistent) < 0) ||
             !json_ensure(o, "disks", json_object_new_array) || !json_ensure(o, "volumes", json_object_new_array) ||
             (g->pid > 0 && !json_ensure(o, "open", json_object_new_array)))
                 return NULL;
-        for (size_t i = 0; i < g->needs.n; i++) {
-                json_object *row = need_to_json(g, &g->needs.items[i]);
+        for (size_t i = 0; i < g->disk_refs.n; i++) {
+                json_object *row = disk_ref_to_json(g, &g->disk_refs.items[i]);
 
-                if (!row || json_push(needs, row) < 0 || add_views(&g->needs.items[i], row, o) < 0)
+                if (!row || json_push(disk_refs, row) < 0 || add_views(&g->disk_refs.items[i], row, o) < 0)
                         return NULL;
         }
         return TAKE(o);

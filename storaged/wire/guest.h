@@ -26,30 +26,30 @@ enum guest_owner {
         GUEST_OWNER_MAX,
 };
 
-enum need_role {
-        NEED_UNKNOWN, /* a reference that is not understood; `path` has its text */
-        NEED_DISK,
-        NEED_BACKING,   /* a layer below a disk */
-        NEED_DATA_FILE, /* of a qcow2 image */
-        NEED_UNUSED,
-        NEED_MEMORY, /* saved by a snapshot or by hibernation */
-        NEED_EFI,
-        NEED_TPM,
-        NEED_NVRAM,
-        NEED_DIRECTORY, /* shared with the guest */
-        NEED_MEDIUM,    /* an ISO image */
-        NEED_CLOUDINIT, /* the drive */
-        NEED_SNIPPET,   /* of cloud-init */
-        NEED_HOOK,
-        NEED_ARGUMENT, /* a path on QEMU's command line */
-        NEED_SCRATCH,  /* a backup's fleecing image */
-        NEED_FILE,     /* any other: a kernel, a device of a container, something that its process has open */
-        NEED_ROLE_MAX,
+enum disk_ref_role {
+        DISK_REF_UNKNOWN, /* a reference that is not understood; `path` has its text */
+        DISK_REF_DISK,
+        DISK_REF_BACKING,   /* a layer below a disk */
+        DISK_REF_DATA_FILE, /* of a qcow2 image */
+        DISK_REF_UNUSED,
+        DISK_REF_MEMORY, /* saved by a snapshot or by hibernation */
+        DISK_REF_EFI,
+        DISK_REF_TPM,
+        DISK_REF_NVRAM,
+        DISK_REF_DIRECTORY, /* shared with the guest */
+        DISK_REF_MEDIUM,    /* an ISO image */
+        DISK_REF_CLOUDINIT, /* the drive */
+        DISK_REF_SNIPPET,   /* of cloud-init */
+        DISK_REF_HOOK,
+        DISK_REF_ARGUMENT, /* a path on QEMU's command line */
+        DISK_REF_SCRATCH,  /* a backup's fleecing image */
+        DISK_REF_FILE,     /* any other: a kernel, a device of a container, something that its process has open */
+        DISK_REF_ROLE_MAX,
 };
 
 /* Texts that are not known are NULL. */
-typedef struct Need {
-        enum need_role role;
+typedef struct DiskRef {
+        enum disk_ref_role role;
         char *slot;      /* scsi0, vda, hookscript, or QEMU's device; never NULL */
         char *section;   /* the snapshot, PENDING or special:… that has it; NULL: the current state */
         char *volid;     /* NULL: it is on none of the storages */
@@ -73,7 +73,7 @@ typedef struct Need {
         bool has_fixed_chain;               /* libvirt takes its layers from the definition, not from the image */
         bool is_everywhere;                 /* the configuration says that the path exists on all nodes */
         bool is_unresolved;                 /* its storage has not answered, so its id or its layers may be missing */
-} Need;
+} DiskRef;
 
 typedef struct Guest {
         char *id; /* its VMID, else its name, else pid-N */
@@ -96,27 +96,28 @@ typedef struct Guest {
         uint64_t order;
         bool has_order;
         bool has_old_machine, has_old_snapshot; /* it, or one of its snapshots, has a machine version below 10.0 */
-        VEC(Need) needs;
+        VEC(DiskRef) disk_refs;
         StrList comments; /* of its configuration */
 } Guest;
 
-#define GUEST_EACH_NEED(need, g) \
-        for (Need *need = (g)->needs.items; need && need < (g)->needs.items + (g)->needs.n; need++)
+#define GUEST_EACH_DISK_REF(disk_ref, g)                                                                               \
+        for (DiskRef *disk_ref = (g)->disk_refs.items; disk_ref && disk_ref < (g)->disk_refs.items + (g)->disk_refs.n; \
+             disk_ref++)
 
 typedef struct GuestOwner {
         const char *name;
-        uint32_t formats[NEED_ROLE_MAX];           /* enum storaged_format; 0: it must stay as it is */
-        uint32_t container_formats[NEED_ROLE_MAX]; /* the same for its containers */
+        uint32_t formats[DISK_REF_ROLE_MAX];           /* enum storaged_format; 0: it must stay as it is */
+        uint32_t container_formats[DISK_REF_ROLE_MAX]; /* the same for its containers */
 } GuestOwner;
 
 extern const GuestOwner guest_owners[GUEST_OWNER_MAX];
 
-void need_deinit(Need *n);
+void disk_ref_deinit(DiskRef *n);
 void guest_deinit(Guest *g);
 /* Gives a guest without a <vmid>.conf its id. */
 int guest_set_id(Guest *g);
 /* Takes over what `n` owns, also on failure, and zeroes it. 0 or -ENOMEM. */
-int guest_add_need(Guest *g, Need *n);
+int guest_add_disk_ref(Guest *g, DiskRef *n);
 
 /* The last part of its name: vm-100-disk-0.raw. Borrowed. */
 const char *volid_get_file_name(const char *volid);
@@ -124,68 +125,68 @@ const char *volid_get_file_name(const char *volid);
 bool volid_is_on(const char *volid, const char *storage);
 /* Whether that is the name of a snapshot of the other: snap-NAME-vm-1-disk-0.qcow2, snap_vm-1-disk-0_NAME.qcow2. */
 bool file_is_snapshot_of(const char *name, const char *volume_name);
-const char *need_role_to_string(enum need_role role);
+const char *disk_ref_role_to_string(enum disk_ref_role role);
 /* The formats in which the guest's owner accepts it. */
-uint32_t need_get_formats(const Guest *g, const Need *n);
+uint32_t disk_ref_get_formats(const Guest *g, const DiskRef *n);
 /* Whether the guest could not start if that were a qcow2 image on a storage with chains, such as a thin one. */
-bool need_rules_out_chains(const Guest *g, const Need *n);
+bool disk_ref_rules_out_chains(const Guest *g, const DiskRef *n);
 /* Whether that is its volume id, or one of its aliases. */
-bool need_has_id(const Need *n, const char *volid);
+bool disk_ref_has_id(const DiskRef *n, const char *volid);
 /* Whether it is that volume. A reference that is not understood counts if it has the volume's name. */
-bool need_is_on(const Need *n, const char *volid);
+bool disk_ref_is_on(const DiskRef *n, const char *volid);
 /* Whether it has an id on that storage, or is not understood and mentions one. */
-bool need_names_storage(const Need *n, const char *storage);
+bool disk_ref_names_storage(const DiskRef *n, const char *storage);
 /* Whether it is one of the snapshot files that are deleted with the volume. */
-bool need_is_on_snapshot_of(const Need *n, const char *volid);
+bool disk_ref_is_on_snapshot_of(const DiskRef *n, const char *volid);
 /* Whether the guest has a snapshot's file in place of a volume, as after `virsh blockcommit` without --shallow. */
-bool need_is_snapshot_as_drive(const Need *n);
+bool disk_ref_is_snapshot_as_drive(const DiskRef *n);
 /* Whether the guest would use it if it ran: unlike an unused disk, or one that only a snapshot has. */
-bool need_is_current(const Need *n);
+bool disk_ref_is_current(const DiskRef *n);
 /* Whether the guest uses it now, or may do so because it has a <vmid>.conf on a node that was not asked. */
-bool need_is_in_use(const Guest *g, const Need *n);
+bool disk_ref_is_in_use(const Guest *g, const DiskRef *n);
 /* Whether it is a drive of the current configuration: one of "disks" in JSON. */
-bool need_is_drive(const Need *n);
+bool disk_ref_is_drive(const DiskRef *n);
 /* Whether it is one of "volumes" in JSON: not a template of the guest, nor a file that it shares with others. */
-bool need_is_own(const Need *n);
+bool disk_ref_is_own(const DiskRef *n);
 /* Whether the drive is writable, and not meant for several guests. */
-bool need_is_unshared(const Need *n);
+bool disk_ref_is_unshared(const DiskRef *n);
 /* Whether it is a disk that only this guest may use, so that it needs a lease. */
-bool need_is_exclusive(const Need *n);
+bool disk_ref_is_exclusive(const DiskRef *n);
 
 /* What a need means for the lease of its volume. A later one includes the earlier ones. */
-enum need_lease {
-        NEED_LEASE_NONE,
-        NEED_LEASE_KEEP, /* other guests may share it. But a lease that it has moves and ends with the guest */
-        NEED_LEASE_READ, /* it is activated read-only */
-        NEED_LEASE_TAKE,
+enum disk_ref_lease {
+        DISK_REF_LEASE_NONE,
+        DISK_REF_LEASE_KEEP, /* other guests may share it. But a lease that it has moves and ends with the guest */
+        DISK_REF_LEASE_READ, /* it is activated read-only */
+        DISK_REF_LEASE_TAKE,
 };
 
-enum need_lease need_get_lease(const Guest *g, const Need *n);
+enum disk_ref_lease disk_ref_get_lease(const Guest *g, const DiskRef *n);
 /* Whether it names a file that is no volume: a loose one, or one whose extension is no image format. */
 bool volid_is_overlay(const char *volid);
 /* Whether it is writable and no volume, as the overlay of an external snapshot is. */
-bool need_may_be_overlay(const Need *n);
+bool disk_ref_may_be_overlay(const DiskRef *n);
 /* Whether libvirt would give an overlay of the one file the other's name. For paths or ids, which may be NULL. */
 bool file_has_same_stem(const char *overlay, const char *base);
 /* Whether the guest writes to an overlay that is named after it. Its lease then stands for that overlay. */
-bool need_is_below_overlay(const Guest *g, const Need *n);
+bool disk_ref_is_below_overlay(const Guest *g, const DiskRef *n);
 /* The volume that a snapshot's file belongs to; any other id as it is. The caller frees it; NULL: out of memory. */
 char *volid_without_snapshot(const char *volid);
 /* The reverse, for a qcow2 volume. */
 char *volid_of_snapshot(const char *volid, const char *snapshot);
 /* The drive that it is, or is a layer of. Borrowed, or NULL. */
-const Need *guest_find_slot(const Guest *g, const Need *n);
+const DiskRef *guest_find_slot(const Guest *g, const DiskRef *n);
 /*
  * The guest's most pressing need of the volume: one in use, else a current one, else any, else one of its snapshot
  * files. Borrowed, or NULL.
  */
-const Need *guest_find_need(const Guest *g, const char *volid);
+const DiskRef *guest_find_disk_ref(const Guest *g, const char *volid);
 /* The file with the UEFI variables of a libvirt guest. Borrowed, or NULL. */
-const Need *guest_find_nvram(const Guest *g);
+const DiskRef *guest_find_nvram(const Guest *g);
 /* The drive with this volume id or path. Borrowed, or NULL. Both arguments may be NULL. */
-const Need *guest_find_drive(const Guest *g, const char *volid);
+const DiskRef *guest_find_drive(const Guest *g, const char *volid);
 /* The first disk for which QEMU reports an I/O error. Borrowed, or NULL. */
-const Need *guest_find_failed_disk(const Guest *g);
+const DiskRef *guest_find_failed_disk(const Guest *g);
 /* Whether QEMU has this run state once it has saved or sent a paused guest's memory. */
 bool guest_state_is_after_save(const char *state);
 /* Whether an I/O error has paused it, also if Proxmox VE has saved its memory since. */
@@ -195,7 +196,7 @@ bool guest_has_name(const Guest *g, const char *name);
 
 /* Also reads what a node of 0.2.0 sends, which has no "needs". 0 or -ENOMEM; deinit *ret in both cases. */
 int guest_from_json(json_object *o, Guest *ret);
-int need_from_json(json_object *o, Need *ret);
+int disk_ref_from_json(json_object *o, DiskRef *ret);
 /* New references; NULL: out of memory. */
 json_object *guest_to_json(const Guest *g);
-json_object *need_to_json(const Guest *g, const Need *n);
+json_object *disk_ref_to_json(const Guest *g, const DiskRef *n);

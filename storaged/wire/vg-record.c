@@ -121,16 +121,16 @@ bool vg_record_equal(const VgRecord *a, const VgRecord *b)
 }
 
 /* A physical volume without a metadata area doesn't name its group. */
-enum vg_kin vg_record_judge(const VgRecord *r, const VgFound *pv)
+enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv)
 {
         const VgRecordPv *known = vg_record_find(r, pv->pv_uuid);
 
         if (pv->vg_uuid[0] && !str_eq(pv->vg_uuid, r->uuid))
-                return str_eq(pv->vg, r->name) ? VG_KIN_NAMESAKE : VG_KIN_NONE;
+                return str_eq(pv->vg, r->name) ? VG_MATCH_NAME_CONFLICT : VG_MATCH_NONE;
         if (!known)
-                return pv->vg_uuid[0] ? VG_KIN_ADDED : VG_KIN_NONE;
-        return !known->lun[0] || str_eq(known->lun, pv->lun) || wwid_is_same(known->lun, pv->lun) ? VG_KIN_OWN
-                                                                                                  : VG_KIN_COPY;
+                return pv->vg_uuid[0] ? VG_MATCH_ADDED : VG_MATCH_NONE;
+        return !known->lun[0] || str_eq(known->lun, pv->lun) || wwid_is_same(known->lun, pv->lun) ? VG_MATCH_OWN
+                                                                                                  : VG_MATCH_COPY;
 }
 
 /*
@@ -144,11 +144,11 @@ bool vg_record_admits(const VgRecord *r, const VgRecord *now)
         if (!str_eq(r->uuid, now->uuid))
                 return false;
         for (const VgRecordPv *pv = now->pvs; pv < now->pvs + now->n_pvs; pv++) {
-                enum vg_kin kin = vg_record_judge(r, &(VgFound) { now->name, now->uuid, pv->uuid, pv->lun });
+                enum vg_match kin = vg_record_judge(r, &(VgFound) { now->name, now->uuid, pv->uuid, pv->lun });
 
-                if (kin == VG_KIN_COPY)
+                if (kin == VG_MATCH_COPY)
                         return false;
-                has_own |= kin == VG_KIN_OWN;
+                has_own |= kin == VG_MATCH_OWN;
         }
         return has_own || now->seqno > r->seqno;
 }

@@ -47,12 +47,12 @@ typedef struct VgFound {
         const char *vg, *vg_uuid, *pv_uuid, *lun;
 } VgFound;
 
-enum vg_kin {
-        VG_KIN_NONE,
-        VG_KIN_OWN,      /* as recorded */
-        VG_KIN_ADDED,    /* of that group, but not in the record */
-        VG_KIN_COPY,     /* a recorded physical volume on another LUN */
-        VG_KIN_NAMESAKE, /* of another group with the same name */
+enum vg_match {
+        VG_MATCH_NONE,
+        VG_MATCH_OWN,           /* as recorded */
+        VG_MATCH_ADDED,         /* of that group, but not in the record */
+        VG_MATCH_COPY,          /* a recorded physical volume on another LUN */
+        VG_MATCH_NAME_CONFLICT, /* of another group with the same name */
 };
 
 static inline bool vg_record_exists(const VgRecord *r)
@@ -70,7 +70,7 @@ int vg_record_parse(const char *text, size_t len, VgRecord *ret);
 char *vg_record_format(const VgRecord *r, bool with_devices);
 /* Ignores devices, the sequence number and the time. */
 bool vg_record_equal(const VgRecord *a, const VgRecord *b);
-enum vg_kin vg_record_judge(const VgRecord *r, const VgFound *pv);
+enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv);
 /* Whether `now`, the group as LVM reports it, is the recorded one, or what vgextend and vgreduce have made of it. */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now);
 /* Whether `other` is an earlier choice of another group or other LUNs, as in a backup. */

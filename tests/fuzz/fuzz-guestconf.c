@@ -58,10 +58,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         r = guestconf_read((const char *) data, size, &g);
         assert(!g.name || !str_has_control(g.name));
         for (size_t i = 0; r == 0 && i < disks.n; i++)
-                assert(guest_find_need(&g, disks.items[i]));
+                assert(guest_find_disk_ref(&g, disks.items[i]));
         send_and_receive(&g);
         (void) guestconf_find_mapping((const char *) data, size, "share", "n1", &mapped);
         replace((const char *) data, size,
-                g.needs.n > 0 && g.needs.items[0].volid ? g.needs.items[0].volid : "old:volume");
+                g.disk_refs.n > 0 && g.disk_refs.items[0].volid ? g.disk_refs.items[0].volid : "old:volume");
         return 0;
 }

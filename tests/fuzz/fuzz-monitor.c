@@ -73,7 +73,7 @@ static void check_ledger(const char *text, size_t len)
         assert(ledger_merge(ledger, &report) >= 0 && ledger_claim(ledger, &report, &c, outbox) == 0);
         for (size_t i = 0; i < json_object_array_length(outbox); i++)
                 assert(json_add_int(json_object_array_get_idx(outbox, i), "is_sent", 1) == 0);
-        assert(ledger_settle(ledger, &report, outbox) == 0 && ledger_claim(ledger, &report, &c, again) == 0);
+        assert(ledger_reconcile(ledger, &report, outbox) == 0 && ledger_claim(ledger, &report, &c, again) == 0);
         assert(json_object_array_length(again) == 0);
 }
 

@@ -451,7 +451,7 @@ static void play_event(Play *p, json_object *json, bool *is_waiting)
                 return;
         /* Without a manager nobody can take a command, so it waits for the nodes that its step has switched on. */
         if (events[i].run == command && *is_waiting) {
-                world_settle(p->w);
+                world_reconcile(p->w);
                 *is_waiting = false;
         }
         if (events[i].flags & (BEGINS_FAULT | ENDS_FAULT))
@@ -547,7 +547,7 @@ static void play(Play *p, json_object *scenario)
                 p->step = step_i + 1;
                 EACH_ITEM (event, json_get(step, "events"))
                         play_event(p, event, &is_waiting);
-                world_settle(p->w);
+                world_reconcile(p->w);
                 world_check_rest(p->w, false);
                 if (p->w->broken)
                         fail(p, 1, "invariant %d: %s", p->w->broken, p->w->complaint);

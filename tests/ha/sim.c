@@ -335,7 +335,7 @@ static void heal(World *w)
                         world_power_on(w, i);
         }
         world_note(w, "all faults have ended");
-        world_settle(w);
+        world_reconcile(w);
         if (!is_all_on(w))
                 world_break(w, 5, "a node stays off");
         world_check_rest(w, true);

@@ -75,17 +75,17 @@ void world_run_guard(World *w, int node)
         WorldNode *n = &w->nodes[node];
         const uint32_t majority = world_get_majority(w, node);
         const bool is_forced = world_has_fault(w, node, FAULT_QUORUM_FORCED);
-        const PulseBeat beat = { .is_quorate = n->is_called_quorate || is_forced,
-                                 .votes = (uint32_t) __builtin_popcountll(n->ring),
-                                 .threshold = is_forced || w->is_quorum_lowered ? 1 : majority };
+        const QuorumCheckResult beat = { .is_quorate = n->is_called_quorate || is_forced,
+                                         .votes = (uint32_t) __builtin_popcountll(n->ring),
+                                         .threshold = is_forced || w->is_quorum_lowered ? 1 : majority };
         HaGuardFacts facts;
         HaGuardVerdict verdict;
 
         if (world_has_fault(w, node, FAULT_GUARD_STALLS))
                 return;
-        if (pulse_beat_is_majority(&beat, w->mutant == MUTANT_ANY_QUORUM ? 0 : majority) &&
+        if (quorum_check_is_majority(&beat, w->mutant == MUTANT_ANY_QUORUM ? 0 : majority) &&
             ((n->is_whole && n->whole_usec < w->now) || w->mutant == MUTANT_CACHED_QUORUM))
-                ha_guard_note_pulse(&n->guard, w->now - TICK);
+                ha_guard_note_quorum_check(&n->guard, w->now - TICK);
         if (w->mutant == MUTANT_THAW_UNASKED && n->guard.is_paused && ha_guard_resume(&n->guard, w->now, w->now))
                 thaw(w, node);
         facts = get_guard_facts(w, node);

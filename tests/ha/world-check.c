@@ -61,7 +61,7 @@ void world_check_fence(World *w, int node)
         VEC_EACH (g, &w->guests)
                 if (g->copies[node].reach == HA_REACH_STUCK)
                         return;
-        if (w->nodes[node].out_usec + HA_PULSE_AGE_MAX_USEC + 2 * TICK < w->now)
+        if (w->nodes[node].out_usec + HA_QUORUM_CHECK_AGE_MAX_USEC + 2 * TICK < w->now)
                 world_break(w, 4, "%s is fenced, although it is in the cluster", w->names[node]);
 }
 

@@ -113,7 +113,7 @@ static void look(World *w, int viewer, Snapshot *s)
                                    .storages = s->storages,
                                    .now_usec = w->now,
                                    .wall_usec = WALL_OFFSET_USEC + w->now,
-                                   .pulse_usec = w->nodes[viewer].view.pulse_usec,
+                                   .quorum_check_usec = w->nodes[viewer].view.quorum_check_usec,
                                    .manager_usec = w->nodes[viewer].manager.since_usec,
                                    .cold_start_usec = w->cold_start_usec };
 }
@@ -128,7 +128,7 @@ const HaCluster *world_look(World *w, int node)
 static void mutate(const World *w, Snapshot *s)
 {
         if (w->mutant == MUTANT_TIMERS_FIRST)
-                s->cluster.pulse_usec = w->now;
+                s->cluster.quorum_check_usec = w->now;
         for (int i = 0; i < w->n_nodes && w->mutant == MUTANT_NO_WAIT; i++)
                 if (s->nodes[i].state == HA_NODE_DOWN && s->nodes[i].proof == HA_PROOF_NONE)
                         s->nodes[i].proof = HA_PROOF_WATCHDOG;
@@ -319,7 +319,7 @@ static void take_events(World *w, int node)
         v->undelivered = 0;
         v->has_lost_quorum = false;
         if (n->is_whole && n->whole_usec < w->now && n->is_called_quorate)
-                v->pulse_usec = w->now - TICK;
+                v->quorum_check_usec = w->now - TICK;
 }
 
 static bool is_in_charge(const World *w, int node)

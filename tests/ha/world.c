@@ -351,7 +351,7 @@ void world_tick(World *w)
                 world_check_copies(w);
 }
 
-void world_settle(World *w)
+void world_reconcile(World *w)
 {
         uint64_t limit = w->now + SETTLE_MAX_USEC;
 

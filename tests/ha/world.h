@@ -2,8 +2,8 @@
 #pragma once
 /*
  * A cluster on a virtual clock, for the scenarios and the simulator. It has Corosync, watchdogs, storages, power agents
- * and guests. Every decision in it is made by storaged/modules/ha-state/rules, from configuration files that the real parser
- * reads. The invariants are checked against what truly runs and writes, not against the records.
+ * and guests. Every decision in it is made by storaged/modules/ha-state/rules, from configuration files that the real
+ * parser reads. The invariants are checked against what truly runs and writes, not against the records.
  */
 #include "modules/ha-state/rules/agent.h"
 #include "modules/ha-state/rules/command.h"
@@ -11,7 +11,7 @@
 
 #define WORLD_NODES 16
 #define WORLD_STORAGES 8
-#define TICK HA_PULSE_INTERVAL_USEC
+#define TICK HA_QUORUM_CHECK_INTERVAL_USEC
 #define SECONDS(n) ((uint64_t) (n) * USEC_PER_SEC)
 #define FOR_EVER UINT64_MAX
 
@@ -101,7 +101,7 @@ typedef struct WorldGuest {
 typedef struct View {
         HaNodeSet members, undelivered; /* nodes that have left since */
         bool has_lost_quorum;           /* likewise */
-        uint64_t lost_usec[WORLD_NODES], pulse_usec;
+        uint64_t lost_usec[WORLD_NODES], quorum_check_usec;
 } View;
 
 typedef struct Manager {
@@ -205,7 +205,7 @@ void world_begin(World *w);
 void world_configure(World *w);
 void world_tick(World *w);
 /* Ticks until nothing happens any more; breaks invariant 5 if that takes too long. */
-void world_settle(World *w);
+void world_reconcile(World *w);
 
 /* Something has happened. */
 __attribute__((format(printf, 2, 3))) void world_note(World *w, const char *format, ...);

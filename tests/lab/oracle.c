@@ -44,10 +44,10 @@
 #define FINDS_TOLD 200u /* on stderr; all are counted */
 
 /* At both ends of a block; in the byte order of the machine, as no other ever reads it. */
-typedef struct Mark {
+typedef struct VolumeMoveState {
         uint64_t magic, block, run, sequence, sum;
         uint32_t writer, check; /* check: of the fields before it */
-} Mark;
+} VolumeMoveState;
 
 typedef struct Entry {
         uint64_t run, sequence;
@@ -96,21 +96,23 @@ static uint64_t sum_of(const uint8_t *block)
 {
         uint64_t sum = MAGIC, word;
 
-        for (size_t i = sizeof(Mark); i < BLOCK - sizeof(Mark); i += sizeof(word)) {
+        for (size_t i = sizeof(VolumeMoveState); i < BLOCK - sizeof(VolumeMoveState); i += sizeof(word)) {
                 memcpy(&word, block + i, sizeof(word));
                 sum = mix(sum ^ word);
         }
         return sum;
 }
 
-static uint32_t check_of(const Mark *m)
+static uint32_t check_of(const VolumeMoveState *m)
 {
         return (uint32_t) mix(m->magic ^ mix(m->block ^ mix(m->run ^ mix(m->sequence ^ mix(m->sum ^ m->writer)))));
 }
 
 static void block_make(uint8_t *block, const Oracle *o, uint64_t number)
 {
-        Mark m = { .magic = MAGIC, .block = number, .run = o->run, .sequence = o->sequence, .writer = o->writer };
+        VolumeMoveState m = {
+                .magic = MAGIC, .block = number, .run = o->run, .sequence = o->sequence, .writer = o->writer
+        };
         uint64_t word = mix(number ^ mix(o->run ^ mix(o->sequence)));
 
         for (size_t i = sizeof(m); i < BLOCK - sizeof(m); i += sizeof(word)) {
@@ -128,7 +130,7 @@ static int is_zero(const uint8_t *block)
         return block[0] == 0 && memcmp(block, block + 1, BLOCK - 1) == 0;
 }
 
-static int is_whole(const Mark *m)
+static int is_whole(const VolumeMoveState *m)
 {
         return m->magic == MAGIC && m->check == check_of(m);
 }
@@ -141,7 +143,7 @@ static int is_older(uint64_t run, uint64_t sequence, const Entry *than)
 
 static Verdict block_judge(const uint8_t *block, uint64_t number, const Entry *known, Entry *ret_is)
 {
-        Mark head, tail;
+        VolumeMoveState head, tail;
 
         memcpy(&head, block, sizeof(head));
         memcpy(&tail, block + BLOCK - sizeof(tail), sizeof(tail));

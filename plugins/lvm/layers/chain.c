@@ -504,6 +504,6 @@ int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *er
 
         if (may_write)
                 chain_unprotect(l, vol, false);
-        r = replace_settle(l, vol, may_write, err) ?: settle_overlay(l, vol, may_write, err);
+        r = replace_reconcile(l, vol, may_write, err) ?: settle_overlay(l, vol, may_write, err);
         return r < 0 ? r : chain_settle_steps(l, vol, may_write, err);
 }

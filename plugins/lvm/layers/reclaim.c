@@ -86,7 +86,7 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
         r = r ?: replace_layer(l, vol, k->lv, copy, err);
         if (r < 0 && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 &&
             l->host->may_commit(l->host->handle, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)
-                (void) replace_settle(l, vol, true, NULL); /* else its next use does it */
+                (void) replace_reconcile(l, vol, true, NULL); /* else its next use does it */
         return r ?: thin_trim(l, k->lv, spare, err);
 }
 

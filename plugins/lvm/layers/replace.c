@@ -110,7 +110,7 @@ int replace_drop(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *
         return lvm_refuse_open(l, name, err) ?: layer_rename(l, name, old, err) ?: purge(l, vol, old, err);
 }
 
-int replace_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
+int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
 {
         char old[LVM_NAME_MAX], copy[LVM_NAME_MAX];
         Heir h;

@@ -56,7 +56,7 @@ const User *login_find_user(Core *c, const UserConfig *u, const char *userid, st
 
 static int check_user(Core *c, char *user, struct storaged_error *err)
 {
-        struct storaged_error twins = STORAGED_ERROR_INIT;
+        struct storaged_error storage_aliases = STORAGED_ERROR_INIT;
         json_object *realm;
         const char *obstacle;
         const User *found;
@@ -66,9 +66,9 @@ static int check_user(Core *c, char *user, struct storaged_error *err)
         realm = realm_find(c, user_id_get_realm(user), err);
         if (!realm || access_check_known(c, err) < 0)
                 return err->code == -ENOENT ? -EKEYREJECTED : err->code;
-        found = login_find_user(c, access_get_users(c), user, &twins);
-        if (twins.code < 0)
-                return error_set(err, -EKEYREJECTED, "%s", twins.text);
+        found = login_find_user(c, access_get_users(c), user, &storage_aliases);
+        if (storage_aliases.code < 0)
+                return error_set(err, -EKEYREJECTED, "%s", storage_aliases.text);
         if (found)
                 (void) strcpy(user, found->record.id); /* its spelling in user.cfg, which differs only in case */
         obstacle = rights_get_obstacle(access_get_users(c), user, time(NULL));

@@ -283,7 +283,7 @@ static int edit_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf 
                 r = probe(j, json_get(all, change->name), change, err);
         /* A new realm must not inherit the password of a former one. */
         if (r >= 0 && (change->password || change->type))
-                r = job_aside(j, store_password, data, err);
+                r = job_in_io_thread(j, store_password, data, err);
         return r;
 }
 
@@ -300,7 +300,7 @@ static int remove_realm(Job *j, const char *bytes, size_t len, void *data, StrBu
 
         if (r >= 0)
                 r = domains_remove(text, change->name, to);
-        return r < 0 ? r : job_aside(j, store_password, data, err);
+        return r < 0 ? r : job_in_io_thread(j, store_password, data, err);
 }
 
 int job_realm_remove(Job *j, const char *name, struct storaged_error *err)

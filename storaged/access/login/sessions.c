@@ -134,18 +134,18 @@ void job_login_store_sessions(Job *j)
         const Core *c = job_get_core(j);
 
         if (c->login->unstored.n > 0 && login_can_write(c))
-                (void) store(j, &err); /* the duty tries again */
+                (void) store(j, &err); /* the background task tries again */
 }
 
 static int store_all(Job *j, void *data, struct storaged_error *err)
 {
         (void) data, (void) err;
         job_login_store_sessions(j);
-        return job_get_core(j)->login->unstored.n > 0 ? DUTY_E_AGAIN : 0;
+        return job_get_core(j)->login->unstored.n > 0 ? BACKGROUND_E_AGAIN : 0;
 }
 
-static const Duty sessions_duty = { "store", "sessions", .run = store_all, .retry_first_usec = RETRY_USEC,
-                                    .retry_max_usec = RETRY_USEC };
+static const BackgroundTask sessions_background_task = { "store", "sessions", .run = store_all,
+                                                         .retry_first_usec = RETRY_USEC, .retry_max_usec = RETRY_USEC };
 
 /* --- noticing */
 
@@ -158,7 +158,7 @@ static int note(Core *c, const Records *table, const char *user, const Sessions 
         if (!is_current(u, table))
                 u->base = u->writing = get_stored_since(table, user);
         sessions_copy(&u->sessions, s);
-        duty_want(c, &sessions_duty, 0);
+        background_task_schedule(c, &sessions_background_task, 0);
         return 0;
 }
 

@@ -78,10 +78,10 @@ static int rotate_if_due(Job *j, void *data, struct storaged_error *err)
         return is_rotation_due(job_get_core(j)) ? rotate(j, err) : 0;
 }
 
-const Duty login_key_duty = {
+const BackgroundTask login_key_background_task = {
         .name = "rotate",
         .id = "ticket.keys",
-        .wake_on = DUTY_ON_START,
+        .wake_on = WAKE_ON_START,
         .delay_usec = ROTATION_CHECK_USEC,
         .period_usec = ROTATION_CHECK_USEC,
         .run = rotate_if_due,
@@ -94,8 +94,8 @@ void job_login_prepare_key(Job *j)
 
         if (!login_get_keys(c).current.secret[0] && login_can_write(c))
                 (void) rotate(j, &err);
-        if (is_rotation_due(c) && !duty_is_running(c, &login_key_duty))
-                duty_begin(c, &login_key_duty);
+        if (is_rotation_due(c) && !background_task_is_running(c, &login_key_background_task))
+                background_task_begin(c, &login_key_background_task);
 }
 
 int login_open(Core *c, const char *worker_path)

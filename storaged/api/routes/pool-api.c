@@ -107,7 +107,7 @@ static int write_pool(Job *j, const Request *r, const Pool *pool, StrBuf *b, str
         for (size_t i = 0; i < pool->guests.n; i++) /* the pool may be gone after the wait */
                 if (strlist_adds(&guests, pool->guests.items[i]) < 0)
                         b->error = -ENOMEM;
-        n = guests.n > 0 ? job_aside(j, write_guests, &members, err) : 0;
+        n = guests.n > 0 ? job_in_io_thread(j, write_guests, &members, err) : 0;
         jsonw_array_end(b);
         jsonw_object_end(b);
         return n;

@@ -164,14 +164,14 @@ static int check_new_id(const char *id, struct storaged_error *err)
 static int check_new(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 {
         const char *id = request_get(request, "userid"), *password = request_get(request, "password");
-        struct storaged_error twins = STORAGED_ERROR_INIT;
+        struct storaged_error storage_aliases = STORAGED_ERROR_INIT;
         int n = check_new_id(id, err);
         const User *known;
 
         if (n < 0)
                 return n;
-        known = login_find_user(job_get_core(j), u, id, &twins);
-        if (known || twins.code < 0)
+        known = login_find_user(job_get_core(j), u, id, &storage_aliases);
+        if (known || storage_aliases.code < 0)
                 return error_set_param(err, -EEXIST, "userid", "user '%s' already exists",
                                        known ? known->record.id : id);
         if (!login_get_realm_type(job_get_core(j), user_id_get_realm(id)))

@@ -120,7 +120,7 @@ static void put_in_force(const Content *x)
         f->seen = x->seen;
         f->is_overtaken = true;
         if (r < 0)
-                duty_want(f->core, &cluster_files_duty, USEC_PER_SEC);
+                background_task_schedule(f->core, &cluster_files_background_task, USEC_PER_SEC);
 }
 
 static int content_read(Core *c, void *data, struct storaged_error *err)
@@ -230,7 +230,7 @@ static void cluster_files_changed(Core *c, const char *name)
                         read_in_background(&c->files->files[i]);
 }
 
-static void on_file(Core *c, const DutyEvent *e)
+static void on_file(Core *c, const BackgroundEvent *e)
 {
         cluster_files_changed(c, e->path);
 }
@@ -246,8 +246,8 @@ static int read_failed(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-const Duty cluster_files_duty = { "read", "cluster files", .files = DUTY_FILES("*"), .on_event = on_file,
-                                  .run = read_failed };
+const BackgroundTask cluster_files_background_task = { "read", "cluster files", .files = WATCHED_FILES("*"),
+                                                       .on_event = on_file, .run = read_failed };
 
 int cluster_files_open(Core *c, const ClusterFileType *const *types)
 {
@@ -305,7 +305,7 @@ int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_l
 
         if (!x)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = job_aside(j, content_read, x, err);
+        r = job_in_io_thread(j, content_read, x, err);
         (void) oversize_note(type->name, r, FILE_SIZE_MAX, err);
         if (r < 0)
                 return r;
@@ -350,7 +350,7 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
                 return error_set(err, -EFBIG, "%s would be larger than %u bytes", x->path, FILE_SIZE_MAX);
         r = cluster_lock_prove(lock, &x->fence, err);
         if (r >= 0)
-                r = job_aside(j, content_write, x, err);
+                r = job_in_io_thread(j, content_write, x, err);
         if (r < 0 || !x->file)
                 return r;
         x->seen.bytes = UINT64_MAX; /* not known: differs from any file, and from none */

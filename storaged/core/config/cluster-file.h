@@ -27,7 +27,7 @@ void cluster_files_expire(Core *c);
 /* Uses all files, so that what is reported of their lines is current. */
 void cluster_files_check(Core *c);
 /* Reads a file again when it has changed, and every second while that fails. */
-extern const Duty cluster_files_duty;
+extern const BackgroundTask cluster_files_background_task;
 
 /* The parsed file; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
 const void *cluster_file_get(Core *c, const ClusterFileType *type);

@@ -177,12 +177,12 @@ static int reread(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-static const Duty reread_duty = { "read", "storage.cfg", .run = reread, .retry_first_usec = REREAD_USEC,
-                                  .retry_max_usec = REREAD_USEC };
+static const BackgroundTask reread_background_task = { "read", "storage.cfg", .run = reread,
+                                                       .retry_first_usec = REREAD_USEC, .retry_max_usec = REREAD_USEC };
 
 void config_read_later(Core *c)
 {
-        duty_want(c, &reread_duty, REREAD_USEC);
+        background_task_schedule(c, &reread_background_task, REREAD_USEC);
 }
 
 static void on_config_read(void *call, const struct storaged_error *err)

@@ -38,7 +38,7 @@ static int read_options(Core *c, void *ret, struct storaged_error *err)
 
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err)
 {
-        return job_aside(j, read_options, ret, err);
+        return job_in_io_thread(j, read_options, ret, err);
 }
 
 typedef struct Change {
@@ -75,14 +75,16 @@ static void check_run(Aside *work)
         (void) options_read(work->core, &options, NULL); /* whoever needs them gets the error */
 }
 
-static void on_file(Core *c, const DutyEvent *e)
+static void on_file(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (!c->is_late)
                 aside_detach(c, check_run);
 }
 
-const Duty options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILES("datacenter.cfg"), .on_event = on_file };
+const BackgroundTask options_background_task = { .wake_on = WAKE_ON_START,
+                                                 .files = WATCHED_FILES("datacenter.cfg"),
+                                                 .on_event = on_file };
 
 int job_set_fencing_mode(Job *j, const char *mode, struct storaged_error *err)
 {

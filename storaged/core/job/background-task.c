@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A Duty is constant. What changes is in a DutyState, which is made when the duty is first wanted, so an idle daemon
- * has neither memory nor timers for it. Every run but those of duty_begin() and duty_add() starts from the one timer.
+ * A BackgroundTask is constant. What changes is in a BackgroundTaskState, which is made when the background task is
+ * first wanted, so an idle daemon has neither memory nor timers for it. Every run but those of background_task_begin()
+ * and background_task_add() starts from the one timer.
  */
 #include "core/job/background-task.h"
 
@@ -17,11 +18,11 @@
 #define PACE_CREDIT_USEC (2 * USEC_PER_SEC) /* a short burst is not delayed at all */
 #define PACE_DELAY_MAX_USEC USEC_PER_SEC
 
-typedef struct DutyState {
-        LIST_ENTRY(DutyState) entry;
+typedef struct BackgroundTaskState {
+        LIST_ENTRY(BackgroundTaskState) entry;
         Core *core;
-        const Duty *duty;
-        char *id; /* of its object, after duty_add(); else NULL */
+        const BackgroundTask *background_task;
+        char *id; /* of its object, after background_task_add(); else NULL */
         void *data;
         sd_event_source *timer;
         uint64_t pause_usec;
@@ -31,38 +32,38 @@ typedef struct DutyState {
         bool is_running;
         bool is_refused;    /* its job has not begun: the node is at its limit of jobs */
         bool is_wanted;     /* it became due during this run */
-        bool is_unfinished; /* this run has returned DUTY_E_AGAIN */
-} DutyState;
+        bool is_unfinished; /* this run has returned BACKGROUND_E_AGAIN */
+} BackgroundTaskState;
 
-static DutyState *state_find(const Core *c, const Duty *d, const char *id)
+static BackgroundTaskState *state_find(const Core *c, const BackgroundTask *d, const char *id)
 {
-        DutyState *s;
+        BackgroundTaskState *s;
 
-        LIST_FOREACH (s, &c->duty_states, entry)
-                if (s->duty == d && (id ? str_eq(s->id, id) : !s->id))
+        LIST_FOREACH (s, &c->background_task_states, entry)
+                if (s->background_task == d && (id ? str_eq(s->id, id) : !s->id))
                         return s;
         return NULL;
 }
 
-static DutyState *state_new(Core *c, const Duty *d)
+static BackgroundTaskState *state_new(Core *c, const BackgroundTask *d)
 {
-        DutyState *s = calloc(1, sizeof(*s));
+        BackgroundTaskState *s = calloc(1, sizeof(*s));
 
         assert(d->run);
         if (!s)
                 return NULL;
-        *s = (DutyState) { .core = c, .duty = d };
-        LIST_INSERT_HEAD(&c->duty_states, s, entry);
+        *s = (BackgroundTaskState) { .core = c, .background_task = d };
+        LIST_INSERT_HEAD(&c->background_task_states, s, entry);
         return s;
 }
 
-static void state_free(DutyState *s)
+static void state_free(BackgroundTaskState *s)
 {
         LIST_REMOVE(s, entry);
         (void) sd_event_source_disable_unref(s->timer);
         /* A job that hangs when storaged ends has left its data to a thread. */
-        if (s->id && s->duty->free_data && !s->is_running)
-                s->duty->free_data(s->data);
+        if (s->id && s->background_task->free_data && !s->is_running)
+                s->background_task->free_data(s->data);
         free(s->logged);
         free(s->id);
         free(s);
@@ -74,9 +75,9 @@ static bool may_run(const Core *c)
 }
 
 /* NULL: it can't run. */
-static DutyState *state_get(Core *c, const Duty *d)
+static BackgroundTaskState *state_get(Core *c, const BackgroundTask *d)
 {
-        DutyState *s;
+        BackgroundTaskState *s;
 
         if (!may_run(c))
                 return NULL;
@@ -86,16 +87,16 @@ static DutyState *state_get(Core *c, const Duty *d)
         return s;
 }
 
-static const char *state_get_id(const DutyState *s)
+static const char *state_get_id(const BackgroundTaskState *s)
 {
-        return s->id ?: s->duty->id ?: s->core->node;
+        return s->id ?: s->background_task->id ?: s->core->node;
 }
 
 /* --- one run */
 
 static int on_due(sd_event_source *timer, uint64_t usec, void *userdata);
 
-static void run_after(DutyState *s, uint64_t usec)
+static void run_after(BackgroundTaskState *s, uint64_t usec)
 {
         uint64_t credit = now_usec() + PACE_CREDIT_USEC;
 
@@ -103,7 +104,7 @@ static void run_after(DutyState *s, uint64_t usec)
                 timer_arm(s->core->event, &s->timer, MAX(usec, MAX(s->paid_usec, credit) - credit), on_due, s);
 }
 
-static void charge(DutyState *s)
+static void charge(BackgroundTaskState *s)
 {
         uint64_t now = now_usec(), paid = MAX(s->paid_usec, s->begun_usec) + PACE_FACTOR * (now - s->begun_usec);
 
@@ -112,32 +113,32 @@ static void charge(DutyState *s)
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        DutyState *s = data;
+        BackgroundTaskState *s = data;
         int r;
 
         (void) ret;
         s->is_refused = false;
-        r = job_check_stop(j, err) ?: s->duty->run(j, s->data, err);
-        s->is_unfinished = r == DUTY_E_AGAIN;
+        r = job_check_stop(j, err) ?: s->background_task->run(j, s->data, err);
+        s->is_unfinished = r == BACKGROUND_E_AGAIN;
         return r;
 }
 
-static void log_result(DutyState *s, const struct storaged_error *err)
+static void log_result(BackgroundTaskState *s, const struct storaged_error *err)
 {
         AUTO(freep) char *what = NULL;
 
-        if (!s->duty->failure || (err && (err->code == -ECANCELED || str_eq(err->text, s->logged))))
+        if (!s->background_task->failure || (err && (err->code == -ECANCELED || str_eq(err->text, s->logged))))
                 return;
         free(s->logged);
         s->logged = err ? strdup(err->text) : NULL;
-        if (err && str_printf(&what, s->duty->failure, state_get_id(s)) >= 0)
+        if (err && str_printf(&what, s->background_task->failure, state_get_id(s)) >= 0)
                 log_warning("%s: %s", what, err->text);
 }
 
 static void on_ended(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        DutyState *s = userdata;
-        const Duty *d = s->duty;
+        BackgroundTaskState *s = userdata;
+        const BackgroundTask *d = s->background_task;
         bool is_done = !err && !s->is_unfinished;
 
         (void) reply;
@@ -162,9 +163,10 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
                 d->on_done(s->core);
 }
 
-static void begin(DutyState *s)
+static void begin(BackgroundTaskState *s)
 {
-        const JobSpec spec = { s->duty->name, state_get_id(s), .is_vital = s->duty->is_vital, .run = run, .data = s };
+        const JobSpec spec = { s->background_task->name, state_get_id(s), .is_vital = s->background_task->is_vital,
+                               .run = run, .data = s };
 
         s->is_wanted = s->is_running;
         if (s->is_running)
@@ -183,27 +185,27 @@ static int on_due(sd_event_source *timer, uint64_t usec, void *userdata)
 
 /* --- for the rooms */
 
-void duty_want(Core *c, const Duty *d, uint64_t usec)
+void background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec)
 {
-        DutyState *s = state_get(c, d);
+        BackgroundTaskState *s = state_get(c, d);
 
         if (s)
                 run_after(s, usec);
 }
 
-void duty_begin(Core *c, const Duty *d)
+void background_task_begin(Core *c, const BackgroundTask *d)
 {
-        DutyState *s = state_get(c, d);
+        BackgroundTaskState *s = state_get(c, d);
 
         if (!s)
                 return;
-        duty_cancel(c, d);
+        background_task_cancel(c, d);
         begin(s);
 }
 
-void duty_cancel(Core *c, const Duty *d)
+void background_task_cancel(Core *c, const BackgroundTask *d)
 {
-        DutyState *s = state_find(c, d, NULL);
+        BackgroundTaskState *s = state_find(c, d, NULL);
 
         if (!s)
                 return;
@@ -211,17 +213,17 @@ void duty_cancel(Core *c, const Duty *d)
         s->is_wanted = false;
 }
 
-void duty_hurry(Core *c, const Duty *d)
+void background_task_hurry(Core *c, const BackgroundTask *d)
 {
-        DutyState *s = state_find(c, d, NULL);
+        BackgroundTaskState *s = state_find(c, d, NULL);
 
         if (s)
                 s->paid_usec = s->begun_usec = now_usec();
 }
 
-void duty_reset_pause(Core *c, const Duty *d)
+void background_task_reset_pause(Core *c, const BackgroundTask *d)
 {
-        DutyState *s = state_find(c, d, NULL);
+        BackgroundTaskState *s = state_find(c, d, NULL);
 
         if (!s)
                 return;
@@ -229,24 +231,24 @@ void duty_reset_pause(Core *c, const Duty *d)
         free(TAKE(s->logged));
 }
 
-uint64_t duty_get_pause(const Core *c, const Duty *d)
+uint64_t background_task_get_pause(const Core *c, const BackgroundTask *d)
 {
-        const DutyState *s = state_find(c, d, NULL);
+        const BackgroundTaskState *s = state_find(c, d, NULL);
 
         return s ? s->pause_usec : 0;
 }
 
-bool duty_is_running(const Core *c, const Duty *d)
+bool background_task_is_running(const Core *c, const BackgroundTask *d)
 {
-        const DutyState *s = state_find(c, d, NULL);
+        const BackgroundTaskState *s = state_find(c, d, NULL);
 
         return s && s->is_running;
 }
 
-int duty_add(Core *c, const Duty *d, const char *id, void *data)
+int background_task_add(Core *c, const BackgroundTask *d, const char *id, void *data)
 {
         AUTO(freep) char *copy = strdup(id);
-        DutyState *s = copy && may_run(c) ? state_new(c, d) : NULL;
+        BackgroundTaskState *s = copy && may_run(c) ? state_new(c, d) : NULL;
 
         if (!s) {
                 if (d->free_data)
@@ -259,7 +261,7 @@ int duty_add(Core *c, const Duty *d, const char *id, void *data)
         return 0;
 }
 
-bool duty_has(const Core *c, const Duty *d, const char *id)
+bool background_task_has(const Core *c, const BackgroundTask *d, const char *id)
 {
         return state_find(c, d, id);
 }
@@ -273,35 +275,35 @@ static bool matches(const char *pattern, const char *path)
         return !path || (strncmp(pattern, path, n) == 0 && (pattern[n] == '*' || path[n] == '\0'));
 }
 
-static bool is_woken_by(const Duty *d, const DutyEvent *e)
+static bool is_woken_by(const BackgroundTask *d, const BackgroundEvent *e)
 {
-        for (const char *const *file = d->files; e->trigger == DUTY_ON_FILE && file && *file; file++)
+        for (const char *const *file = d->files; e->trigger == WAKE_ON_FILE && file && *file; file++)
                 if (matches(*file, e->path))
                         return true;
         return d->wake_on & e->trigger;
 }
 
-static void notify(Core *c, const DutyEvent *e, bool is_first)
+static void notify(Core *c, const BackgroundEvent *e, bool is_first)
 {
-        for (const Duty *const *d = c->duties; d && *d; d++) {
+        for (const BackgroundTask *const *d = c->background_tasks; d && *d; d++) {
                 if ((*d)->is_first != is_first || !is_woken_by(*d, e))
                         continue;
                 if ((*d)->on_event)
                         (*d)->on_event(c, e);
                 else
-                        duty_want(c, *d, (*d)->delay_usec);
+                        background_task_schedule(c, *d, (*d)->delay_usec);
         }
 }
 
-void duties_notify(Core *c, const DutyEvent *e)
+void background_tasks_notify(Core *c, const BackgroundEvent *e)
 {
         notify(c, e, true);
         notify(c, e, false);
 }
 
-void duties_end(Core *c)
+void background_tasks_end(Core *c)
 {
-        for (DutyState *s = LIST_FIRST(&c->duty_states), *next; s; s = next) {
+        for (BackgroundTaskState *s = LIST_FIRST(&c->background_task_states), *next; s; s = next) {
                 next = LIST_NEXT(s, entry);
                 state_free(s);
         }

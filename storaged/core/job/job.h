@@ -23,12 +23,12 @@
  * Nothing may block the event loop. Choose by what the work touches:
  *   a storage                            job_storage(), job_worker(): a worker process, which may hang for good
  *   a guest, PAM, a directory server     job_helper_call() (job/helper.h): a helper process, likewise
- *   the cluster directory                job_aside(), or aside_begin() outside a job: one thread, in order
+ *   the cluster directory                job_in_io_thread(), or aside_begin() outside a job: one thread, in order
  *   a program, a name lookup             job_run(), job_thread() (job/thread.h): a thread of its own, with a time limit
  *   local files that must keep an order  an Offload (base/offload.h) of the room's own
  * job_write_config() has a thread to itself (Core.writes), so that a write that hangs delays no read.
  *
- * Work that nobody has requested, and that starts on an event or a timer, is a duty (job/background-task.h).
+ * Work that nobody has requested, and that starts on an event or a timer, is a background task (job/background-task.h).
  */
 #include <storaged/error.h>
 
@@ -66,7 +66,8 @@ const char *job_get_name(const Job *j);  /* "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
 struct Task *job_get_task(const Job *j); /* likewise */
 const ClusterLock *job_get_lock(const Job *j);
-/* Such a job is exempt from JOBS_MAX, and its job_aside() has a thread apart. It may access only a few small files. */
+/* Such a job is exempt from JOBS_MAX, and its job_in_io_thread() has a thread apart. It may access only a few small
+ * files. */
 bool job_is_vital(const Job *j);
 /* For a long answer, instead of a tree in *ret: the job writes JSON text into this. Not for tasks. */
 struct StrBuf *job_get_text(Job *j);
@@ -96,8 +97,8 @@ int job_lock(Job *j, const char *name, bool is_local, uint64_t wait_usec, Cluste
  * Calls `run` in a thread if the cluster file system may hang. `run` may use only `data` and the core's paths. It is
  * never cancelled, and it works while storaged ends: use it to undo things.
  */
-int job_aside(Job *j, int (*run)(Core *c, void *data, struct storaged_error *err), void *data,
-              struct storaged_error *err);
+int job_in_io_thread(Job *j, int (*run)(Core *c, void *data, struct storaged_error *err), void *data,
+                     struct storaged_error *err);
 
 typedef int (*job_part)(Job *j, void *data, struct storaged_error *err);
 /* Runs both functions concurrently and returns when both have ended. If one fails, the other one is cancelled. */

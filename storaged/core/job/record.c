@@ -443,17 +443,17 @@ static int read_aside(Core *c, void *data, struct storaged_error *err)
 
 int job_record_read(Job *j, const RecordKind *kind, const char *name, json_object **ret, struct storaged_error *err)
 {
-        return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret = ret }, err);
+        return job_in_io_thread(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret = ret }, err);
 }
 
 int job_record_read_text(Job *j, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err)
 {
-        return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret_text = ret }, err);
+        return job_in_io_thread(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret_text = ret }, err);
 }
 
 int job_record_list(Job *j, const RecordKind *kind, RecordList *ret, struct storaged_error *err)
 {
-        return job_aside(j, read_aside, &(RecordAccess) { .kind = kind, .list = ret }, err);
+        return job_in_io_thread(j, read_aside, &(RecordAccess) { .kind = kind, .list = ret }, err);
 }
 
 static int change_aside(Core *c, void *data, struct storaged_error *err)
@@ -481,7 +481,7 @@ static int change(Job *j, const RecordKind *kind, const char *name, const char *
                 int r = cluster_lock_prove(lock, &a.fence, err);
 
                 if (r >= 0)
-                        r = job_aside(j, change_aside, &a, err);
+                        r = job_in_io_thread(j, change_aside, &a, err);
                 fence_deinit(&a.fence);
                 if (!may_pass(kind, r) || now_usec() > end)
                         return r;

@@ -128,7 +128,8 @@ int job_record_read_text(Job *j, const RecordKind *kind, const char *name, char 
 int job_record_write_text(Job *j, const RecordKind *kind, const char *name, const char *text, const ClusterLock *lock,
                           struct storaged_error *err);
 
-/* --- the same, blocking: in job_aside(), or for records on the node. These don't try again. `err` may be NULL. */
+/* --- the same, blocking: in job_in_io_thread(), or for records on the node. These don't try again. `err` may be NULL.
+ */
 
 int record_load(const Paths *p, const RecordKind *kind, const char *name, json_object **ret,
                 struct storaged_error *err);

@@ -13,7 +13,7 @@
 
 typedef struct Watch {
         Core *core;
-        const Duty *duty;
+        const BackgroundTask *background_task;
 } Watch;
 
 typedef struct Exchange {
@@ -27,11 +27,11 @@ static int on_change(sd_event_source *source, const struct inotify_event *event,
 
         (void) source;
         if (event->len == 0 || str_eq(event->name, basename(GUARD_STATE)))
-                duty_want(w->core, w->duty, 0);
+                background_task_schedule(w->core, w->background_task, 0);
         return 0;
 }
 
-int guard_watch(Core *c, const Duty *d, sd_event_source **ret, struct storaged_error *err)
+int guard_watch(Core *c, const BackgroundTask *d, sd_event_source **ret, struct storaged_error *err)
 {
         AUTO(freep) Watch *w = malloc(sizeof(*w));
         AUTO(freep) char *path = NULL;

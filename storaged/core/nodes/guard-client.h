@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Calls to this node's storaged-guard, whose rules are in modules/ha-state/rules/guard.h. Each may be repeated. -ENOTCONN: the
- * guard does not run; -ETIMEDOUT: it hangs, and may still carry the call out. After a call, guard_state_read() shows
- * its effect. `asked_usec` is now_usec() from before the records were read.
+ * Calls to this node's storaged-guard, whose rules are in modules/ha-state/rules/guard.h. Each may be repeated.
+ * -ENOTCONN: the guard does not run; -ETIMEDOUT: it hangs, and may still carry the call out. After a call,
+ * guard_state_read() shows its effect. `asked_usec` is now_usec() from before the records were read.
  */
 #include "core/job/background-task.h"
 #include "wire/protocol/guard-protocol.h"
 
-/* Runs the duty whenever the guard's state changes, as when it pauses the guests. The caller frees *ret. */
-int guard_watch(Core *c, const Duty *d, sd_event_source **ret, struct storaged_error *err);
+/* Runs the background task whenever the guard's state changes, as when it pauses the guests. The caller frees *ret. */
+int guard_watch(Core *c, const BackgroundTask *d, sd_event_source **ret, struct storaged_error *err);
 /* `fd` is borrowed, or -EBADF; `ret` may be NULL. To arm the watchdog, use modules/fencing/guard-watchdog.h. */
 int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, struct storaged_error *err);
 

@@ -31,7 +31,7 @@ struct HttpsCert {
         char to_publish[HTTPS_FINGERPRINT_SIZE];
 };
 
-static const Duty certificate_duty;
+static const BackgroundTask certificate_background_task;
 
 static int load_file(HttpsCert *h, const char *name)
 {
@@ -48,7 +48,7 @@ static int load_file(HttpsCert *h, const char *name)
         https_file_deinit(&h->shown);
         h->shown = f;
         f = (HttpsFile) { 0 };
-        duty_want(h->core, &certificate_duty, 0); /* to publish it */
+        background_task_schedule(h->core, &certificate_background_task, 0); /* to publish it */
         return 0;
 }
 
@@ -86,7 +86,7 @@ static int renew(Job *j, void *data, struct storaged_error *err)
         (void) snprintf(h->to_publish, sizeof(h->to_publish), "%s",
                         membership_is_quorate(c->members) ? h->shown.fingerprint : "");
         h->is_working = true;
-        r = job_aside(j, renew_files, h, err);
+        r = job_in_io_thread(j, renew_files, h, err);
         h->is_working = false;
         if (r < 0)
                 log_warning("%s", err->text);
@@ -94,7 +94,7 @@ static int renew(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-static const Duty certificate_duty = {
+static const BackgroundTask certificate_background_task = {
         .name = "renew",
         .id = "https-certificate",
         .period_usec = LOOK_USEC,
@@ -108,7 +108,7 @@ void https_cert_reload(HttpsCert *h)
         if (!h)
                 return;
         load(h);
-        duty_want(h->core, &certificate_duty, 0);
+        background_task_schedule(h->core, &certificate_background_task, 0);
 }
 
 static int on_file(sd_event_source *source, const struct inotify_event *event, void *userdata)
@@ -135,13 +135,14 @@ int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)
         h->core = core;
         h->show = show;
         load(h);
-        /* The first start does not wait for the cluster file system. The duty repeats and reports a failure. */
+        /* The first start does not wait for the cluster file system. The background task repeats and reports a failure.
+         */
         if (!h->shown.pem && https_files_renew(h->dir, NULL, &h->names, &ignored) >= 0)
                 load(h);
         r = sd_event_add_inotify(core->event, &h->watch, h->dir, IN_CLOSE_WRITE | IN_MOVE | IN_DELETE, on_file, h);
         if (r < 0)
                 log_warning("can't watch %s: %s; use pvesm cert set to change the certificate", h->dir, strerror(-r));
-        duty_want(core, &certificate_duty, 0);
+        background_task_schedule(core, &certificate_background_task, 0);
         *ret = TAKE(h);
         return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Certificates for talking to other nodes. links_duty checks what there is and does the next step. Without other
- * nodes and without --listen there is nothing to do. With a valid certificate, it configures the server. If the
+ * Certificates for talking to other nodes. links_background_task checks what there is and does the next step. Without
+ * other nodes and without --listen there is nothing to do. With a valid certificate, it configures the server. If the
  * certificate is missing or a change is due (cluster/certs.c), for example after a node was removed, it makes the
  * change under a lock of the cluster, so that two nodes never create two authorities. This happens at the start, when
  * members or quorum change, when the certificate was removed or replaced (which is noticed with the next request
@@ -218,7 +218,7 @@ static int make_certificate(Job *j, Links *l, struct storaged_error *err)
         if (r >= 0)
                 r = cert_work_init(&w, l, lock, err);
         if (r >= 0)
-                r = job_aside(j, make_files, &w, err);
+                r = job_in_io_thread(j, make_files, &w, err);
         (void) cluster_lock_release(lock);
         if (r < 0 && r != -ECANCELED)
                 log_full(level, 0, NULL, "can't create a certificate for this node: %s", err->text);
@@ -239,7 +239,7 @@ static int make_when_useful(Job *j, Links *l, bool is_urgent, struct storaged_er
         if (l->due_usec == 0 || now + pause_usec < l->due_usec)
                 l->due_usec = now + pause_usec;
         if (now < l->due_usec) {
-                duty_want(l->core, &links_duty, l->due_usec - now);
+                background_task_schedule(l->core, &links_background_task, l->due_usec - now);
                 return 0;
         }
         l->due_usec = 0;
@@ -269,7 +269,7 @@ static int check_certificate(Job *j, Links *l, struct storaged_error *err)
         bool is_missing, is_due, has_previous;
 
         if (r >= 0)
-                r = job_aside(j, load_files, &w, err);
+                r = job_in_io_thread(j, load_files, &w, err);
         if (r < 0) {
                 log_error("certificates of this node: %s", err->text);
                 return r;
@@ -287,7 +287,7 @@ static int check_certificate(Job *j, Links *l, struct storaged_error *err)
         r = is_due ? make_when_useful(j, l, is_missing, err) : 0;
         /* The last node to be upgraded makes a new authority, and the members don't change when it does. */
         if (r >= 0 && has_previous)
-                duty_want(l->core, &links_duty, SETTLE_USEC);
+                background_task_schedule(l->core, &links_background_task, SETTLE_USEC);
         return r;
 }
 
@@ -302,11 +302,11 @@ static int keep_certificate(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-const Duty links_duty = {
+const BackgroundTask links_background_task = {
         .name = "keep",
         .id = "this node's certificate",
-        .wake_on = DUTY_ON_START | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES(CLUSTER_ID_FILE),
+        .wake_on = WAKE_ON_START | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES(CLUSTER_ID_FILE),
         .period_usec = LOOK_USEC,
         .run = keep_certificate,
         .retry_first_usec = RETRY_USEC,
@@ -316,7 +316,7 @@ const Duty links_duty = {
 /* Other nodes accept this node only while its certificate is in the cluster file system. */
 static void links_check_published(Links *l)
 {
-        if (l->certs && !duty_is_running(l->core, &links_duty) && !certs_are_published(l->certs))
+        if (l->certs && !background_task_is_running(l->core, &links_background_task) && !certs_are_published(l->certs))
                 links_look(l); /* deferred, because a server that calls this may get a new certificate */
 }
 
@@ -349,7 +349,7 @@ static void on_members(void *userdata)
 
 void links_look(Links *l)
 {
-        duty_want(l->core, &links_duty, 0);
+        background_task_schedule(l->core, &links_background_task, 0);
 }
 
 void links_watch(Links *l, links_ready_fn fn, void *userdata)

@@ -34,7 +34,7 @@ LinkCerts links_get_certs(const Links *l);
 typedef void (*links_ready_fn)(void *userdata, const char *address, unsigned port, const LinkCerts *certs);
 void links_watch(Links *l, links_ready_fn fn, void *userdata);
 /* Loads this node's certificate, and makes a new one when that is due. */
-extern const Duty links_duty;
+extern const BackgroundTask links_background_task;
 /* Looks for the certificate again, because the cluster file system can be read now. */
 void links_look(Links *l);
 /*

@@ -133,14 +133,14 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
         VEC_EACH (answer, &answers)
                 if (note_answer(answer->node, answer->data, err) < 0)
                         return err->code;
-        return DUTY_E_AGAIN;
+        return BACKGROUND_E_AGAIN;
 }
 
 /* It repeats because nothing tells when storaged starts or stops on such a node. Changed records wake it, too. */
-const Duty releases_duty = {
+const BackgroundTask releases_background_task = {
         .name = "ask",
         .id = "releases",
-        .wake_on = DUTY_ON_MEMBERS,
+        .wake_on = WAKE_ON_MEMBERS,
         .delay_usec = USEC_PER_SEC, /* a node that has just come announces itself meanwhile */
         .run = ask_members,
         .retry_first_usec = USEC_PER_SEC,

@@ -34,4 +34,4 @@ int releases_check(const Core *c, struct storaged_error *err);
 int job_release_check(Job *j, const char *node, struct storaged_error *err);
 
 /* Asks the online members that are not announced for their version, for as long as there are any. */
-extern const Duty releases_duty;
+extern const BackgroundTask releases_background_task;

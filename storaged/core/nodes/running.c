@@ -17,10 +17,10 @@ static int probe(Job *j, void *node, struct storaged_error *err)
 {
         const NodeCall call = { .node = node, .method = "GET", .path = { "version" } };
 
-        return job_node_call(j, &call, NULL, err) == -ETIMEDOUT ? DUTY_E_AGAIN : 0;
+        return job_node_call(j, &call, NULL, err) == -ETIMEDOUT ? BACKGROUND_E_AGAIN : 0;
 }
 
-static const Duty late_duty = {
+static const BackgroundTask late_background_task = {
         .name = "await",
         .run = probe,
         .free_data = free,
@@ -30,7 +30,7 @@ static const Duty late_duty = {
 
 bool running_is_late(const Core *c, const char *node)
 {
-        return duty_has(c, &late_duty, node);
+        return background_task_has(c, &late_background_task, node);
 }
 
 /* A release that is too old leaves the record as it is, although its guests change. */
@@ -54,7 +54,8 @@ json_object *job_running_stand_in(Job *j, const char *node, int error)
         if (job_record_read(j, &running_record_kind, node, &record, &ignored) < 0 || !is_current(c, node, record))
                 return NULL;
         if (error == -ETIMEDOUT && !running_is_late(c, node) && (name = strdup(node)))
-                (void) duty_add(c, &late_duty, node, name); /* else the next question waits, too */
+                (void) background_task_add(c, &late_background_task, node,
+                                           name); /* else the next question waits, too */
         return json_object_get(json_get(record, "guests"));
 }
 
@@ -89,15 +90,15 @@ static int read_ahead(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (watch_is_told(job_get_core(j)->watch))
-                (void) job_aside(j, list_records, &records, &ignored); /* else the next start reads them */
+                (void) job_in_io_thread(j, list_records, &records, &ignored); /* else the next start reads them */
         return job_check_stop(j, err);
 }
 
-const Duty running_records_duty = {
+const BackgroundTask running_records_background_task = {
         .name = "read",
         .id = "running guests",
-        .wake_on = DUTY_ON_READY,
-        .files = DUTY_FILES("priv/storaged/running*"),
+        .wake_on = WAKE_ON_READY,
+        .files = WATCHED_FILES("priv/storaged/running*"),
         .run = read_ahead,
 };
 
@@ -106,7 +107,7 @@ int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct stor
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList records = { 0 };
 
-        (void) job_aside(j, list_records, &records, &ignored);
+        (void) job_in_io_thread(j, list_records, &records, &ignored);
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(job_get_core(j)->members, record->name);
 

@@ -20,4 +20,4 @@ bool running_has_name(json_object *guests, const char *volume, bool with_others)
 int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct storaged_error *err);
 
 /* Keeps the records in memory on clusterfs, so that a start does not read one for each node. */
-extern const Duty running_records_duty;
+extern const BackgroundTask running_records_background_task;

@@ -332,7 +332,7 @@ static int with_secrets(Job *j, Edit *e, int (*run)(Core *c, void *data, struct 
 
         if (r < 0)
                 log_warning("storage '%s': its secrets are not changed: %s", e->id, err->text);
-        return r < 0 ? r : job_aside(j, run, e, err);
+        return r < 0 ? r : job_in_io_thread(j, run, e, err);
 }
 
 /* --- the guests' login */
@@ -521,7 +521,7 @@ static int change(Job *j, Edit *e, struct storaged_error *err)
 
 /* Volumes that the server makes have no owner in their name, so nothing keeps two storages from handing out the same.
  */
-static void warn_of_twins(const Edit *e, json_object *list)
+static void warn_of_storage_aliases(const Edit *e, json_object *list)
 {
         const StorageConfig *s = config_find(e->after, e->id);
 
@@ -574,7 +574,7 @@ static void edit_add_warnings(const Edit *e, json_object *data)
 {
         AUTO_JSON *list = json_object_new_array();
 
-        warn_of_twins(e, list);
+        warn_of_storage_aliases(e, list);
         warn_of_unreached(e, list);
         warn_of_unknown_nodes(e, list);
         if (list && e->sharing.warning[0] && !e->defining.storage->is_shared)
@@ -637,7 +637,7 @@ static void finish(Job *j, Edit *e)
                 config_read_later(e->core);
         }
         if (e->kind == EDIT_UPDATE && e->secrets.n > 0) /* a plain cluster directory reports no changes below priv/ */
-                duties_notify(e->core, &(DutyEvent) { DUTY_ON_FILE });
+                background_tasks_notify(e->core, &(BackgroundEvent) { WAKE_ON_FILE });
         proof_set(e->core, e->id, e->kind == EDIT_REMOVE ? NULL : e->proof);
         try_guest_logins(j, e);
         conclude(j, e, true);

@@ -106,7 +106,7 @@ void job_group_forget(Job *j, const char *storage)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (job_aside(j, remove_records, (void *) storage, &err) < 0)
+        if (job_in_io_thread(j, remove_records, (void *) storage, &err) < 0)
                 log_warning("%s", err.text);
 }
 
@@ -123,7 +123,7 @@ static void on_forgotten(void *userdata, const Reply *reply, const struct storag
         (void) userdata, (void) reply, (void) err; /* the next change of storage.cfg tries again */
 }
 
-static void on_config(Core *c, const DutyEvent *e)
+static void on_config(Core *c, const BackgroundEvent *e)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
@@ -141,7 +141,7 @@ static void on_config(Core *c, const DutyEvent *e)
         }
 }
 
-const Duty group_duty = { .wake_on = DUTY_ON_CONFIG, .on_event = on_config };
+const BackgroundTask group_background_task = { .wake_on = WAKE_ON_CONFIG, .on_event = on_config };
 
 /* --- several storages on one group */
 

@@ -14,7 +14,7 @@ int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_er
 /* Removes the records of a storage, so that a new one of that name starts afresh. */
 void job_group_forget(Job *j, const char *storage);
 /* Removes the records of storages that are no longer defined. */
-extern const Duty group_duty;
+extern const BackgroundTask group_background_task;
 
 /* Whether the names or the UUIDs of their groups show that those are two. */
 bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b);

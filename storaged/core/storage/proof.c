@@ -89,7 +89,7 @@ static int prove_all(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static void on_members(Core *c, const DutyEvent *e)
+static void on_members(Core *c, const BackgroundEvent *e)
 {
         Proofs *p = c->proofs;
         size_t n = 0, n_online = 0;
@@ -104,11 +104,12 @@ static void on_members(Core *c, const DutyEvent *e)
         p->is_together = n_online > 1 && membership_is_quorate(c->members);
         if (!p->is_together || was_together)
                 return;
-        duty_cancel(c, &proof_duty);
-        duty_want(c, &proof_duty, SETTLE_USEC);
+        background_task_cancel(c, &proof_background_task);
+        background_task_schedule(c, &proof_background_task, SETTLE_USEC);
 }
 
-const Duty proof_duty = { "prove", "storages", .wake_on = DUTY_ON_MEMBERS, .on_event = on_members, .run = prove_all };
+const BackgroundTask proof_background_task = { "prove", "storages", .wake_on = WAKE_ON_MEMBERS, .on_event = on_members,
+                                               .run = prove_all };
 
 /* --- birth and end */
 

@@ -7,7 +7,7 @@
 typedef struct Proofs Proofs;
 
 /* Checks the storages when this node has just joined the others. */
-extern const Duty proof_duty;
+extern const BackgroundTask proof_background_task;
 
 /* 0 or -ENOMEM. */
 int proofs_new(Proofs **ret);

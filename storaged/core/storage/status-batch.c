@@ -19,14 +19,14 @@
 struct Survey {
         Survey *next;
         const Type *type;
-        Lender *lender;
-        Borrower borrower;
+        SharedPool *shared_pool;
+        PoolClient pool_client;
         TAILQ_HEAD(, SurveyEntry) entries; /* those of the running call come first */
         sd_event_source *soon, *late;
         bool is_running, is_held_up;
 };
 
-bool survey_cancel(SurveyEntry *e)
+bool status_batch_cancel(SurveyEntry *e)
 {
         if (!e->survey)
                 return false;
@@ -37,7 +37,7 @@ bool survey_cancel(SurveyEntry *e)
 
 static void entry_finish(SurveyEntry *e, json_object *status)
 {
-        (void) survey_cancel(e);
+        (void) status_batch_cancel(e);
         e->done(e->userdata, status);
 }
 
@@ -53,7 +53,7 @@ static void survey_end(Survey *s)
         hand_back(s);
         s->is_running = s->is_held_up = false;
         (void) sd_event_source_set_enabled(s->late, SD_EVENT_OFF);
-        borrower_rest(&s->borrower);
+        pool_client_rest(&s->pool_client);
 }
 
 static void survey_advance(Survey *s);
@@ -86,7 +86,7 @@ static int send_batch(Survey *s, struct storaged_error *err)
                         return -ENOMEM;
                 e->index = n++;
         }
-        return worker_call(s->borrower.worker, &call, err);
+        return worker_call(s->pool_client.worker, &call, err);
 }
 
 static void survey_advance(Survey *s)
@@ -100,7 +100,7 @@ static void survey_advance(Survey *s)
         }
         (void) sd_event_source_set_time_relative(s->late, LATE_USEC);
         (void) sd_event_source_set_enabled(s->late, SD_EVENT_ONESHOT);
-        r = borrower_acquire(&s->borrower, s->lender, BORROW_URGENT, &ignored);
+        r = pool_client_acquire(&s->pool_client, s->shared_pool, BORROW_URGENT, &ignored);
         if (r == 0)
                 r = send_batch(s, &ignored);
         if (r < 0)
@@ -136,12 +136,12 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
         Survey *s = userdata;
 
         log_warning("%s", why->text);
-        borrower_drop(&s->borrower);
+        pool_client_drop(&s->pool_client);
         if (is_unanswered)
                 survey_end(s);
 }
 
-bool survey_add(Survey *s, SurveyEntry *e)
+bool status_batch_add(Survey *s, SurveyEntry *e)
 {
         if (!s || s->is_held_up)
                 return false;
@@ -155,21 +155,21 @@ bool survey_add(Survey *s, SurveyEntry *e)
         return true;
 }
 
-void survey_free_all(Survey **list)
+void status_batch_free_all(Survey **list)
 {
         while (*list) {
                 Survey *s = *list;
 
                 *list = s->next;
-                borrower_drop(&s->borrower);
-                json_object_put(s->borrower.spec.start);
+                pool_client_drop(&s->pool_client);
+                json_object_put(s->pool_client.spec.start);
                 (void) sd_event_source_disable_unref(s->soon);
                 (void) sd_event_source_disable_unref(s->late);
                 free(s);
         }
 }
 
-Survey *survey_get(Survey **list, Core *c, Lender *lender, const Type *type)
+Survey *survey_get(Survey **list, Core *c, SharedPool *shared_pool, const Type *type)
 {
         Survey *s;
 
@@ -179,17 +179,19 @@ Survey *survey_get(Survey **list, Core *c, Lender *lender, const Type *type)
         s = malloc(sizeof(*s));
         if (!s)
                 return NULL;
-        *s = (Survey) { .type = type, .lender = lender, .borrower = { .is_pooled = true, .served = on_served } };
-        s->borrower.spec = (WorkerSpec) { .plugin_path = type->plugin_path,
-                                          .label = type->name,
-                                          .is_lasting = true,
-                                          .start = storage_start_args(c, NULL),
-                                          .gone = on_gone,
-                                          .userdata = s };
+        *s = (Survey) { .type = type,
+                        .shared_pool = shared_pool,
+                        .pool_client = { .is_pooled = true, .served = on_served } };
+        s->pool_client.spec = (WorkerSpec) { .plugin_path = type->plugin_path,
+                                             .label = type->name,
+                                             .is_lasting = true,
+                                             .start = storage_start_args(c, NULL),
+                                             .gone = on_gone,
+                                             .userdata = s };
         TAILQ_INIT(&s->entries);
-        if (!s->borrower.spec.start || sd_event_add_defer(c->event, &s->soon, on_soon, s) < 0 ||
+        if (!s->pool_client.spec.start || sd_event_add_defer(c->event, &s->soon, on_soon, s) < 0 ||
             sd_event_add_time(c->event, &s->late, CLOCK_MONOTONIC, UINT64_MAX, USEC_PER_MSEC, on_late, s) < 0) {
-                survey_free_all(&s);
+                status_batch_free_all(&s);
                 return NULL;
         }
         s->next = *list;

@@ -19,11 +19,11 @@ typedef struct SurveyEntry {
 } SurveyEntry;
 
 /* The survey for this type in `*list`, which is added if necessary. NULL: out of memory. */
-Survey *survey_get(Survey **list, Core *c, Lender *lender, const Type *type);
+Survey *survey_get(Survey **list, Core *c, SharedPool *shared_pool, const Type *type);
 /* All entries must have been answered or cancelled. */
-void survey_free_all(Survey **list);
+void status_batch_free_all(Survey **list);
 
 /* True: `done` is called later. False: the survey is held up, or `s` is NULL. */
-bool survey_add(Survey *s, SurveyEntry *e);
+bool status_batch_add(Survey *s, SurveyEntry *e);
 /* Returns whether the entry was waiting. Its `done` is not called. */
-bool survey_cancel(SurveyEntry *e);
+bool status_batch_cancel(SurveyEntry *e);

@@ -52,11 +52,11 @@ static void free_record(void *record)
         json_object_put(record);
 }
 
-const ClusterFileType twins_file = { "priv/storaged/twins.json", "storaged-twins", parse, free_record };
+const ClusterFileType storage_aliases_file = { "priv/storaged/twins.json", "storaged-twins", parse, free_record };
 
 static json_object *get_part(Core *c, const char *name)
 {
-        return json_get((json_object *) cluster_file_get(c, &twins_file), name);
+        return json_get((json_object *) cluster_file_get(c, &storage_aliases_file), name);
 }
 
 static PairName name_pair(const char *a, const char *b)
@@ -84,14 +84,14 @@ static json_object *find_row(json_object *rows, const StorageConfig *s)
 /* --- which storages are twins */
 
 /* One name may mean different data: a path on nodes that have nothing in common, or two groups with one name. */
-static bool are_namesakes(const Core *c, const StorageConfig *a, const StorageConfig *b)
+static bool are_name_conflicts(const Core *c, const StorageConfig *a, const StorageConfig *b)
 {
         if (storage_get_volume_group(a))
                 return group_differs(c, a, b);
         return !storage_get_server(a) && !storage_has_common_node(a, b);
 }
 
-int twins_list(Core *c, const char *storage, StrList *ret)
+int storage_aliases_list(Core *c, const char *storage, StrList *ret)
 {
         const StorageConfig *s = config_find(c->config, storage);
         bool is_recorded = !s || s->is_shared;
@@ -106,7 +106,7 @@ int twins_list(Core *c, const char *storage, StrList *ret)
                 const char *its = storage_get_source(other);
 
                 if (other == s || is_known_pair(same, source, its) ||
-                    (str_eq(source, its) && !(s && are_namesakes(c, s, other))))
+                    (str_eq(source, its) && !(s && are_name_conflicts(c, s, other))))
                         r = strlist_adds(ret, other->id);
         }
         if (!rows)
@@ -120,11 +120,11 @@ int twins_list(Core *c, const char *storage, StrList *ret)
         return r;
 }
 
-const char *twins_find_successor(Core *c, const char *storage)
+const char *storage_aliases_find_successor(Core *c, const char *storage)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
 
-        if (config_find(c->config, storage) || twins_list(c, storage, &ids) < 0)
+        if (config_find(c->config, storage) || storage_aliases_list(c, storage, &ids) < 0)
                 return storage;
         for (size_t i = 0; i < ids.n; i++) {
                 const StorageConfig *s = config_find(c->config, ids.items[i]);
@@ -317,7 +317,7 @@ static int edit(Job *j, const char *text, size_t len, void *comparison, StrBuf *
 
 static bool has_news(Core *c, const Comparison *k)
 {
-        json_object *record = (json_object *) cluster_file_get(c, &twins_file);
+        json_object *record = (json_object *) cluster_file_get(c, &storage_aliases_file);
         AUTO_JSON *next = NULL;
 
         return !record || json_object_deep_copy(record, &next, NULL) < 0 || apply(k, next) < 0 ||
@@ -344,14 +344,14 @@ static int update(Job *j, void *data, struct storaged_error *err)
         }
         if (r < 0 || compare_all(j, &k) < 0)
                 return error_oom(err);
-        return has_news(c, &k) ? job_edit_file(j, &twins_file, edit, &k, err) : 0;
+        return has_news(c, &k) ? job_edit_file(j, &storage_aliases_file, edit, &k, err) : 0;
 }
 
 /* The delay lets the node that has changed storage.cfg do the work. Whoever needs the result asks for it sooner. */
-const Duty twins_duty = {
+const BackgroundTask storage_aliases_background_task = {
         .name = "compare",
         .id = "storages",
-        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG,
         .delay_usec = 120 * USEC_PER_SEC,
         .period_usec = 600 * USEC_PER_SEC,
         .retry_first_usec = 60 * USEC_PER_SEC,
@@ -374,14 +374,14 @@ static bool is_on_record(Core *c, const char *storage)
         return row && (json_get(row, "compared") || !can_compare(c, s));
 }
 
-bool twins_id_was_elsewhere(Core *c, const StorageConfig *s)
+bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s)
 {
         json_object *rows = get_part(c, "storages");
 
         return json_get(rows, s->id) && !find_row(rows, s);
 }
 
-int job_twins_update(Job *j, const char *storage, struct storaged_error *err)
+int job_storage_aliases_update(Job *j, const char *storage, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         int r = 0;
@@ -389,12 +389,13 @@ int job_twins_update(Job *j, const char *storage, struct storaged_error *err)
         if (is_on_record(c, storage))
                 return 0;
         /* Once for each storage.cfg: a record that can't be written must not delay every start. */
-        if (!str_eq(c->twins.digest, c->config->digest)) {
-                (void) snprintf(c->twins.digest, sizeof(c->twins.digest), "%s", c->config->digest);
-                c->twins.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
-                duty_begin(c, &twins_duty);
+        if (!str_eq(c->storage_aliases.digest, c->config->digest)) {
+                (void) snprintf(c->storage_aliases.digest, sizeof(c->storage_aliases.digest), "%s", c->config->digest);
+                c->storage_aliases.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
+                background_task_begin(c, &storage_aliases_background_task);
         }
-        while (r >= 0 && now_usec() < c->twins.wait_end_usec && duty_is_running(c, &twins_duty))
+        while (r >= 0 && now_usec() < c->storage_aliases.wait_end_usec &&
+               background_task_is_running(c, &storage_aliases_background_task))
                 r = job_sleep(j, UPDATE_PAUSE_USEC, err);
         return r;
 }

@@ -11,13 +11,13 @@
  * Appends the storage's own id and those of its twins: first the defined ones, in the order of storage.cfg, then the
  * removed ones. It never touches a storage. 0 or -ENOMEM.
  */
-int twins_list(Core *c, const char *storage, StrList *ret);
+int storage_aliases_list(Core *c, const char *storage, StrList *ret);
 /* The id itself, or if that storage was removed, the id of a twin that this node can use. Borrowed until a wait. */
-const char *twins_find_successor(Core *c, const char *storage);
+const char *storage_aliases_find_successor(Core *c, const char *storage);
 /* Whether the last storage with this id had another source. */
-bool twins_id_was_elsewhere(Core *c, const StorageConfig *s);
+bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s);
 /* Brings the record up to date if it lacks that storage. After some seconds it stops waiting for that. */
-int job_twins_update(Job *j, const char *storage, struct storaged_error *err);
+int job_storage_aliases_update(Job *j, const char *storage, struct storaged_error *err);
 
-extern const ClusterFileType twins_file;
-extern const Duty twins_duty;
+extern const ClusterFileType storage_aliases_file;
+extern const BackgroundTask storage_aliases_background_task;

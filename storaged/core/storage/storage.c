@@ -54,7 +54,7 @@ typedef struct StorageRuntime {
         StrMapEntry by_id;
         const Type *type;
         json_object *start; /* arguments of the worker's start; other ones make it another storage */
-        Borrower borrower;
+        PoolClient pool_client;
         SurveyEntry survey;
         Queue queue;
         bool is_calling, is_activated, is_refreshing;
@@ -77,7 +77,7 @@ typedef struct StorageRuntime {
 
 struct StorageTable {
         Core *core;
-        Lender *lender;
+        SharedPool *shared_pool;
         Survey *surveys;
         const StorageFacts *facts;
         VEC(StorageRuntime *) retired;
@@ -269,13 +269,13 @@ static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
 
         log_full(LOG_WARNING, 0, &context, "%s", why->text);
         if (worker_is_reassigning(w)) { /* it has not touched this storage: try another one */
-                borrower_drop(&rt->borrower);
+                pool_client_drop(&rt->pool_client);
                 rt->is_calling = false;
                 runtime_advance(rt);
                 return;
         }
         (void) snprintf(rt->why_gone, sizeof(rt->why_gone), "%s", why->text);
-        borrower_drop(&rt->borrower);
+        pool_client_drop(&rt->pool_client);
         rt->is_calling = rt->is_activated = false;
         if (why->code == -ETIME) /* it has reported a timeout and exited: no crash, and the next call may work */
                 return;
@@ -325,7 +325,7 @@ static bool still_hangs(const StorageRuntime *rt)
                kill(rt->hang.pid, 0) == 0 && mounts_hash("") == rt->hang.mounts;
 }
 
-/* Returns as borrower_acquire(). */
+/* Returns as pool_client_acquire(). */
 static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
 {
         bool is_only_refresh = rt->queue.head->call.done == on_status && !rt->queue.head->next;
@@ -334,13 +334,13 @@ static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
 
         if (rt->n_hangs > 0)
                 flags |= BORROW_SUSPECT;
-        if (!rt->borrower.worker && still_hangs(rt))
+        if (!rt->pool_client.worker && still_hangs(rt))
                 return error_set(err, -ETIMEDOUT, "%s", rt->why_gone);
-        if (!rt->borrower.worker && now < rt->retry_usec)
+        if (!rt->pool_client.worker && now < rt->retry_usec)
                 return error_set(err, -EAGAIN,
                                  "storage '%s': its process keeps crashing and is restarted in %.1f s; last reason: %s",
                                  rt->id, (double) (rt->retry_usec - now) / USEC_PER_SEC, rt->why_gone);
-        return borrower_acquire(&rt->borrower, rt->table->lender, flags, err);
+        return pool_client_acquire(&rt->pool_client, rt->table->shared_pool, flags, err);
 }
 
 static void on_call_done(void *userdata, const char *body, size_t len, const struct storaged_error *err)
@@ -419,7 +419,7 @@ static void runtime_advance(StorageRuntime *rt)
                                     .userdata = rt };
                 int r = runtime_get_worker(rt, &err);
 
-                if (r == BORROWER_E_WAITING)
+                if (r == POOL_CLIENT_E_WAITING)
                         return;
                 if (activate)
                         call = (WorkerCall) { .op = "activate",
@@ -427,14 +427,14 @@ static void runtime_advance(StorageRuntime *rt)
                                               .timeout_usec = ACTIVATE_TIMEOUT_USEC,
                                               .done = on_activated,
                                               .userdata = rt };
-                if (r >= 0 && worker_call(rt->borrower.worker, &call, &err) >= 0) {
+                if (r >= 0 && worker_call(rt->pool_client.worker, &call, &err) >= 0) {
                         rt->is_calling = true;
                         return;
                 }
                 queued_finish(queue_pop(&rt->queue), NULL, 0, &err);
         }
         if (!rt->is_calling)
-                borrower_rest(&rt->borrower);
+                pool_client_rest(&rt->pool_client);
         if (rt->is_retired && !rt->queue.head && !rt->is_lingering)
                 runtime_bury(rt);
 }
@@ -543,21 +543,21 @@ static void runtime_refresh(StorageRuntime *rt)
 {
         StorageTable *t = rt->table;
         bool can_survey = rt->type->is_pooled && rt->is_activated && rt->status.state == STORAGE_ACTIVE &&
-                          !rt->borrower.worker && !rt->queue.head && !may_be_slow(rt);
+                          !rt->pool_client.worker && !rt->queue.head && !may_be_slow(rt);
 
         if (rt->is_refreshing)
                 return;
         rt->is_refreshing = true;
         if (is_behind_inspection(rt))
                 runtime_look_again(rt, STATUS_TIMEOUT_USEC);
-        if (!can_survey || !survey_add(survey_get(&t->surveys, t->core, t->lender, rt->type), &rt->survey))
+        if (!can_survey || !status_batch_add(survey_get(&t->surveys, t->core, t->shared_pool, rt->type), &rt->survey))
                 runtime_refresh_alone(rt);
 }
 
 static void runtime_enqueue(StorageRuntime *rt, Queued *q)
 {
         queue_push(&rt->queue, q);
-        if (survey_cancel(&rt->survey)) /* its answer could arrive after this call has made it obsolete */
+        if (status_batch_cancel(&rt->survey)) /* its answer could arrive after this call has made it obsolete */
                 runtime_refresh_alone(rt);
         runtime_advance(rt);
 }
@@ -732,11 +732,11 @@ static void runtime_free(StorageRuntime *rt, const char *why)
         (void) error_set(&err, -ECANCELED, "storage '%s': %s", rt->id, why);
         rt->is_closing = true;
         rt->is_calling = true; /* no further call is begun */
-        borrower_drop(&rt->borrower);
+        pool_client_drop(&rt->pool_client);
         rt->timer = sd_event_source_disable_unref(rt->timer);
         rt->burial = sd_event_source_disable_unref(rt->burial);
         queue_fail(&rt->queue, &err); /* a running refresh is one of them and answers those who wait */
-        if (survey_cancel(&rt->survey))
+        if (status_batch_cancel(&rt->survey))
                 refresh_end(rt);
         rt->table->n_unknown -= rt->status.state == STORAGE_UNKNOWN;
         VEC_DEINIT(&rt->waiters);
@@ -867,14 +867,14 @@ static int runtime_new(StorageTable *t, const StorageConfig *s, json_object *sta
         t->n_unknown++;
         rt->start = json_object_get(start);
         rt->survey = (SurveyEntry) { .start = start, .done = on_surveyed, .userdata = rt };
-        rt->borrower = (Borrower) { .is_pooled = s->type->is_pooled, .served = on_served, .evicted = on_evicted };
-        rt->borrower.spec = (WorkerSpec) { .plugin_path = s->type->plugin_path,
-                                           .label = rt->id,
-                                           .is_lasting = true,
-                                           .start = start,
-                                           .gone = on_gone,
-                                           .log = on_log,
-                                           .userdata = rt };
+        rt->pool_client = (PoolClient) { .is_pooled = s->type->is_pooled, .served = on_served, .evicted = on_evicted };
+        rt->pool_client.spec = (WorkerSpec) { .plugin_path = s->type->plugin_path,
+                                              .label = rt->id,
+                                              .is_lasting = true,
+                                              .start = start,
+                                              .gone = on_gone,
+                                              .log = on_log,
+                                              .userdata = rt };
         runtime_refresh(rt);
         return 0;
 }
@@ -893,7 +893,7 @@ static bool runtime_is_current(StorageTable *t, const StorageRuntime *rt)
 int storage_table_new(StorageTable **ret, Core *c)
 {
         AUTO(storage_table_freep) StorageTable *t = calloc(1, sizeof(*t));
-        int r = t ? lender_new(&t->lender, c->workers, c->event) : -ENOMEM;
+        int r = t ? shared_pool_new(&t->shared_pool, c->workers, c->event) : -ENOMEM;
 
         if (r < 0)
                 return r;
@@ -911,8 +911,8 @@ StorageTable *storage_table_free(StorageTable *t)
                 runtime_free(t->items.items[--t->items.n], "storaged stops");
         while (t->retired.n > 0)
                 runtime_free(t->retired.items[--t->retired.n], "storaged stops");
-        survey_free_all(&t->surveys);
-        (void) lender_free(t->lender);
+        status_batch_free_all(&t->surveys);
+        (void) shared_pool_free(t->shared_pool);
         VEC_DEINIT(&t->items);
         VEC_DEINIT(&t->retired);
         free(t);

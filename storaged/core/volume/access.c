@@ -43,25 +43,27 @@ static const unsigned rules[VOLUME_INTENT_MAX] = {
 unsigned volume_access_get_voided(const VolumeAccess *a)
 {
         if (a->intent == TO_TAKE_OVER)
-                return 1u << HOLD_READ | 1u << HOLD_REWRITE;
+                return 1u << OP_LOCK_READ | 1u << OP_LOCK_REWRITE;
         if (a->has_hold && (rules[a->intent] & NO_READER))
-                return 1u << HOLD_READ | (a->keeps_snapshots ? 0 : 1u << HOLD_READ_CONSTANT);
-        return a->intent == TO_RUN && !a->is_move ? 1u << HOLD_READ : 0;
+                return 1u << OP_LOCK_READ | (a->keeps_snapshots ? 0 : 1u << OP_LOCK_READ_CONSTANT);
+        return a->intent == TO_RUN && !a->is_move ? 1u << OP_LOCK_READ : 0;
 }
 
-int volume_access_check_holds(const Holds *holds, const char *volid, const VolumeAccess *a, struct storaged_error *err)
+int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const VolumeAccess *a,
+                                 struct storaged_error *err)
 {
-        const char *rewriter = holds->of[HOLD_REWRITE].node;
-        enum hold_kind reader = holds->of[HOLD_READ].node[0] || a->keeps_snapshots ? HOLD_READ : HOLD_READ_CONSTANT;
+        const char *rewriter = holds->of[OP_LOCK_REWRITE].node;
+        enum op_lock_kind reader =
+                holds->of[OP_LOCK_READ].node[0] || a->keeps_snapshots ? OP_LOCK_READ : OP_LOCK_READ_CONSTANT;
         bool minds_other_nodes = a->intent != TO_TAKE_OVER && a->intent != TO_RELEASE;
 
         if (!(rules[a->intent] & NO_REWRITE))
                 return 0;
-        if (holds->of[HOLD_SNAPSHOTS].node[0] && !a->has_hold)
+        if (holds->of[OP_LOCK_SNAPSHOTS].node[0] && !a->has_hold)
                 return error_set(err, -EBUSY,
                                  "volume '%s': its snapshots are being changed: wait for that, see `pvesm work list`",
                                  volid);
-        if (str_eq(rewriter, a->node) && !str_eq(holds->of[HOLD_REWRITE].operation, "import"))
+        if (str_eq(rewriter, a->node) && !str_eq(holds->of[OP_LOCK_REWRITE].operation, "import"))
                 return error_set(err, -EBUSY,
                                  "volume '%s': a task is deleting one of its snapshots, or reclaiming its space: wait "
                                  "for it to finish",
@@ -69,7 +71,7 @@ int volume_access_check_holds(const Holds *holds, const char *volid, const Volum
         if (*rewriter && (minds_other_nodes || str_eq(rewriter, a->node)))
                 return error_set(err, -EBUSY,
                                  "volume '%s' is being changed by a task (%s) on node '%s': wait for it to finish",
-                                 volid, holds->of[HOLD_REWRITE].operation, rewriter);
+                                 volid, holds->of[OP_LOCK_REWRITE].operation, rewriter);
         if (holds->of[reader].node[0] && (rules[a->intent] & NO_READER) && !a->has_hold)
                 return error_set(err, -EBUSY,
                                  "volume '%s' is being read by a task (%s) on node '%s': wait for it to finish, or "
@@ -107,28 +109,28 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
 
 static int check_mark(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
-        enum mark_state state = a->is_move ? MARK_NONE : v->mark.state;
-        bool is_outdated = state == MARK_MOVED || state == MARK_ROLLING_BACK;
+        enum volume_move_phase state = a->is_move ? MOVE_PHASE_NONE : v->move_state.state;
+        bool is_outdated = state == MOVE_PHASE_MOVED || state == MOVE_PHASE_ROLLING_BACK;
 
-        if (state == MARK_NONE || !(rules[a->intent] & (is_outdated ? NOT_OUTDATED : NOT_MOVING)))
+        if (state == MOVE_PHASE_NONE || !(rules[a->intent] & (is_outdated ? NOT_OUTDATED : NOT_MOVING)))
                 return 0;
-        if (state == MARK_ROLLING_BACK)
+        if (state == MOVE_PHASE_ROLLING_BACK)
                 return error_set(err, -EBUSY,
                                  "volume '%s' is part of a guest's rollback that node '%s' has not finished: wait, "
                                  "repeat the rollback, or run `pvesm unmark` to use it as it is",
-                                 v->mark.volume, v->mark.node);
-        if (state == MARK_MOVED)
+                                 v->move_state.volume, v->move_state.node);
+        if (state == MOVE_PHASE_MOVED)
                 return error_set(err, -EBUSY,
                                  "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "
                                  "to use the old data",
-                                 v->mark.volume, v->mark.to);
+                                 v->move_state.volume, v->move_state.to);
         /* The node that was moving it has failed, and the guest starts elsewhere. Without the lease it can't switch. */
-        if (state == MARK_MOVING && lease_is_held(&v->lease) && !str_eq(a->node, v->mark.node) &&
-            (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->mark.node)))
+        if (state == MOVE_PHASE_MOVING && lease_is_held(&v->lease) && !str_eq(a->node, v->move_state.node) &&
+            (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->move_state.node)))
                 return 0;
         return error_set(err, -EBUSY,
                          "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task",
-                         v->mark.volume, v->mark.node, mark_state_to_string(state));
+                         v->move_state.volume, v->move_state.node, volume_move_phase_to_string(state));
 }
 
 /* --- what is particular to an intent */
@@ -176,7 +178,7 @@ int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct sto
         if (a->intent == TO_RESUME && lease_is_held(&v->lease) && !is_holder)
                 return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node,
                                  v->volid);
-        r = volume_access_check_holds(&v->holds, v->volid, a, err) ?: check_lease(v, a, err) ?: check_mark(v, a, err);
+        r = volume_access_check_op_locks(&v->holds, v->volid, a, err) ?: check_lease(v, a, err) ?: check_mark(v, a, err);
         if (r < 0)
                 return r;
         if (a->intent == TO_RUN || a->intent == TO_TAKE_OVER)

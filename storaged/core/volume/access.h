@@ -29,7 +29,7 @@ typedef struct VolumeAccess {
         bool needs_lease;     /* TO_RESUME, TO_GROW: nothing else shows that no other node has the volume */
         bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
         bool is_move;         /* by the move that has marked it */
-        bool has_hold;        /* by the task that has HOLD_SNAPSHOTS */
+        bool has_hold;        /* by the task that has OP_LOCK_SNAPSHOTS */
 } VolumeAccess;
 
 enum access_step {
@@ -42,6 +42,7 @@ enum access_step {
 /* An access_step; or the refusal: -EBUSY, -EINVAL, or -ENOLCK if only the lease is missing. */
 int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err);
 /* The part of that decision which needs only the holds. */
-int volume_access_check_holds(const Holds *holds, const char *volid, const VolumeAccess *a, struct storaged_error *err);
+int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const VolumeAccess *a,
+                                 struct storaged_error *err);
 /* The kinds of holds, a bit for each, that become void when this access is granted. */
 unsigned volume_access_get_voided(const VolumeAccess *a);

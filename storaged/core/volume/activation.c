@@ -292,7 +292,8 @@ static int find_rival_lun(Core *c, void *data, struct storaged_error *err)
 static int adopt_lun_mark(Job *j, VolumeRecords *v, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList marks = { 0 };
-        int r = v->mark.state == MARK_NONE ? job_record_list(j, &mark_record_kind, &marks, err) : 0;
+        int r = v->move_state.state == MOVE_PHASE_NONE ? job_record_list(j, &volume_move_state_record_kind, &marks, err)
+                                                       : 0;
 
         VEC_EACH (record, &marks) {
                 const char *other = json_get_string(record->data, "volume") ?: "", *volname;
@@ -303,9 +304,9 @@ static int adopt_lun_mark(Job *j, VolumeRecords *v, struct storaged_error *err)
                     !storage_has_whole_luns(config_find(job_get_core(j)->config, storage)) ||
                     !wwid_is_same(wwid_in_volid(other), wwid_in_volid(v->volid)))
                         continue;
-                r = job_read_mark(j, other, &theirs, err);
+                r = job_read_move_state(j, other, &theirs, err);
                 if (r >= 0)
-                        v->mark = theirs->mark;
+                        v->move_state = theirs->move_state;
                 break;
         }
         return r;
@@ -321,7 +322,7 @@ static int check_lun(Job *j, VolumeJob *v, struct storaged_error *err)
         r = group_check_lun_is_free(v->core, v->volid, err);
         if (r < 0 || v->records->is_local || lease_is_held(&v->records->lease))
                 return r;
-        return adopt_lun_mark(j, v->records, err) ?: job_aside(j, find_rival_lun, v->records, err);
+        return adopt_lun_mark(j, v->records, err) ?: job_in_io_thread(j, find_rival_lun, v->records, err);
 }
 
 static int follow(Job *j, VolumeJob *v, enum access_step step, struct storaged_error *err)

@@ -98,8 +98,9 @@ static int await_rollback(Job *j, VolumeJob *v, struct storaged_error *err)
         uint64_t end = now_usec() + ROLLBACK_WAIT_USEC;
         int r = 0;
 
-        while (r >= 0 && v->records->mark.resumable_since > 0 && str_eq(v->records->mark.node, v->core->node) &&
-               v->records->mark.resumable_since <= v->core->start_usec / USEC_PER_SEC && now_usec() < end) {
+        while (r >= 0 && v->records->move_state.resumable_since > 0 &&
+               str_eq(v->records->move_state.node, v->core->node) &&
+               v->records->move_state.resumable_since <= v->core->start_usec / USEC_PER_SEC && now_usec() < end) {
                 v->lock = cluster_lock_release(v->lock);
                 free(TAKE(v->records));
                 r = job_sleep(j, POLL_USEC, err);
@@ -132,7 +133,7 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
         v->may_yield = job_volume_may_yield(j, v);
         if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
                 if (has_volume)
-                        r = job_twins_update(j, v->storage, err);
+                        r = job_storage_aliases_update(j, v->storage, err);
                 r = r ?: await_luns(j, v, err);
                 r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
         }
@@ -152,9 +153,9 @@ int volume_job_void_holds(Job *j, VolumeJob *v, struct storaged_error *err)
         bool has_any = v->records->holds.has_abandoned;
 
         assert(v->lock);
-        for (enum hold_kind kind = 0; kind < HOLD_KIND_MAX; kind++)
+        for (enum op_lock_kind kind = 0; kind < OP_LOCK_KIND_MAX; kind++)
                 has_any |= (kinds & 1u << kind) && v->records->holds.of[kind].node[0];
-        return has_any ? job_holds_void(j, v->volid, kinds, v->lock, err) : 0;
+        return has_any ? job_op_locks_void(j, v->volid, kinds, v->lock, err) : 0;
 }
 
 /* --- changes */
@@ -204,9 +205,9 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
                 note_removal(j, v);
         if (r < 0 || (volume_op_has(v->op, OP_LOCKED) && !v->merge.is_leased))
                 return r;
-        if (hold_new(v->core, v->volid, HOLD_REWRITE, v->op->name, &v->hold) < 0)
+        if (op_lock_new(v->core, v->volid, OP_LOCK_REWRITE, v->op->name, &v->hold) < 0)
                 return error_oom(err);
-        r = job_hold_publish(j, v->hold, v->lock, err);
+        r = job_op_lock_publish(j, v->hold, v->lock, err);
         if (r < 0 && v->merge.is_noted)
                 job_removal_end(j, v->volid, r);
         if (!volume_op_has(v->op, OP_LOCKED))
@@ -218,7 +219,7 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
 static int forget(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         VolumeRecords *records = v->records;
-        int r = job_store_records(j, records, RECORDS_NO_MARK, v->lock, err);
+        int r = job_store_records(j, records, RECORDS_NO_MOVE_STATE, v->lock, err);
 
         if (r >= 0 && records->is_shared_disk) {
                 records->is_shared_disk = false;
@@ -231,10 +232,10 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         VolumeJob *v = request;
-        int r = v->hold ? job_hold_finish(j, v->hold, err) : 0;
+        int r = v->hold ? job_op_lock_finish(j, v->hold, err) : 0;
 
         (void) ret;
-        v->hold = hold_free(v->hold);
+        v->hold = op_lock_free(v->hold);
         if (v->merge.is_noted)
                 job_removal_end(j, v->volid, v->failure.code);
         if (!v->lock) /* a worker that died while it merged has left the volume active */
@@ -243,8 +244,8 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
         if (v->failure.code == 0 && volume_op_has(v->op, OP_ENDS_VOLUME) && forget(j, v, &why) < 0)
                 log_warning("%s", why.text);
         if (v->failure.code == 0 && v->op == &volume_ops[VOLUME_ROLLBACK] &&
-            v->records->mark.state == MARK_ROLLING_BACK)
-                return job_store_records(j, v->records, RECORDS_NO_MARK, v->lock, err);
+            v->records->move_state.state == MOVE_PHASE_ROLLING_BACK)
+                return job_store_records(j, v->records, RECORDS_NO_MOVE_STATE, v->lock, err);
         return v->merge.is_borrowed ? activation_leave(j, v, err) : 0;
 }
 
@@ -289,7 +290,7 @@ static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
         int64_t ctime = 0;
         int r = v->source_ctime != 0 ? get_ctime(j, v, &ctime, err) : 0;
 
-        return r >= 0 && ctime != v->source_ctime ? hold_report_void(v->hold, err) : r;
+        return r >= 0 && ctime != v->source_ctime ? op_lock_report_void(v->hold, err) : r;
 }
 
 /* Nothing here would show that another node writes to a logical volume. A group with locks refuses by itself. */
@@ -311,7 +312,7 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         assert(v->hold);
         if (!v->is_disk)
                 return 0;
-        r = volume_job_admit(j, v, ret, err) ?: job_hold_publish(j, v->hold, v->lock, err);
+        r = volume_job_admit(j, v, ret, err) ?: job_op_lock_publish(j, v->hold, v->lock, err);
         v->lock = cluster_lock_release(v->lock);
         if (r < 0 && !is_cut_off(r) && !(r == -ETIMEDOUT && shares_its_lock(v)))
                 return r;
@@ -333,7 +334,7 @@ int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_er
         VolumeJob *v = request;
         int r = v->failure.code == 0 ? check_ctime(j, v, err) : 0;
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int finished = job_hold_finish(j, v->hold, &why);
+        int finished = job_op_lock_finish(j, v->hold, &why);
 
         (void) ret;
         if (r < 0 || finished >= 0 || v->failure.code < 0)
@@ -344,17 +345,16 @@ int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_er
         return check_ctime(j, v, err);
 }
 
-int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,
-                          struct storaged_error *err)
+int volume_hold_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err)
 {
         AUTO(freep) char *volid = NULL;
-        Holds holds = { 0 };
+        OpLocks holds = { 0 };
         int r;
 
-        if (str_printf(&volid, "%s:%s", storage, volname) < 0 || holds_find_here(c, volid, &holds) < 0)
+        if (str_printf(&volid, "%s:%s", storage, volname) < 0 || op_locks_find_here(c, volid, &holds) < 0)
                 return error_oom(err);
-        r = volume_access_check_holds(&holds, volid, &(VolumeAccess) { TO_CHANGE, c->node }, err);
+        r = volume_access_check_op_locks(&holds, volid, &(VolumeAccess) { TO_CHANGE, c->node }, err);
         if (r < 0)
                 return r;
-        return hold_new(c, volid, HOLD_SNAPSHOTS, "snapshot", ret) < 0 ? error_oom(err) : 0;
+        return op_lock_new(c, volid, OP_LOCK_SNAPSHOTS, "snapshot", ret) < 0 ? error_oom(err) : 0;
 }

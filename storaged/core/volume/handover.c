@@ -43,7 +43,7 @@ static int leave(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         int r = activation_set_mode(j, v, NULL, err) ?: pass(v, "ticket.left", err) ?: activation_leave(j, v, err);
 
-        return r ?: job_aside(j, touch_ticket, v->records->ticket.volume, err);
+        return r ?: job_in_io_thread(j, touch_ticket, v->records->ticket.volume, err);
 }
 
 static int settle(Job *j, VolumeJob *v, struct storaged_error *err)

@@ -56,7 +56,7 @@ static int search(Core *c, void *data, struct storaged_error *err)
 
 int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { fn, userdata }, err);
+        return job_in_io_thread(j, search, &(Search) { fn, userdata }, err);
 }
 
 int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err)
@@ -116,8 +116,8 @@ int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_err
 
 int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
-        return job_aside(j, search, &(Search) { add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, node },
-                         err);
+        return job_in_io_thread(j, search,
+                                &(Search) { add_if_held, &(NodeSearch) { .node = node, .volumes = ret }, node }, err);
 }
 
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err)
@@ -144,7 +144,7 @@ static int is_held_by(Core *c, void *data, struct storaged_error *err)
 
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err)
 {
-        return job_aside(j, is_held_by, &(Question) { volid, node }, err);
+        return job_in_io_thread(j, is_held_by, &(Question) { volid, node }, err);
 }
 
 typedef struct Choice {
@@ -175,7 +175,7 @@ const char *job_held_pick(Job *j, const StrList *volids)
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the activation reports it */
         Choice choice = { volids };
 
-        return job_aside(j, pick, &choice, &ignored) < 0 ? volids->items[0] : choice.leased;
+        return job_in_io_thread(j, pick, &choice, &ignored) < 0 ? volids->items[0] : choice.leased;
 }
 
 typedef struct LunSearch {
@@ -222,9 +222,9 @@ int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error 
 {
         Core *c = job_get_core(j);
 
-        if (!twins_id_was_elsewhere(c, s) || str_eq(twins_find_successor(c, s->id), s->id))
+        if (!storage_aliases_id_was_elsewhere(c, s) || str_eq(storage_aliases_find_successor(c, s->id), s->id))
                 return 0;
-        return job_aside(j, check_no_leases, s->id, err);
+        return job_in_io_thread(j, check_no_leases, s->id, err);
 }
 
 static int check_none_active(Core *c, void *storage, struct storaged_error *err)
@@ -246,7 +246,7 @@ int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_
 {
         const StorageConfig *now = config_find(job_get_core(j)->config, next->id);
 
-        return storage_changes_place(now, next, "images") ? job_aside(j, check_none_active, next->id, err) : 0;
+        return storage_changes_place(now, next, "images") ? job_in_io_thread(j, check_none_active, next->id, err) : 0;
 }
 
 /* --- for a storage's list of volumes */
@@ -334,12 +334,12 @@ int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool wi
         int r;
 
         (void) snprintf(l.storage, sizeof(l.storage), "%s", s->id);
-        r = job_aside(j, list_leases, &l, err);
+        r = job_in_io_thread(j, list_leases, &l, err);
         JSON_EACH (row, rows)
                 if (r >= 0 && has_lease(&l, row) &&
                     json_add_bool01(leased, json_get_string(row, "volid") ?: "", true) < 0)
                         r = error_oom(err);
         while (r >= 0 && with_holders && l.n_done < json_count_rows(rows))
-                r = job_aside(j, read_leases, &l, err);
+                r = job_in_io_thread(j, read_leases, &l, err);
         return r;
 }

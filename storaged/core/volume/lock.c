@@ -92,16 +92,16 @@ static bool spares_storage(const StorageConfig *s, enum lock_scope scope)
 
 static int plan(Core *c, const char *storage, const char *volname, enum lock_scope scope, LockPlan *ret)
 {
-        AUTO(strlist_deinit) StrList twins = STRLIST_INIT, storages = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList storage_aliases = STRLIST_INIT, storages = STRLIST_INIT;
         const StorageConfig *own = config_find(c->config, storage);
         bool has_own_lock, is_enough = scope < LOCK_STORAGE;
-        int r = *volname ? twins_list(c, storage, &twins) : strlist_adds(&twins, storage);
+        int r = *volname ? storage_aliases_list(c, storage, &storage_aliases) : strlist_adds(&storage_aliases, storage);
 
         ret->is_local = own && !own->is_shared;
         /* Without Corosync, nobody knows which nodes share the cluster directory. */
         has_own_lock = *volname && (ret->is_local || membership_is_cluster(c->members));
-        for (size_t i = 0; r >= 0 && i < twins.n; i++) {
-                const StorageConfig *s = config_find(c->config, twins.items[i]);
+        for (size_t i = 0; r >= 0 && i < storage_aliases.n; i++) {
+                const StorageConfig *s = config_find(c->config, storage_aliases.items[i]);
 
                 if (!s || s->is_shared == ret->is_local)
                         continue;

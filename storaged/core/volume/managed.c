@@ -65,7 +65,7 @@ static int get_aside(Core *c, void *data, struct storaged_error *err)
 int job_managed_get(Job *j, const char *storage, struct storaged_error *err)
 {
         Switch s = { .storage = storage };
-        int r = job_aside(j, get_aside, &s, err);
+        int r = job_in_io_thread(j, get_aside, &s, err);
 
         return r < 0 ? r : s.is_managed;
 }
@@ -79,5 +79,5 @@ static int set_aside(Core *c, void *data, struct storaged_error *err)
 
 int job_managed_set(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
 {
-        return job_aside(j, set_aside, &(Switch) { storage, is_managed }, err);
+        return job_in_io_thread(j, set_aside, &(Switch) { storage, is_managed }, err);
 }

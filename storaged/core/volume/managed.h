@@ -7,7 +7,7 @@
  */
 #include "core/job/job.h"
 
-/* These three may block: call them in job_aside(). -EINVAL: that is not a storage id. */
+/* These three may block: call them in job_in_io_thread(). -EINVAL: that is not a storage id. */
 /* 1, 0, or -errno if it can't be read. */
 int managed_get(const Paths *p, const char *storage, struct storaged_error *err);
 /* Does nothing if the storage is already in that state. `fence` may be NULL. */

@@ -181,7 +181,7 @@ static int read_disks(Core *c, void *data, struct storaged_error *err)
 static int migrate_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Migration *m = data;
-        int r = m->vmid ? job_aside(j, read_disks, m, err) : 0;
+        int r = m->vmid ? job_in_io_thread(j, read_disks, m, err) : 0;
 
         for (size_t i = 0; m->permit && i < m->volumes.n && r >= 0; i++)
                 r = m->permit(job_get_core(j), m->user, m->volumes.items[i], err);
@@ -267,7 +267,8 @@ static void watch_volume(Core *c, const char *volid)
 
         if (!strlist_has(&r->volumes, volid) && strlist_adds(&r->volumes, volid) < 0)
                 r->is_listed = false;
-        duty_want(c, &recovery_duty, RECOVERY_PAUSE_USEC); /* tickets expire, and pmxcfs reports no changes */
+        background_task_schedule(c, &recovery_background_task,
+                                 RECOVERY_PAUSE_USEC); /* tickets expire, and pmxcfs reports no changes */
 }
 
 static void on_ticket(Core *c, const VolumeRecords *v)
@@ -303,7 +304,7 @@ static void read_tickets(Job *j, Recovery *r, Tickets *ret)
 
         r->volumes = STRLIST_INIT;
         r->is_listed = true;
-        if (!is_listed && job_aside(j, list_tickets, &all, &ignored) < 0)
+        if (!is_listed && job_in_io_thread(j, list_tickets, &all, &ignored) < 0)
                 r->is_listed = false;
         VEC_EACH (volid, &known)
                 if (held_add_once(&all, *volid) < 0)
@@ -360,25 +361,25 @@ static int recover(Job *j, void *data, struct storaged_error *err)
                 if (why.code == -ECANCELED)
                         break;
         }
-        return err->code == 0 && !r->is_listed ? DUTY_E_AGAIN : err->code;
+        return err->code == 0 && !r->is_listed ? BACKGROUND_E_AGAIN : err->code;
 }
 
 /* A node learns of its own part in a migration when it reads or writes the ticket, so the others need not look. */
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         Recovery *r = c->recovery;
 
-        if (r && (e->trigger != DUTY_ON_FILE || (!e->path && watch_is_told(c->watch))))
+        if (r && (e->trigger != WAKE_ON_FILE || (!e->path && watch_is_told(c->watch))))
                 r->is_listed = false;
-        if (r && (!r->is_listed || r->volumes.n > 0 || duty_is_running(c, &recovery_duty)))
-                duty_want(c, &recovery_duty, 0);
+        if (r && (!r->is_listed || r->volumes.n > 0 || background_task_is_running(c, &recovery_background_task)))
+                background_task_schedule(c, &recovery_background_task, 0);
 }
 
-const Duty recovery_duty = {
+const BackgroundTask recovery_background_task = {
         .name = "recover",
         .id = "migrations",
-        .wake_on = DUTY_ON_START | DUTY_ON_READY | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/tickets*"),
+        .wake_on = WAKE_ON_START | WAKE_ON_READY | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/tickets*"),
         .on_event = on_event,
         .run = recover,
         .retry_first_usec = RECOVERY_PAUSE_USEC,
@@ -393,7 +394,7 @@ static int on_tickets_changed(sd_event_source *source, const struct inotify_even
         (void) source;
         (void) event;
         r->is_listed = false;
-        duty_want(r->core, &recovery_duty, 0);
+        background_task_schedule(r->core, &recovery_background_task, 0);
         return 0;
 }
 

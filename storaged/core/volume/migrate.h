@@ -40,7 +40,7 @@ enum { MIGRATE_E_UNSETTLED = 1 };
 int job_await_ticket(Job *j, const char *volid, uint64_t usec, struct storaged_error *err);
 
 /* Does what tickets ask of this node: when they change, and every second while it takes part in one. */
-extern const Duty recovery_duty;
+extern const BackgroundTask recovery_background_task;
 /* What that duty needs in Core.recovery. 0 or -ENOMEM. */
 int recovery_new(Recovery **ret, Core *c);
 /* Until it has this function, which is in a room above, no ticket expires. */

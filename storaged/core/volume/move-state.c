@@ -12,65 +12,66 @@
 static const char *const states[] = { NULL, "moving", "incomplete", "switching", "moved", "rolling-back" };
 
 static const JsonField fields[] = {
-        JSON_STRING(Mark, volume, "volume", JSON_REQUIRED),
-        JSON_ENUM(Mark, state, "state", states, JSON_LENIENT),
-        JSON_STRING(Mark, from, "from", JSON_REQUIRED),
-        JSON_STRING(Mark, to, "to", JSON_LENIENT),
-        JSON_STRING(Mark, node, "node", JSON_REQUIRED),
-        JSON_STRING(Mark, id, "id", JSON_REQUIRED),
-        JSON_STRING(Mark, last, "last", JSON_LENIENT),
-        JSON_UINT(Mark, since, "since", JSON_LENIENT),
-        JSON_INT(Mark, identity, "identity", JSON_IF(Mark, has_identity)),
-        JSON_INT(Mark, copy_identity, "copy_identity", JSON_LENIENT),
+        JSON_STRING(VolumeMoveState, volume, "volume", JSON_REQUIRED),
+        JSON_ENUM(VolumeMoveState, state, "state", states, JSON_LENIENT),
+        JSON_STRING(VolumeMoveState, from, "from", JSON_REQUIRED),
+        JSON_STRING(VolumeMoveState, to, "to", JSON_LENIENT),
+        JSON_STRING(VolumeMoveState, node, "node", JSON_REQUIRED),
+        JSON_STRING(VolumeMoveState, id, "id", JSON_REQUIRED),
+        JSON_STRING(VolumeMoveState, last, "last", JSON_LENIENT),
+        JSON_UINT(VolumeMoveState, since, "since", JSON_LENIENT),
+        JSON_INT(VolumeMoveState, identity, "identity", JSON_IF(VolumeMoveState, has_identity)),
+        JSON_INT(VolumeMoveState, copy_identity, "copy_identity", JSON_LENIENT),
         { 0 },
 };
 
-void mark_deinit(Mark *m)
+void volume_move_state_deinit(VolumeMoveState *m)
 {
         json_struct_deinit(fields, m);
 }
 
-int mark_from_json(json_object *o, Mark *ret)
+int volume_move_state_from_json(json_object *o, VolumeMoveState *ret)
 {
         int r = json_struct_read(fields, o, ret, NULL);
 
-        if (r >= 0 && ret->state == MARK_NONE)
-                ret->state = MARK_UNKNOWN;
+        if (r >= 0 && ret->state == MOVE_PHASE_NONE)
+                ret->state = MOVE_PHASE_UNKNOWN;
         return r;
 }
 
-json_object *mark_to_json(const Mark *m)
+json_object *volume_move_state_to_json(const VolumeMoveState *m)
 {
-        assert(m->state != MARK_NONE && m->state != MARK_UNKNOWN);
+        assert(m->state != MOVE_PHASE_NONE && m->state != MOVE_PHASE_UNKNOWN);
         return json_struct_new(fields, m);
 }
 
 int mark_path(const Paths *p, const char *volid, bool is_local, char **ret)
 {
-        return record_path(p, mark_get_kind(is_local), volid, ret);
+        return record_path(p, volume_move_state_get_kind(is_local), volid, ret);
 }
 
-int mark_load(const char *path, Mark *ret, struct storaged_error *err)
+int volume_move_state_load(const char *path, VolumeMoveState *ret, struct storaged_error *err)
 {
         AUTO_JSON *o = NULL;
-        Mark mark = { 0 };
-        int r = record_load_file(&mark_record_kind, path, &o) ?: mark_from_json(o, &mark);
+        VolumeMoveState move_state = { 0 };
+        int r = record_load_file(&volume_move_state_record_kind, path, &o)
+                        ?: volume_move_state_from_json(o, &move_state);
 
         if (r == -EBADMSG)
                 return error_set(err, r, "the mark %s is damaged: remove it if its volume is the live copy", path);
         if (r < 0 && r != -ENOENT)
                 return error_set(err, r, "can't read %s: %s", path, fs_strerror(r));
-        mark_deinit(ret);
-        *ret = mark;
+        volume_move_state_deinit(ret);
+        *ret = move_state;
         return 0;
 }
 
-bool mark_is_stale(const Mark *m, int64_t ctime)
+bool volume_move_state_is_stale(const VolumeMoveState *m, int64_t ctime)
 {
         return m->has_identity && m->identity != ctime;
 }
 
-const char *mark_state_to_string(enum mark_state state)
+const char *volume_move_phase_to_string(enum volume_move_phase state)
 {
-        return state == MARK_UNKNOWN ? "unknown state" : states[state];
+        return state == MOVE_PHASE_UNKNOWN ? "unknown state" : states[state];
 }

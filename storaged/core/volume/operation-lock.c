@@ -10,15 +10,15 @@
 #include "core/storage/storage-aliases.h"
 #include "wire/json-build.h"
 
-static const char *const kind_names[HOLD_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
+static const char *const kind_names[OP_LOCK_KIND_MAX] = { "read", "read-constant", "rewrite", "snapshots" };
 
-struct VolumeHold {
-        VolumeHold *next;
+struct OpLock {
+        OpLock *next;
         Core *core;
         char *volid;
         char *record; /* its name, or NULL */
         const char *operation;
-        enum hold_kind kind;
+        enum op_lock_kind kind;
         bool is_void;
 };
 
@@ -49,7 +49,7 @@ static int search_init(Search *s, Core *c, const char *volid)
         s->is_shared = !config || config->is_shared;
         s->volname = volname_canonical(s->volname);
         digest_sha1_hex(s->volname, strlen(s->volname), s->digest);
-        return twins_list(c, storage, &s->storages);
+        return storage_aliases_list(c, storage, &s->storages);
 }
 
 static bool search_matches(const Search *s, const char *volid)
@@ -67,13 +67,13 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Search *s = data;
-        int r = record_list_names(&c->paths, &hold_record_kind, &names, err);
+        int r = record_list_names(&c->paths, &op_lock_record_kind, &names, err);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 AUTO_JSON *o = NULL;
 
                 if (str_skip(names.items[i], s->digest))
-                        r = record_load(&c->paths, &hold_record_kind, names.items[i], &o, err);
+                        r = record_load(&c->paths, &op_lock_record_kind, names.items[i], &o, err);
                 if (!o || str_eq(json_get_string(o, "node"), c->node) ||
                     !search_matches(s, json_get_string(o, "volume")))
                         continue;
@@ -87,16 +87,16 @@ static int job_search(Job *j, const char *volid, Search *s, struct storaged_erro
 {
         if (search_init(s, job_get_core(j), volid) < 0)
                 return error_oom(err);
-        return s->is_shared ? job_aside(j, load_records, s, err) : 0;
+        return s->is_shared ? job_in_io_thread(j, load_records, s, err) : 0;
 }
 
 /* A kind of a later release forbids the most. */
-static enum hold_kind get_kind(json_object *record)
+static enum op_lock_kind get_kind(json_object *record)
 {
-        for (enum hold_kind kind = 0; kind < HOLD_KIND_MAX; kind++)
+        for (enum op_lock_kind kind = 0; kind < OP_LOCK_KIND_MAX; kind++)
                 if (str_eq(json_get_string(record, "kind"), kind_names[kind]))
                         return kind;
-        return HOLD_REWRITE;
+        return OP_LOCK_REWRITE;
 }
 
 static bool is_abandoned(const Core *c, json_object *record)
@@ -108,24 +108,24 @@ static bool is_abandoned(const Core *c, json_object *record)
 
 /* --- for those who want the volume */
 
-static void note(Holds *holds, enum hold_kind kind, const char *node, const char *operation)
+static void note(OpLocks *holds, enum op_lock_kind kind, const char *node, const char *operation)
 {
         (void) snprintf(holds->of[kind].node, sizeof(holds->of[kind].node), "%s", node);
         (void) snprintf(holds->of[kind].operation, sizeof(holds->of[kind].operation), "%s", operation);
 }
 
-int holds_find_here(Core *c, const char *volid, Holds *ret)
+int op_locks_find_here(Core *c, const char *volid, OpLocks *ret)
 {
         AUTO(search_deinit) Search s = { 0 };
         int r = c->holds ? search_init(&s, c, volid) : 0;
 
-        for (const VolumeHold *h = c->holds; r >= 0 && h; h = h->next)
+        for (const OpLock *h = c->holds; r >= 0 && h; h = h->next)
                 if (search_matches(&s, h->volid))
                         note(ret, h->kind, c->node, h->operation);
         return r;
 }
 
-int job_holds_find(Job *j, const char *volid, Holds *ret, struct storaged_error *err)
+int job_op_locks_find(Job *j, const char *volid, OpLocks *ret, struct storaged_error *err)
 {
         AUTO(search_deinit) Search s = { 0 };
         int r = job_search(j, volid, &s, err);
@@ -139,10 +139,10 @@ int job_holds_find(Job *j, const char *volid, Holds *ret, struct storaged_error 
                         note(ret, get_kind(e->data), json_get_string(e->data, "node"),
                              json_get_string(e->data, "operation"));
         }
-        return holds_find_here(job_get_core(j), volid, ret) < 0 ? error_oom(err) : 0;
+        return op_locks_find_here(job_get_core(j), volid, ret) < 0 ? error_oom(err) : 0;
 }
 
-int job_holds_void(Job *j, const char *volid, unsigned kinds, const ClusterLock *lock, struct storaged_error *err)
+int job_op_locks_void(Job *j, const char *volid, unsigned kinds, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(search_deinit) Search s = { 0 };
         const Core *c = job_get_core(j);
@@ -150,29 +150,29 @@ int job_holds_void(Job *j, const char *volid, unsigned kinds, const ClusterLock 
 
         VEC_EACH (e, &s.records)
                 if (r >= 0 && ((kinds & 1u << get_kind(e->data)) || is_abandoned(c, e->data)))
-                        r = job_record_remove(j, &hold_record_kind, e->name, lock, err);
-        for (VolumeHold *h = c->holds; r >= 0 && h; h = h->next)
+                        r = job_record_remove(j, &op_lock_record_kind, e->name, lock, err);
+        for (OpLock *h = c->holds; r >= 0 && h; h = h->next)
                 h->is_void |= (kinds & 1u << h->kind) && search_matches(&s, h->volid);
         return r;
 }
 
 /* --- for the task that has it */
 
-int hold_new(Core *c, const char *volid, enum hold_kind kind, const char *operation, VolumeHold **ret)
+int op_lock_new(Core *c, const char *volid, enum op_lock_kind kind, const char *operation, OpLock **ret)
 {
         AUTO(freep) char *copy = strdup(volid);
-        VolumeHold *h = copy ? malloc(sizeof(*h)) : NULL;
+        OpLock *h = copy ? malloc(sizeof(*h)) : NULL;
 
         if (!h)
                 return -ENOMEM;
-        *h = (VolumeHold) { .next = c->holds, .core = c, .volid = TAKE(copy), .operation = operation, .kind = kind };
+        *h = (OpLock) { .next = c->holds, .core = c, .volid = TAKE(copy), .operation = operation, .kind = kind };
         *ret = c->holds = h;
         return 0;
 }
 
-VolumeHold *hold_free(VolumeHold *h)
+OpLock *op_lock_free(OpLock *h)
 {
-        VolumeHold **link;
+        OpLock **link;
 
         if (!h)
                 return NULL;
@@ -180,14 +180,14 @@ VolumeHold *hold_free(VolumeHold *h)
                 link = &(*link)->next;
         *link = h->next;
         if (h->record && !h->core->is_stopping)
-                duty_want(h->core, &hold_duty, 0);
+                background_task_schedule(h->core, &op_lock_background_task, 0);
         free(h->record);
         free(h->volid);
         free(h);
         return NULL;
 }
 
-int job_hold_publish(Job *j, VolumeHold *h, const ClusterLock *lock, struct storaged_error *err)
+int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO_JSON *o = TEXTS("volume", h->volid, "node", h->core->node, "kind", kind_names[h->kind], "operation",
                              h->operation);
@@ -201,42 +201,43 @@ int job_hold_publish(Job *j, VolumeHold *h, const ClusterLock *lock, struct stor
                 return 0;
         if (str_printf(&h->record, "%s-%s-%" PRIu64, s.digest, h->core->node, clock_usec(CLOCK_REALTIME)) < 0)
                 return error_oom(err);
-        r = job_record_write(j, &hold_record_kind, h->record, o, lock, err);
+        r = job_record_write(j, &op_lock_record_kind, h->record, o, lock, err);
         if (r < 0) {
                 free(TAKE(h->record));
-                duty_want(h->core, &hold_duty, 0); /* it may have been written all the same */
+                background_task_schedule(h->core, &op_lock_background_task,
+                                         0); /* it may have been written all the same */
         }
         return r;
 }
 
-int hold_report_void(const VolumeHold *h, struct storaged_error *err)
+int op_lock_report_void(const OpLock *h, struct storaged_error *err)
 {
         return error_set(err, -ESTALE,
                          "volume '%s' was activated or changed while this task used it: stop its guest, and try again",
                          h->volid);
 }
 
-int job_hold_finish(Job *j, VolumeHold *h, struct storaged_error *err)
+int job_op_lock_finish(Job *j, OpLock *h, struct storaged_error *err)
 {
         if (h->record) {
                 AUTO_JSON *o = NULL;
                 /* The removal needs quorum, so it shows that what was read is current. */
-                int r = job_record_read(j, &hold_record_kind, h->record, &o, err)
-                                ?: job_record_remove(j, &hold_record_kind, h->record, NULL, err);
+                int r = job_record_read(j, &op_lock_record_kind, h->record, &o, err)
+                                ?: job_record_remove(j, &op_lock_record_kind, h->record, NULL, err);
 
                 if (r < 0)
-                        return h->is_void ? hold_report_void(h, err) : r;
+                        return h->is_void ? op_lock_report_void(h, err) : r;
                 h->is_void |= !o;
                 free(TAKE(h->record));
         }
-        return h->is_void ? hold_report_void(h, err) : 0;
+        return h->is_void ? op_lock_report_void(h, err) : 0;
 }
 
 /* --- what a crash has left */
 
 static bool is_in_use(const Core *c, const char *record)
 {
-        for (const VolumeHold *h = c->holds; h; h = h->next)
+        for (const OpLock *h = c->holds; h; h = h->next)
                 if (str_eq(h->record, record))
                         return true;
         return false;
@@ -246,19 +247,19 @@ static int remove_leftovers(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         const Core *c = job_get_core(j);
-        int r = job_record_list(j, &hold_record_kind, &records, err);
+        int r = job_record_list(j, &op_lock_record_kind, &records, err);
 
         (void) data;
         VEC_EACH (e, &records)
                 if (r >= 0 && str_eq(json_get_string(e->data, "node"), c->node) && !is_in_use(c, e->name))
-                        r = job_record_remove(j, &hold_record_kind, e->name, NULL, err);
+                        r = job_record_remove(j, &op_lock_record_kind, e->name, NULL, err);
         return r;
 }
 
-const Duty hold_duty = {
+const BackgroundTask op_lock_background_task = {
         .name = "release",
         .id = "holds",
-        .wake_on = DUTY_ON_READY,
+        .wake_on = WAKE_ON_READY,
         .run = remove_leftovers,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 5 * USEC_PER_SEC,

@@ -43,7 +43,7 @@ static void report_ticket(Core *c, const VolumeRecords *v)
 
 static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList twins = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList storage_aliases = STRLIST_INIT;
         char storage[STORAGE_ID_MAX];
         const StorageConfig *own;
         const char *volname;
@@ -52,21 +52,22 @@ static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct s
 
         if (r < 0)
                 return r;
-        if (twins_list(c, storage, &twins) < 0 || !(v = calloc(1, sizeof(*v) + (twins.n + 1) * sizeof(VolumeId))))
+        if (storage_aliases_list(c, storage, &storage_aliases) < 0 ||
+            !(v = calloc(1, sizeof(*v) + (storage_aliases.n + 1) * sizeof(VolumeId))))
                 return error_oom(err);
         own = config_find(c->config, storage);
         v->is_local = own && !own->is_shared;
         SET_TEXT(v->volid, volid);
         SET_TEXT(v->ids[0].volid, volid);
         v->n_ids = 1;
-        for (size_t i = 0; i < twins.n; i++) {
-                const StorageConfig *s = config_find(c->config, twins.items[i]);
+        for (size_t i = 0; i < storage_aliases.n; i++) {
+                const StorageConfig *s = config_find(c->config, storage_aliases.items[i]);
                 VolumeId *id = &v->ids[v->n_ids];
                 bool is_local = s && !s->is_shared;
 
-                if (str_eq(twins.items[i], storage) || (is_local && !v->is_local))
+                if (str_eq(storage_aliases.items[i], storage) || (is_local && !v->is_local))
                         continue;
-                (void) snprintf(id->volid, sizeof(id->volid), "%s:%s", twins.items[i], volname);
+                (void) snprintf(id->volid, sizeof(id->volid), "%s:%s", storage_aliases.items[i], volname);
                 id->is_removed = !s;
                 id->is_foreign = is_local != v->is_local;
                 v->n_ids++;
@@ -128,7 +129,7 @@ static bool is_id_of(VolumeRecords *v, const char *volid)
 }
 
 /* A move between two ids shows that their storages are no longer twins. */
-static void drop_other_side(VolumeRecords *v, const Mark *m)
+static void drop_other_side(VolumeRecords *v, const VolumeMoveState *m)
 {
         const char *other = volid_is_same(m->from, v->volid) ? m->to : is_id_of(v, m->to) ? m->from : NULL;
 
@@ -138,23 +139,24 @@ static void drop_other_side(VolumeRecords *v, const Mark *m)
 
 static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
 {
-        AUTO(mark_deinit) Mark m = { 0 };
+        AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
         AUTO(freep) char *path = NULL;
-        int r = mark_path(p, id->volid, v->is_local, &path) < 0 ? error_oom(err) : mark_load(path, &m, err);
+        int r = mark_path(p, id->volid, v->is_local, &path) < 0 ? error_oom(err)
+                                                                : volume_move_state_load(path, &m, err);
 
-        if (r < 0 || m.state == MARK_NONE)
+        if (r < 0 || m.state == MOVE_PHASE_NONE)
                 return r;
         drop_other_side(v, &m);
         id->has_mark = true;
-        if (id->is_apart || v->mark.state != MARK_NONE || (id->is_removed && m.identity == 0))
+        if (id->is_apart || v->move_state.state != MOVE_PHASE_NONE || (id->is_removed && m.identity == 0))
                 return 0;
-        v->mark.state = m.state;
-        v->mark.resumable_since = m.last ? m.since : 0;
-        v->mark.ctime = id->is_removed ? m.identity : 0;
-        v->is_moving = m.state != MARK_MOVED && m.state != MARK_ROLLING_BACK;
-        SET_TEXT(v->mark.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);
-        SET_TEXT(v->mark.to, m.to ?: "?");
-        SET_TEXT(v->mark.node, m.node);
+        v->move_state.state = m.state;
+        v->move_state.resumable_since = m.last ? m.since : 0;
+        v->move_state.ctime = id->is_removed ? m.identity : 0;
+        v->is_moving = m.state != MOVE_PHASE_MOVED && m.state != MOVE_PHASE_ROLLING_BACK;
+        SET_TEXT(v->move_state.volume, volid_is_same(m.volume, id->volid) ? m.volume : id->volid);
+        SET_TEXT(v->move_state.to, m.to ?: "?");
+        SET_TEXT(v->move_state.node, m.node);
         return 0;
 }
 
@@ -184,8 +186,8 @@ static void confirm_mark(Job *j, VolumeRecords *v)
         AUTO_JSON *row = NULL;
         int r = volid_split(v->volid, storage, &stat.volname, &ignored) ?: job_volume(j, &stat, &row, &ignored);
 
-        if (r == -ENOENT || (r >= 0 && json_get_int(row, "ctime", 0) != v->mark.ctime))
-                v->mark.state = MARK_NONE;
+        if (r == -ENOENT || (r >= 0 && json_get_int(row, "ctime", 0) != v->move_state.ctime))
+                v->move_state.state = MOVE_PHASE_NONE;
 }
 
 static int load_leases(Core *c, void *data, struct storaged_error *err)
@@ -235,13 +237,13 @@ static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, 
 
         alias_list_once(volume_locks_are_agreed(job_get_core(j)));
         if (r >= 0)
-                r = job_aside(j, load, v, err);
+                r = job_in_io_thread(j, load, v, err);
         if (r >= 0)
                 report_ticket(job_get_core(j), v);
-        if (r >= 0 && v->mark.ctime != 0)
+        if (r >= 0 && v->move_state.ctime != 0)
                 confirm_mark(j, v);
         if (r >= 0 && load == load_all)
-                r = job_holds_find(j, volid, &v->holds, err);
+                r = job_op_locks_find(j, volid, &v->holds, err);
         if (r >= 0)
                 *ret = TAKE(v);
         return r;
@@ -276,7 +278,7 @@ bool volume_record_is_valid(const RecordKind *kind, json_object *record)
         return kind != &ticket_record_kind || ticket_is_valid(record);
 }
 
-int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
+int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
         return job_read(j, volid, load_marks, ret, err);
 }
@@ -364,7 +366,7 @@ static int remove_marks(Job *j, VolumeRecords *v, const ClusterLock *lock, struc
 
         EACH_ID (id, v)
                 if (r >= 0 && id->has_mark)
-                        r = job_record_remove(j, mark_get_kind(v->is_local), id->volid, lock, err);
+                        r = job_record_remove(j, volume_move_state_get_kind(v->is_local), id->volid, lock, err);
         return r;
 }
 
@@ -376,12 +378,12 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
         int r;
 
         assert(lock);
-        if (part == RECORDS_NO_MARK)
+        if (part == RECORDS_NO_MOVE_STATE)
                 return remove_marks(j, v, lock, err);
         r = cluster_lock_prove(lock, &s.fence, &why);
         if (r < 0)
                 return error_set(err, r, "volume '%s': %s", v->volid, why.text);
-        r = job_aside(j, store, &s, err);
+        r = job_in_io_thread(j, store, &s, err);
         fence_deinit(&s.fence);
         report_ticket(job_get_core(j), v);
         return r;

@@ -20,12 +20,12 @@ typedef struct VolumeRecords {
         Lease lease;
         Ticket ticket;
         struct {
-                enum mark_state state;
+                enum volume_move_phase state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
                 int64_t ctime;            /* that the volume must have for the mark to count; 0: any */
                 uint64_t resumable_since; /* of a rollback that is finished after a crash; else 0 */
         } mark;
-        Holds holds;
+        OpLocks holds;
         struct storaged_error rival; /* with a code: the data has another lease, which can't become part of `lease` */
         bool is_local;               /* its storage is not shared */
         bool is_moving, is_shared_disk;
@@ -39,7 +39,7 @@ typedef struct VolumeRecords {
 int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 /* The same, but only the lease and its ticket are read; or only the mark. */
 int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
-int job_read_mark(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
+int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 /* As job_read_lease(), but from memory on clusterfs: for a watcher, which reads them again before it acts. */
 int job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 
@@ -47,7 +47,7 @@ enum records_part {
         RECORDS_LEASE,
         RECORDS_TICKET,
         RECORDS_SHARED_DISK,
-        RECORDS_NO_MARK, /* removes the marks that were found */
+        RECORDS_NO_MOVE_STATE, /* removes the marks that were found */
 };
 
 /* Writes one part as it is in `v`, unless the volume's lock was lost. */

@@ -55,7 +55,7 @@ typedef struct Attempt {
         Removal removal;
         char storage[STORAGE_ID_MAX];
         const char *volname;
-        VolumeHold *hold;
+        OpLock *hold;
         json_object *snapshots;
         json_object *snapshot; /* its row; NULL: it is gone */
         VolumeRecords *records;
@@ -64,7 +64,7 @@ typedef struct Attempt {
 
 static void attempt_deinit(Attempt *a)
 {
-        (void) hold_free(a->hold);
+        (void) op_lock_free(a->hold);
         free(a->records);
         json_object_put(a->snapshots);
         json_struct_deinit(fields, &a->removal);
@@ -210,7 +210,7 @@ static int merge_under_guest(Attempt *a, const char *node)
         JSON_EACH (holder, holders)
                 is_open |= str_skip(json_get_string(holder, "what") ?: "", "process ") != NULL;
         if (r < 0 || !is_open)
-                return r ?: DUTY_E_AGAIN;
+                return r ?: BACKGROUND_E_AGAIN;
         (void) snprintf(bwlimit, sizeof(bwlimit), "%" PRId64, m->bwlimit);
         r = job_node_call(a->job,
                           &(NodeCall) { node,
@@ -228,14 +228,14 @@ static int merge_under_guest(Attempt *a, const char *node)
 
 static int repeat_live(Attempt *a)
 {
-        Holds holds = { 0 };
+        OpLocks holds = { 0 };
 
         if (!a->snapshot)
                 return 0;
         if (!storage_get_volume_group(config_find(job_get_core(a->job)->config, a->storage)) ||
-            volume_is_free(a->records) || holds_find_here(job_get_core(a->job), a->removal.volume, &holds) < 0 ||
-            holds.of[HOLD_SNAPSHOTS].node[0])
-                return DUTY_E_AGAIN;
+            volume_is_free(a->records) || op_locks_find_here(job_get_core(a->job), a->removal.volume, &holds) < 0 ||
+            holds.of[OP_LOCK_SNAPSHOTS].node[0])
+                return BACKGROUND_E_AGAIN;
         return merge_under_guest(a, volume_get_holder(a->records));
 }
 
@@ -276,7 +276,7 @@ static int repeat_stopped(Attempt *a)
         else if (r < 0)
                 return r;
         r = m->is_borrowed ? call(a, VOLUME_DEACTIVATE, NULL, NULL) : 0;
-        return r < 0 || !m->is_live ? r : DUTY_E_AGAIN;
+        return r < 0 || !m->is_live ? r : BACKGROUND_E_AGAIN;
 }
 
 static int repeat(Job *j, void *volid, struct storaged_error *err)
@@ -288,7 +288,7 @@ static int repeat(Job *j, void *volid, struct storaged_error *err)
                 r = hold(&a, volid);
         r = r ?: read_volume(&a);
         if (r >= 0 && (a.removal.is_live || volume_get_place(a.records, job_get_core(j)->node) == HELD_ELSEWHERE)) {
-                a.hold = hold_free(a.hold);
+                a.hold = op_lock_free(a.hold);
                 r = repeat_live(&a);
         } else if (r >= 0) {
                 r = repeat_stopped(&a);
@@ -296,7 +296,7 @@ static int repeat(Job *j, void *volid, struct storaged_error *err)
         return r == 0 || (r == -ENOENT && !job_get_core(j)->is_config_unknown) ? forget(&a, volid) : r;
 }
 
-static const Duty repeat_duty = {
+static const BackgroundTask repeat_background_task = {
         .name = "finish-removal",
         .run = repeat,
         .free_data = free,
@@ -307,7 +307,7 @@ static const Duty repeat_duty = {
 
 bool removal_is_interrupted(const Core *c, const char *volid)
 {
-        return duty_has(c, &repeat_duty, volid);
+        return background_task_has(c, &repeat_background_task, volid);
 }
 
 static void repeat_later(Core *c, const char *volid)
@@ -315,7 +315,7 @@ static void repeat_later(Core *c, const char *volid)
         char *copy = volid && !removal_is_interrupted(c, volid) ? strdup(volid) : NULL;
 
         if (copy)
-                (void) duty_add(c, &repeat_duty, volid, copy); /* or the next storaged does */
+                (void) background_task_add(c, &repeat_background_task, volid, copy); /* or the next storaged does */
 }
 
 void job_removal_end(Job *j, const char *volid, int result)
@@ -329,7 +329,7 @@ void job_removal_end(Job *j, const char *volid, int result)
 }
 
 /* Before the first request is served. */
-static void on_start(Core *c, const DutyEvent *e)
+static void on_start(Core *c, const BackgroundEvent *e)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList records = { 0 };
@@ -341,4 +341,6 @@ static void on_start(Core *c, const DutyEvent *e)
                 repeat_later(c, json_get_string(record->data, "volume"));
 }
 
-const Duty removal_duty = { .name = "finish", .id = "removals", .wake_on = DUTY_ON_START, .on_event = on_start };
+const BackgroundTask removal_background_task = {
+        .name = "finish", .id = "removals", .wake_on = WAKE_ON_START, .on_event = on_start
+};

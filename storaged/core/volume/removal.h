@@ -23,4 +23,4 @@ bool removal_is_interrupted(const Core *c, const char *volid);
 /* Before an activation, which proceeds whatever comes of this. */
 void job_removal_finish(Job *j, const char *volid);
 
-extern const Duty removal_duty;
+extern const BackgroundTask removal_background_task;

@@ -88,7 +88,7 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
         if (is_start_on_rbd(v)) /* a takeover keeps it */
                 v->inode = v->records->lease.inode;
         if (!is_noted && is_first && get_numbering_type(v)) /* lvrename may have given it its ordinary name */
-                r = job_aside(j, has_hand_named_leases, v->storage, err);
+                r = job_in_io_thread(j, has_hand_named_leases, v->storage, err);
         if (!is_noted && r <= 0)
                 return r;
         r = read_inode(j, v, v->volname, &ours, err);
@@ -96,7 +96,7 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
         v->inode = is_noted ? inode : 0;
         if (r < 0 || inode == 0 || !is_first)
                 return r;
-        r = job_aside(j, list_leases, &(Listing) { v->storage, &leases }, err);
+        r = job_in_io_thread(j, list_leases, &(Listing) { v->storage, &leases }, err);
         VEC_EACH (e, &leases) {
                 const char *volid = json_get_string(e->data, "volume"), *node = json_get_string(e->data, "node");
                 AUTO_JSON *theirs = NULL;

@@ -239,7 +239,7 @@ static void log_takeover(const Takeover *t)
 int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         AUTO(takeover_deinit) Takeover t = { v };
-        int r = job_aside(j, load, &t, err) ?: check(&t, err);
+        int r = job_in_io_thread(j, load, &t, err) ?: check(&t, err);
 
         for (size_t i = 0; r >= 0 && i < t.n_holders; i++) {
                 const char *node = t.holders[i].node;

@@ -172,7 +172,8 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
         return schema_is_beside_pve(v->core->schema) &&
                job_record_read(j, &running_record_kind, other, &record, &ignored) >= 0 &&
                !running_has_name(json_get(record, "guests"), v->volname, true) &&
-               job_aside(j, is_in_a_config, &(ConfigSearch) { other, volname_canonical(v->volname) }, &ignored) == 0;
+               job_in_io_thread(j, is_in_a_config, &(ConfigSearch) { other, volname_canonical(v->volname) },
+                                &ignored) == 0;
 }
 
 /* A change also concerns the volume's snapshots. */
@@ -248,7 +249,7 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
         if (!unleased_can_be_active(v->core, s))
                 return 0;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        r = job_aside(j, load_fenced, (void *) &fenced, err)
+        r = job_in_io_thread(j, load_fenced, (void *) &fenced, err)
                     ?: ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err);
         for (size_t i = 0; r >= 0 && i < answers.n; i++)
                 if (answers.items[i].err.code < 0 && !v->is_lease_only) /* such a device is never removed */
@@ -410,7 +411,7 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
                                          err);
         if (r >= 0)
                 r = cluster_lock_prove(a->lock, &a->fence, err);
-        return r < 0 ? r : job_aside(j, give_leases, a, err);
+        return r < 0 ? r : job_in_io_thread(j, give_leases, a, err);
 }
 
 void unleased_adopt(Job *j, Defining *d)

@@ -349,8 +349,9 @@ static int import_here(Job *j, void *data, struct storaged_error *err)
         if (!json_get_string(answer, "volume"))
                 return error_set(err, -EPROTO, "storage '%s': its worker did not name the new volume",
                                  copy->target_storage);
-        duties_notify(job_get_core(j), &(DutyEvent) { DUTY_ON_VOLUME, .storage = copy->target_storage, .action = "copy",
-                                                      .volname = json_get_string(answer, "volume") });
+        background_tasks_notify(job_get_core(j),
+                                &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = copy->target_storage, .action = "copy",
+                                                     .volname = json_get_string(answer, "volume") });
         r = str_printf(&copy->volid, "%s:%s", copy->target_storage, json_get_string(answer, "volume"));
         return r < 0 ? error_set(err, r, "out of memory") : 0;
 }
@@ -413,7 +414,7 @@ static int conclude(Job *j, Copy *copy, int r, struct storaged_error *err)
 
         job_undo(j);
         if (r < 0) {
-                (void) job_hold_finish(j, copy->request->hold, &why);
+                (void) job_op_lock_finish(j, copy->request->hold, &why);
                 return r;
         }
         r = volume_read_end(j, copy->request, NULL, err);

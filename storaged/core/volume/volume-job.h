@@ -96,7 +96,7 @@ struct VolumeJob {
         Limit *limit;
         bool is_stopped;        /* its task */
         sd_event_source *delay; /* if the operation has not ended by then, the answer is the UPID */
-        VolumeHold *hold;
+        OpLock *hold;
         int64_t source_ctime;          /* with OP_READS: what it must still be at the end; or 0 */
         int stream_fd;                 /* the worker's end of a stream from or to another node; or -EBADF */
         char *body;                    /* the worker's answer, kept during the last step */

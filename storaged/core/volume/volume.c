@@ -42,7 +42,7 @@ void volume_job_free(VolumeJob *j)
         (void) cluster_lock_release(j->lock);
         call_lock_deinit(&j->moment);
         volume_merge_end(j);
-        (void) hold_free(j->hold);
+        (void) op_lock_free(j->hold);
         free(j->records);
         if (j->checked)
                 j->checked_free(j->checked);
@@ -77,12 +77,14 @@ static void job_report(const VolumeJob *j, json_object *result)
         if (volume_op_has(j->op, OP_DRY_RUN))
                 return;
         if (!has_new || volume_op_has(j->op, OP_ENDS_VOLUME))
-                duties_notify(j->core,
-                              &(DutyEvent) { DUTY_ON_VOLUME, .storage = j->storage, .action = j->op->name,
-                                             .volname = j->volname, .snapshot = json_get_string(j->args, "snapshot") });
+                background_tasks_notify(j->core,
+                                        &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = j->storage,
+                                                             .action = j->op->name, .volname = j->volname,
+                                                             .snapshot = json_get_string(j->args, "snapshot") });
         if (has_new)
-                duties_notify(j->core,
-                              &(DutyEvent) { DUTY_ON_VOLUME, .storage = j->storage, .action = j->op->name,
+                background_tasks_notify(
+                        j->core,
+                        &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = j->storage, .action = j->op->name,
                                              .volname = json_object_get_string(result) + strlen(j->storage) + 1 });
 }
 
@@ -109,7 +111,7 @@ void volume_job_end(VolumeJob *j, json_object *result, const struct storaged_err
                 volume_wipe_note_failure(j, err);
         j->lock = cluster_lock_release(j->lock); /* before the answer: the caller may continue at once */
         call_lock_deinit(&j->moment);
-        j->hold = hold_free(j->hold);
+        j->hold = op_lock_free(j->hold);
         j->limit = limit_free(j->limit);
         if (j->task) {
                 if (!err)
@@ -744,8 +746,8 @@ static int job_check(VolumeJob *j, const VolumeCall *call, struct storaged_error
         if (volume_op_has(j->op, OP_READS)) {
                 bool is_constant = !j->is_disk || json_get(j->args, "snapshot");
 
-                if (hold_new(j->core, j->volid, is_constant ? HOLD_READ_CONSTANT : HOLD_READ, j->op->name, &j->hold) <
-                    0)
+                if (op_lock_new(j->core, j->volid, is_constant ? OP_LOCK_READ_CONSTANT : OP_LOCK_READ, j->op->name,
+                                &j->hold) < 0)
                         return error_oom(err);
         }
         return 0;
@@ -778,7 +780,7 @@ static int job_open_stream(VolumeJob *j, const VolumeCall *call, struct storaged
 const char *volume_get_storage(Core *c, const VolumeCall *call)
 {
         return volume_op_has(&volume_ops[call->op], OP_LEASED) && call->op != VOLUME_ACTIVATE
-                       ? twins_find_successor(c, call->storage)
+                       ? storage_aliases_find_successor(c, call->storage)
                        : call->storage;
 }
 

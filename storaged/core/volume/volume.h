@@ -73,9 +73,8 @@ int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storage
 int job_volume_by_id(Job *j, VolumeCall call, const char *volid, json_object *args, json_object **ret,
                      struct storaged_error *err);
 
-/* Until hold_free(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
-int volume_hold_snapshots(Core *c, const char *storage, const char *volname, VolumeHold **ret,
-                          struct storaged_error *err);
+/* Until op_lock_free(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
+int volume_hold_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err);
 /* volname_parse_leased(), as far as the storage's type supports it. */
 int volume_parse_leased(const StorageConfig *s, const char *volname, struct storaged_volname *ret,
                         struct storaged_error *err);

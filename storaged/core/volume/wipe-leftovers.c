@@ -58,7 +58,7 @@ static int act(Job *j, const char *id, const char *action, const char *volumes, 
         return job_worker(j, s->type, s, &call, ret, err);
 }
 
-/* DUTY_E_AGAIN also after some volumes were freed, because one call of `wipe` takes only a limited number. */
+/* BACKGROUND_E_AGAIN also after some volumes were freed, because one call of `wipe` takes only a limited number. */
 static int finish(Job *j, const char *id, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -71,7 +71,7 @@ static int finish(Job *j, const char *id, struct storaged_error *err)
         if (!wipe_is_wanted(s) || !storage_config_is_usable_on(s, c->node))
                 return 0;
         if (storage_get_status(c, s)->state != STORAGE_ACTIVE)
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         r = act(j, id, "wipe", NULL, (StorageCall) { 0 }, &wiped, err);
         names = json_object_get_string(wiped);
         if (r < 0 || !names || !names[0])
@@ -85,7 +85,7 @@ static int finish(Job *j, const char *id, struct storaged_error *err)
         if (r < 0)
                 return r;
         log_info("storage '%s': finished the removal of %s", id, names);
-        return DUTY_E_AGAIN;
+        return BACKGROUND_E_AGAIN;
 }
 
 static int run(Job *j, void *data, struct storaged_error *err)
@@ -114,14 +114,14 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 void wipe_leftovers_soon(Core *c)
 {
-        duty_reset_pause(c, &wipe_leftovers_duty);
-        duty_want(c, &wipe_leftovers_duty, DELAY_USEC);
+        background_task_reset_pause(c, &wipe_leftovers_background_task);
+        background_task_schedule(c, &wipe_leftovers_background_task, DELAY_USEC);
 }
 
-const Duty wipe_leftovers_duty = {
+const BackgroundTask wipe_leftovers_background_task = {
         .name = "finish",
         .id = "wipes",
-        .wake_on = DUTY_ON_READY,
+        .wake_on = WAKE_ON_READY,
         .delay_usec = DELAY_USEC,
         .period_usec = PERIOD_USEC,
         .run = run,

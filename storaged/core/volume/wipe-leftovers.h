@@ -11,4 +11,4 @@ bool wipe_is_wanted(const StorageConfig *s);
 /* A removal may have left a volume to wipe, because it has failed or has not waited for that. */
 void wipe_leftovers_soon(Core *c);
 
-extern const Duty wipe_leftovers_duty;
+extern const BackgroundTask wipe_leftovers_background_task;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Carries out the rules of modules/ha-state/rules/guard.h. The time of the last pulse is kept in a file, so a guard that
- * restarts goes on counting from there. Its files are in memory, and are not synced.
+ * Carries out the rules of modules/ha-state/rules/guard.h. The time of the last pulse is kept in a file, so a guard
+ * that restarts goes on counting from there. Its files are in memory, and are not synced.
  */
 #include "helpers/guard/guard.h"
 
@@ -14,7 +14,7 @@
 #include "helpers/guard/guests.h"
 
 #define IDLE_USEC (10 * USEC_PER_SEC)
-#define BEAT_USEC (2 * HA_PULSE_INTERVAL_USEC) /* a beat is two messages */
+#define HEARTBEAT_USEC (2 * HA_QUORUM_CHECK_INTERVAL_USEC) /* a beat is two messages */
 
 void guard_drop_guest(Guard *g, size_t index)
 {
@@ -123,17 +123,17 @@ void guard_act(Guard *g)
         g->is_starving = why != NULL;
 }
 
-static void on_beat(void *userdata, const PulseBeat *beat)
+static void on_beat(void *userdata, const QuorumCheckResult *beat)
 {
         Guard *g = userdata;
 
-        if (!pulse_beat_is_majority(beat, g->state.majority))
+        if (!quorum_check_is_majority(beat, g->state.majority))
                 return;
         /* If this process has stalled, a pause that was due must not be skipped. */
-        if (now_usec() > g->rules.pulse_usec + HA_PULSE_AGE_MAX_USEC)
+        if (now_usec() > g->rules.quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC)
                 guard_act(g);
-        ha_guard_note_pulse(&g->rules, beat->usec);
-        if (pwrite(g->pulse_file, &g->rules.pulse_usec, sizeof(g->rules.pulse_usec), 0) < 0)
+        ha_guard_note_quorum_check(&g->rules, beat->usec);
+        if (pwrite(g->quorum_check_file, &g->rules.quorum_check_usec, sizeof(g->rules.quorum_check_usec), 0) < 0)
                 log_debug("can't note the pulse: %s", strerror(errno)); /* after a restart, the pause comes early */
 }
 
@@ -145,11 +145,11 @@ static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
         guard_act(g);
         guard_notes_tick(g);
         if (!g->state.is_in_charge && g->device < 0 && now_usec() > g->wanted_usec + IDLE_USEC) {
-                g->pulse = pulse_free(g->pulse);
+                g->pulse = quorum_check_free(g->pulse);
                 guard_notes_close(g);
                 return sd_event_source_set_enabled(source, SD_EVENT_OFF);
         }
-        return sd_event_source_set_time(source, now_usec() + HA_PULSE_INTERVAL_USEC);
+        return sd_event_source_set_time(source, now_usec() + HA_QUORUM_CHECK_INTERVAL_USEC);
 }
 
 int guard_wake(Guard *g, struct storaged_error *err)
@@ -160,7 +160,7 @@ int guard_wake(Guard *g, struct storaged_error *err)
         if (r >= 0)
                 r = sd_event_source_set_enabled(g->timer, SD_EVENT_ON);
         if (r >= 0 && !g->pulse)
-                r = pulse_new(&g->pulse, g->event, BEAT_USEC, IDLE_USEC, on_beat, g);
+                r = quorum_check_new(&g->pulse, g->event, HEARTBEAT_USEC, IDLE_USEC, on_beat, g);
         if (r >= 0 && !g->channel)
                 r = guard_notes_open(g);
         return r < 0 ? error_set(err, r, "can't send messages through Corosync: %s", strerror(-r)) : 0;
@@ -178,13 +178,13 @@ static int open_files(Guard *g, struct storaged_error *err)
                 return error_set(err, -errno, "can't open %s: %m", path);
         if (flock(g->directory, LOCK_EX | LOCK_NB) < 0)
                 return error_set(err, -errno, "another storaged-guard is running in %s", path);
-        g->pulse_file = openat(g->directory, basename(GUARD_PULSE), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-        return g->pulse_file < 0 ? error_set(err, -errno, "can't open %s/pulse: %m", path) : 0;
+        g->quorum_check_file = openat(g->directory, basename(GUARD_QUORUM_CHECK), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        return g->quorum_check_file < 0 ? error_set(err, -errno, "can't open %s/pulse: %m", path) : 0;
 }
 
 int guard_open(Guard *g, struct storaged_error *err)
 {
-        uint64_t pulse_usec = 0, now = now_usec();
+        uint64_t quorum_check_usec = 0, now = now_usec();
         int r = open_files(g, err);
 
         if (r >= 0)
@@ -193,11 +193,13 @@ int guard_open(Guard *g, struct storaged_error *err)
                 return r;
         if (g->state.timeout_s > 0 && !g->state.device)
                 return error_set(err, -EBADMSG, "%s" GUARD_STATE " names no watchdog", g->root);
-        if (pread(g->pulse_file, &pulse_usec, sizeof(pulse_usec), 0) != sizeof(pulse_usec) || pulse_usec > now)
-                pulse_usec = 0;
+        if (pread(g->quorum_check_file, &quorum_check_usec, sizeof(quorum_check_usec), 0) !=
+                    sizeof(quorum_check_usec) ||
+            quorum_check_usec > now)
+                quorum_check_usec = 0;
         g->rules = (HaGuard) { .timeout_s = g->state.timeout_s,
-                               .pulse_usec = pulse_usec,
-                               .steady_usec = pulse_usec, /* nothing is known of gaps before that */
+                               .quorum_check_usec = quorum_check_usec,
+                               .steady_usec = quorum_check_usec, /* nothing is known of gaps before that */
                                .is_paused = g->state.is_paused,
                                .is_condemned = g->state.is_condemned };
         g->is_saved = true;
@@ -212,11 +214,11 @@ int guard_open(Guard *g, struct storaged_error *err)
 
 void guard_close(Guard *g)
 {
-        (void) pulse_free(g->pulse);
+        (void) quorum_check_free(g->pulse);
         guard_notes_close(g);
         (void) sd_event_source_disable_unref(g->timer);
         guard_state_deinit(&g->state);
         closep(&g->device);
-        closep(&g->pulse_file);
+        closep(&g->quorum_check_file);
         closep(&g->directory);
 }

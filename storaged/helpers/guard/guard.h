@@ -9,11 +9,11 @@ typedef struct Guard {
         const char *root;
         sd_event *event;
         HaGuard rules;
-        GuardState state; /* what it has in common with `rules` is copied when it is saved */
-        int directory;    /* locked */
-        int pulse_file;   /* holds rules.pulse_usec */
-        int device;       /* -EBADF also while armed, if a restart has lost it */
-        Pulse *pulse;
+        GuardState state;      /* what it has in common with `rules` is copied when it is saved */
+        int directory;         /* locked */
+        int quorum_check_file; /* holds rules.quorum_check_usec */
+        int device;            /* -EBADF also while armed, if a restart has lost it */
+        QuorumCheck *pulse;
         sd_event_source *timer;
         sd_event_source *channel, *statuses; /* of notes.c */
         bool has_unsent_notes;

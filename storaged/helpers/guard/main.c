@@ -48,7 +48,8 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
 static int run(const char *root, struct storaged_error *err)
 {
         AUTO(sd_event_unrefp) sd_event *event = NULL;
-        AUTO(guard_close) Guard g = { .root = root, .directory = -EBADF, .pulse_file = -EBADF, .device = -EBADF };
+        AUTO(guard_close)
+        Guard g = { .root = root, .directory = -EBADF, .quorum_check_file = -EBADF, .device = -EBADF };
         sigset_t signals;
         int r = sd_event_new(&event);
 

@@ -154,13 +154,13 @@ static void doubt_notes(const Guard *g)
 
 static int on_packet(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
-        static char text[PULSE_MESSAGE_MAX + 1];
-        const ssize_t len = recv(fd, text, PULSE_MESSAGE_MAX, MSG_DONTWAIT);
+        static char text[QUORUM_CHECK_MESSAGE_MAX + 1];
+        const ssize_t len = recv(fd, text, QUORUM_CHECK_MESSAGE_MAX, MSG_DONTWAIT);
         Guard *g = userdata;
 
         (void) source, (void) events;
         text[len > 0 ? len : 0] = '\0';
-        if (!str_eq(text, PULSE_GAP)) {
+        if (!str_eq(text, QUORUM_CHECK_GAP)) {
                 take_note(g, text);
                 return 0;
         }
@@ -173,7 +173,7 @@ static int on_packet(sd_event_source *source, int fd, uint32_t events, void *use
 
 int guard_notes_open(Guard *g)
 {
-        AUTO(closep) int fd = pulse_open_channel();
+        AUTO(closep) int fd = quorum_check_open_channel();
         int r = fd < 0 ? fd : sd_event_add_io(g->event, &g->channel, fd, EPOLLIN, on_packet, g);
 
         if (r < 0)

@@ -35,7 +35,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
 int job_backup_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err)
 {
         *ret = NULL;
-        return job_check_stop(j, err) ?: job_aside(j, read_file, &(Reading) { file, ret, ret_len }, err);
+        return job_check_stop(j, err) ?: job_in_io_thread(j, read_file, &(Reading) { file, ret, ret_len }, err);
 }
 
 /* find would take the empty mount point for the directory. */
@@ -55,7 +55,7 @@ int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
                                "-type", "f",           "-printf", "%P\\0",
                                NULL };
         AUTO(proc_result_deinit) ProcResult found = PROC_RESULT_INIT;
-        int r = job_aside(j, check_mounted, NULL, err) ?: job_run(j, argv, LIST_TIMEOUT_S, &found, err);
+        int r = job_in_io_thread(j, check_mounted, NULL, err) ?: job_run(j, argv, LIST_TIMEOUT_S, &found, err);
 
         if (r < 0)
                 return r;
@@ -65,7 +65,7 @@ int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
                 if (strlist_adds(ret, found.out + at) < 0)
                         return error_oom(err);
         strlist_sort(ret);
-        return job_aside(j, check_mounted, NULL, err);
+        return job_in_io_thread(j, check_mounted, NULL, err);
 }
 
 typedef struct Packing {

@@ -33,12 +33,12 @@ static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct st
         r = config_parse(c->schema, storages->data, storages->len, &config)
                     ?: places_collect_all(c, config, &now->places);
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && !n->volid && n->path)
                                 r = strlist_adds(&paths, n->path);
         r = r < 0 ? error_oom(err) : job_guest_locate_all(j, &(LocateQuery) { &now->places, &paths }, &found, err);
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         if (r < 0 || n->volid || !n->path)
                                 continue;
                         strlist_deinit(&n->aliases);
@@ -99,7 +99,7 @@ static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
         const Search *s = data;
 
         (void) err;
-        GUEST_EACH_NEED (n, s->guest)
+        GUEST_EACH_DISK_REF (n, s->guest)
                 n->is_shareable |= n->volid && has_record(c, s->backup, &shared_disk_record_kind, n->volid) > 0;
         return 0;
 }
@@ -108,7 +108,7 @@ static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
 static int has_local_mark(const Core *c, const Search *s, const char *volid)
 {
         if (str_eq(s->guest->node, c->node))
-                return record_exists(&c->paths, &local_mark_record_kind, volid);
+                return record_exists(&c->paths, &local_volume_move_state_record_kind, volid);
         for (size_t i = 0; i < s->now->marks.n; i++) {
                 const NodeAnswer *answer = &s->now->marks.items[i];
 
@@ -124,12 +124,13 @@ static int find_mark(Core *c, void *data, struct storaged_error *err)
 {
         const Search *s = data;
 
-        GUEST_EACH_NEED (n, s->guest) {
+        GUEST_EACH_DISK_REF (n, s->guest) {
                 int r;
 
-                if (!n->volid || n->role == NEED_BACKING) /* a template never changes, so it is never outdated */
+                if (!n->volid || n->role == DISK_REF_BACKING) /* a template never changes, so it is never outdated */
                         continue;
-                r = has_record(c, s->backup, &mark_record_kind, n->volid) ?: has_local_mark(c, s, n->volid);
+                r = has_record(c, s->backup, &volume_move_state_record_kind, n->volid)
+                            ?: has_local_mark(c, s, n->volid);
                 if (r < 0)
                         return error_set(err, r, "can't read the mark of volume '%s': %s", n->volid, fs_strerror(r));
                 if (r > 0) {
@@ -161,8 +162,8 @@ int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMe
         if (*now->unknown)
                 strbuf_addf(&ret->unknown, "it may be running elsewhere (%s): repeat the restore, or use --only nodes",
                             now->unknown);
-        r = job_aside(j, flag_shared_disks, &search, err);
+        r = job_in_io_thread(j, flag_shared_disks, &search, err);
         if (r < 0 || restore_find_conflict(&then, &now->inventory, &now->places, ret))
                 return r;
-        return job_aside(j, find_mark, &search, err);
+        return job_in_io_thread(j, find_mark, &search, err);
 }

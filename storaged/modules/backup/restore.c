@@ -194,7 +194,7 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
                 if (backup_get_rule(files.items[i]).is_guest &&
                     json_add_int(x->guests, strrchr(files.items[i], '/'), 1) < 0)
                         r = error_oom(err);
-        return r < 0 ? r : job_aside(j, load_removed, &x->removed, err);
+        return r < 0 ? r : job_in_io_thread(j, load_removed, &x->removed, err);
 }
 
 /* --- storage.cfg */
@@ -290,7 +290,7 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
                 return r;
         VEC_EACH (loss, lost)
                 INVENTORY_EACH (g, &guests)
-                        GUEST_EACH_NEED (n, g)
+                        GUEST_EACH_DISK_REF (n, g)
                                 if (volid_is_on(n->volid, loss->id) &&
                                     (loss->contents & restore_get_needed_content(g, n)))
                                         return refuse_loss(loss, g->id, err);
@@ -369,7 +369,7 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
                 if (loss.contents && VEC_PUSH(&lost, loss) < 0)
                         return error_oom(err);
         }
-        r = job_aside(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
+        r = job_in_io_thread(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
         return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err) ?: check_no_ha_guests(j, &lost, err);
 }
 
@@ -398,7 +398,7 @@ static int job_write(Job *j, const char *file, const StrBuf *content, const Clus
                      struct storaged_error *err)
 {
         FileWrite w = { file, content };
-        int r = cluster_lock_prove(lock, &w.fence, err) ?: job_aside(j, write_file, &w, err);
+        int r = cluster_lock_prove(lock, &w.fence, err) ?: job_in_io_thread(j, write_file, &w, err);
 
         fence_deinit(&w.fence);
         return r;

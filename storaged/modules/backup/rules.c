@@ -60,7 +60,8 @@ BackupRule backup_get_rule(const char *file)
 
         if (kind) {
                 rule.restore = kind->restore;
-                rule.is_saved = rule.restore != RESTORE_NEVER || kind == &mark_record_kind; /* as evidence */
+                rule.is_saved =
+                        rule.restore != RESTORE_NEVER || kind == &volume_move_state_record_kind; /* as evidence */
                 rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
                 rule.reason = TRANSIENT;
         }
@@ -260,11 +261,11 @@ bool restore_changes_retention(const StorageConfig *now, const StorageConfig *th
         return rule && !str_eq(rule, "keep-all=1") && !str_eq(rule, get_value(now, "prune-backups"));
 }
 
-uint32_t restore_get_needed_content(const Guest *g, const Need *n)
+uint32_t restore_get_needed_content(const Guest *g, const DiskRef *n)
 {
-        if (n->role == NEED_MEDIUM)
+        if (n->role == DISK_REF_MEDIUM)
                 return STORAGED_CONTENT_ISO;
-        if (n->role == NEED_HOOK || n->role == NEED_SNIPPET)
+        if (n->role == DISK_REF_HOOK || n->role == DISK_REF_SNIPPET)
                 return STORAGED_CONTENT_SNIPPETS;
         return g->is_container ? STORAGED_CONTENT_ROOTDIR : STORAGED_CONTENT_IMAGES;
 }
@@ -276,9 +277,9 @@ void guest_doubts_deinit(GuestDoubts *d)
 }
 
 /* What is deleted with its guest. */
-static bool is_private(const Need *n)
+static bool is_private(const DiskRef *n)
 {
-        return n->volid && need_is_own(n) && !n->is_cdrom && !n->is_shareable;
+        return n->volid && disk_ref_is_own(n) && !n->is_cdrom && !n->is_shareable;
 }
 
 /* Proxmox VE names the monitor after the VMID. Any other QEMU is known only by its disks. */
@@ -289,8 +290,8 @@ static bool is_process_of(const Guest *g, const Guest *then)
 
         if (!g->is_running || g->vmid != 0 || g->owner == GUEST_LIBVIRT)
                 return false;
-        GUEST_EACH_NEED (n, then) {
-                const Need *live = vmid == 0 && is_private(n) ? guest_find_need(g, n->volid) : NULL;
+        GUEST_EACH_DISK_REF (n, then) {
+                const DiskRef *live = vmid == 0 && is_private(n) ? guest_find_disk_ref(g, n->volid) : NULL;
 
                 if (live && is_private(live))
                         return true;
@@ -301,9 +302,9 @@ static bool is_process_of(const Guest *g, const Guest *then)
 static const Guest *find_other_owner(const Inventory *now, const char *volid)
 {
         INVENTORY_EACH (g, now) {
-                const Need *n = guest_find_need(g, volid);
+                const DiskRef *n = guest_find_disk_ref(g, volid);
 
-                if (n && need_is_own(n))
+                if (n && disk_ref_is_own(n))
                         return g;
         }
         return NULL;
@@ -315,8 +316,8 @@ static bool may_have(const Guest *process, const Places *places, const char *vol
         VEC_EACH (place, &places->all)
                 if (volid_is_on(volid, place->storage))
                         return false;
-        GUEST_EACH_NEED (n, process)
-                if (!n->volid && need_is_own(n) && !n->is_cdrom)
+        GUEST_EACH_DISK_REF (n, process)
+                if (!n->volid && disk_ref_is_own(n) && !n->is_cdrom)
                         return true;
         return false;
 }
@@ -324,11 +325,11 @@ static bool may_have(const Guest *process, const Places *places, const char *vol
 /* A volume that the process writes to, and that the old file does not know. */
 static const char *find_new_volume(const Guest *process, const Guest *then)
 {
-        GUEST_EACH_NEED (live, process) {
+        GUEST_EACH_DISK_REF (live, process) {
                 bool is_new = is_private(live);
 
-                GUEST_EACH_NEED (n, then)
-                        if (n->volid ? need_has_id(live, n->volid) : n->path && str_eq(n->path, live->path))
+                GUEST_EACH_DISK_REF (n, then)
+                        if (n->volid ? disk_ref_has_id(live, n->volid) : n->path && str_eq(n->path, live->path))
                                 is_new = false;
                 if (is_new)
                         return live->volid;
@@ -350,10 +351,10 @@ bool restore_find_conflict(const Guest *then, const Inventory *now, const Places
                 }
                 process = g;
         }
-        GUEST_EACH_NEED (n, then) {
-                if (!is_private(n) || (process && guest_find_need(process, n->volid)))
+        GUEST_EACH_DISK_REF (n, then) {
+                if (!is_private(n) || (process && guest_find_disk_ref(process, n->volid)))
                         continue;
-                if (process && n->role == NEED_DISK && need_is_current(n)) {
+                if (process && n->role == DISK_REF_DISK && disk_ref_is_current(n)) {
                         if (!may_have(process, places, n->volid)) {
                                 strbuf_addf(&ret->evidence, "it runs, but not with volume '%s'", n->volid);
                                 return true;

@@ -61,7 +61,7 @@ const char *restore_find_difference(const StorageConfig *now, const StorageConfi
 /* Whether the backup's definition has another rule for deleting backups, other than to keep all. */
 bool restore_changes_retention(const StorageConfig *now, const StorageConfig *then);
 /* The content type that a storage must allow for the guest to start. */
-uint32_t restore_get_needed_content(const Guest *g, const Need *n);
+uint32_t restore_get_needed_content(const Guest *g, const DiskRef *n);
 
 typedef struct GuestDoubts {
         StrBuf evidence; /* that its file is outdated */

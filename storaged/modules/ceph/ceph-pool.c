@@ -100,9 +100,9 @@ static void undo(Job *j, const NewPool *p)
         if (r == -ECANCELED || r_data == -ECANCELED)
                 return; /* storaged ends; perhaps the storage is defined after all */
         if (p->keyring)
-                (void) job_aside(j, remove_file, p->keyring, NULL);
+                (void) job_in_io_thread(j, remove_file, p->keyring, NULL);
         if (r >= 0 && r_data >= 0)
-                (void) job_aside(j, remove_file, p->note, NULL);
+                (void) job_in_io_thread(j, remove_file, p->note, NULL);
 }
 
 static int create(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -113,7 +113,7 @@ static int create(Job *j, void *data, json_object **ret, struct storaged_error *
 
         (void) ret;
         if (p->is_note_old)
-                (void) job_aside(j, remove_file, p->note, NULL);
+                (void) job_in_io_thread(j, remove_file, p->note, NULL);
         r = job_act_here(j, &action, NULL, err);
         if (r < 0 || !p->storage)
                 return r;
@@ -125,7 +125,7 @@ static int create(Job *j, void *data, json_object **ret, struct storaged_error *
                 return r;
         }
         (void) fault_point("ceph.pool.defined");
-        (void) job_aside(j, remove_file, p->note, NULL);
+        (void) job_in_io_thread(j, remove_file, p->note, NULL);
         job_log(j, "storage %s is defined on pool %s", p->storage, p->pool);
         return 0;
 }

@@ -50,7 +50,7 @@ static int run_round(Job *j, Round *round, struct storaged_error *err)
         }
         if (round->logins.n == 0 || !pve_ceph_exists(&c->paths))
                 return 0;
-        return job_aside(j, provide_each, round, err);
+        return job_in_io_thread(j, provide_each, round, err);
 }
 
 static int provide_all(Job *j, void *data, struct storaged_error *err)
@@ -77,10 +77,10 @@ static int provide_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-const Duty ceph_keyrings_duty = {
+const BackgroundTask ceph_keyrings_background_task = {
         .name = "provide",
         .id = "ceph-keyrings",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
         .run = provide_all,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,

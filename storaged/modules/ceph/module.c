@@ -11,7 +11,7 @@ extern const Route ceph_routes[]; /* ceph-api.c */
 const Module ceph_module = {
         .name = "ceph",
         .routes = MODULE_ROUTES(ceph_routes),
-        .tasks = MODULE_TASKS(&ceph_keyrings_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&ceph_keyrings_background_task),
         .records = ceph_record_kinds,
         .hooks = {
                 .repair_offered = ceph_auto_repair,

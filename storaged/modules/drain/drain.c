@@ -361,10 +361,10 @@ static int resume_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-const Duty drain_resume_duty = {
+const BackgroundTask drain_resume_background_task = {
         .name = "resume",
         .id = "drains",
-        .wake_on = DUTY_ON_READY,
+        .wake_on = WAKE_ON_READY,
         .run = resume_all,
         .failure = "can't resume a drain",
 };

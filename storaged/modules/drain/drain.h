@@ -15,4 +15,4 @@ void drain_begin(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Stops a drain and enables the storage. Volumes that have moved stay where they are. */
 void drain_undo(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Continues the drains that this node was running when it stopped. */
-extern const Duty drain_resume_duty;
+extern const BackgroundTask drain_resume_background_task;

@@ -10,5 +10,5 @@ const Module drain_module = {
         .name = "drain",
         .needs = MODULE_NEEDS("guest", "move"),
         .routes = MODULE_ROUTES(drain_routes),
-        .tasks = MODULE_TASKS(&drain_resume_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&drain_resume_background_task),
 };

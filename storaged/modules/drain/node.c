@@ -75,7 +75,7 @@ static NodeCall move_call(const Drain *d, const char *method, const DrainVolume 
 }
 
 /* Not by its route, which would take a second survey of the guests. */
-static int plan_here(Job *j, const Drain *d, MoveSurvey *survey, const DrainVolume *v, const char *target,
+static int plan_here(Job *j, const Drain *d, MoveScan *survey, const DrainVolume *v, const char *target,
                      json_object **ret, struct storaged_error *err)
 {
         const MoveSpec spec = { .volumes = (const char *const[]) { v->volid, NULL },
@@ -84,7 +84,7 @@ static int plan_here(Job *j, const Drain *d, MoveSurvey *survey, const DrainVolu
                                 .drop_snapshots = d->record.drops_snapshots,
                                 .guests = &survey->guests };
 
-        return job_move_survey(j, d->storage, survey, err) ?: job_move_plan(j, &spec, ret, err);
+        return job_move_scan(j, d->storage, survey, err) ?: job_move_plan(j, &spec, ret, err);
 }
 
 static int plan_there(Job *j, const Drain *d, uint64_t round, const DrainVolume *v, const char *target,
@@ -99,8 +99,8 @@ static int plan_there(Job *j, const Drain *d, uint64_t round, const DrainVolume 
         return call_node(j, &call, ret, err);
 }
 
-int drain_try_move(Job *j, const Drain *d, DrainSurvey *survey, const DrainVolume *v, const char *target,
-                   DrainOffer *ret, struct storaged_error *err)
+int drain_try_move(Job *j, const Drain *d, DrainScan *survey, const DrainVolume *v, const char *target, DrainOffer *ret,
+                   struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
         int r = str_eq(v->node, job_get_core(j)->node) ? plan_here(j, d, &survey->here, v, target, &rows, err)

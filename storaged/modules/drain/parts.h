@@ -39,10 +39,10 @@ typedef struct Drain {
 } Drain;
 
 /* One look at the guests, for all volumes of a plan. Each move looks again. */
-typedef struct DrainSurvey {
-        MoveSurvey here;
+typedef struct DrainScan {
+        MoveScan here;
         uint64_t round; /* other nodes keep theirs under this number */
-} DrainSurvey;
+} DrainScan;
 
 /* --- record.c: all changes are made under a lock */
 
@@ -69,7 +69,7 @@ int drain_reopen(Job *j, const Drain *d, struct storaged_error *err);
 int drain_plan(Job *j, const Drain *d, DrainPlan *ret, struct storaged_error *err);
 
 /* --- stranded.c: blocks the plan with what guests need from the storage on that node, and no move would take */
-int drain_find_stranded(Job *j, const Drain *d, DrainSurvey *survey, const char *node, const DrainVolumes *listed,
+int drain_find_stranded(Job *j, const Drain *d, DrainScan *survey, const char *node, const DrainVolumes *listed,
                         DrainPlan *plan, struct storaged_error *err);
 
 /* --- moves.c: tries each move once. One that fails only sets d->failure. */
@@ -82,8 +82,8 @@ bool drain_is_unreachable(const Core *c, const char *node, int code);
 /* Appends the storage's volumes on that node. */
 int drain_list(Job *j, const Drain *d, const char *node, DrainVolumes *ret, struct storaged_error *err);
 /* Asks the volume's node whether it could move it to the target. */
-int drain_try_move(Job *j, const Drain *d, DrainSurvey *survey, const DrainVolume *v, const char *target,
-                   DrainOffer *ret, struct storaged_error *err);
+int drain_try_move(Job *j, const Drain *d, DrainScan *survey, const DrainVolume *v, const char *target, DrainOffer *ret,
+                   struct storaged_error *err);
 /* Starts it with the limit m->kib, and sets m->upid. */
 int drain_start_move(Job *j, const Drain *d, DrainMove *m, struct storaged_error *err);
 /* Deletes a volume that a move has kept. */

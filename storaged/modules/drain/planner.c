@@ -9,7 +9,7 @@
 
 typedef struct Planner {
         const Drain *drain;
-        DrainSurvey survey;
+        DrainScan survey;
         DrainVolumes volumes;
         DrainPlan plan;
 } Planner;

@@ -13,13 +13,13 @@ static bool is_on(const StorageConfig *s, const char *volid)
 }
 
 /* A move lets a template go first, because its clones follow. An overlay elsewhere never does. */
-static bool is_foreign_base(const StorageConfig *s, const Guest *g, const Need *n)
+static bool is_foreign_base(const StorageConfig *s, const Guest *g, const DiskRef *n)
 {
-        if (n->role != NEED_BACKING || !is_on(s, n->volid) || n->aliases.n > 0 ||
+        if (n->role != DISK_REF_BACKING || !is_on(s, n->volid) || n->aliases.n > 0 ||
             !str_skip(volid_get_file_name(n->volid), "base"))
                 return false;
-        GUEST_EACH_NEED (above, g)
-                if (above->role != NEED_BACKING && str_eq(above->slot, n->slot) && is_on(s, above->volid))
+        GUEST_EACH_DISK_REF (above, g)
+                if (above->role != DISK_REF_BACKING && str_eq(above->slot, n->slot) && is_on(s, above->volid))
                         return false;
         return true;
 }
@@ -58,7 +58,7 @@ static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *lis
 }
 
 /* `top` (or NULL): the storage's directory. With aliases, another storage has the file, too. */
-static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Need *n)
+static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const DiskRef *n)
 {
         const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
 
@@ -87,7 +87,7 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const D
                 (void) snprintf(reason, sizeof(reason), "guest %s saves its memory there (vmstatestorage)", g->id);
                 r = block(plan, g, CAUSE_REFERENCED, reason, "set the guest's vmstatestorage to another storage");
         }
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 if (r >= 0 && is_foreign_base(s, g, n)) {
                         (void) snprintf(reason, sizeof(reason),
                                         "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
@@ -106,14 +106,14 @@ static int check_guest(Core *c, const StorageConfig *s, const char *top, const D
                 (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
                                 n->path ?: n->volid, n->slot);
                 r = block(plan, g, CAUSE_UNLISTED, reason,
-                          g->owner == GUEST_LIBVIRT && need_is_drive(n) && need_is_unshared(n)
+                          g->owner == GUEST_LIBVIRT && disk_ref_is_drive(n) && disk_ref_is_unshared(n)
                                   ? "move it with `pvesm guest move`"
                                   : "move it by hand, and change the guest's configuration");
         }
         return r;
 }
 
-int drain_find_stranded(Job *j, const Drain *d, DrainSurvey *survey, const char *node, const DrainVolumes *listed,
+int drain_find_stranded(Job *j, const Drain *d, DrainScan *survey, const char *node, const DrainVolumes *listed,
                         DrainPlan *plan, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -123,7 +123,7 @@ int drain_find_stranded(Job *j, const Drain *d, DrainSurvey *survey, const char 
         AUTO(inventory_deinit) Inventory there = { 0 };
         const Inventory *v = is_surveyed ? &survey->here.guests : &there;
         AUTO(freep) char *top = NULL;
-        int r = is_surveyed ? job_move_survey(j, d->storage, &survey->here, err) : job_inventory(j, &q, &there, err);
+        int r = is_surveyed ? job_move_scan(j, d->storage, &survey->here, err) : job_inventory(j, &q, &there, err);
 
         s = config_find(c->config, d->storage);
         if (r < 0 || !s)

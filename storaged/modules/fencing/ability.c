@@ -12,14 +12,14 @@
 
 typedef struct Survey {
         const StrList *storages;
-        Roster roster;
+        FencingState fencing_state;
         bool *is_able;
         StrList *silent;
 } Survey;
 
 static void survey_deinit(Survey *s)
 {
-        roster_deinit(&s->roster);
+        fencing_state_deinit(&s->fencing_state);
         free(s->is_able);
 }
 
@@ -32,14 +32,14 @@ static int probe(Job *j, size_t i, void *data, struct storaged_error *err)
         const char *id = survey->storages->items[i];
         const StorageConfig *s = config_find(c->config, id);
         const char *action = fencing_step_is_offered(s, "fence-probe") ? "fence-probe" : "fence-register";
-        char key[ROSTER_KEY_SIZE];
+        char key[FENCING_STATE_KEY_SIZE];
         int r = 0;
 
         if (!fencing_step_is_offered(s, "fence") || !s->is_shared || s->nodes.n == 1)
                 return 0;
-        if (json_add_string(params, "key", roster_get_key(&survey->roster, c, c->node, key)) < 0)
+        if (json_add_string(params, "key", fencing_state_get_key(&survey->fencing_state, c, c->node, key)) < 0)
                 return error_oom(err);
-        if (fencing_step_is_offered(s, action) && !roster_is_out(&survey->roster, c->node, id))
+        if (fencing_step_is_offered(s, action) && !fencing_state_is_out(&survey->fencing_state, c->node, id))
                 r = fault_point("fencing.probe")
                             ?: job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);
         survey->is_able[i] = r >= 0 || r == -ESHUTDOWN; /* it is reserved, and this node's key is yet to come */
@@ -55,7 +55,7 @@ int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, StrList
 {
         AUTO(survey_deinit)
         Survey s = { storages, .is_able = calloc(storages->n + 1, sizeof(*s.is_able)), .silent = ret_silent };
-        int r = s.is_able ? job_roster_load(j, &s.roster, err) : error_oom(err);
+        int r = s.is_able ? job_fencing_state_load(j, &s.fencing_state, err) : error_oom(err);
 
         if (r >= 0)
                 r = job_each(j, storages->n, FENCING_STEPS_AT_ONCE, probe, &s, err);

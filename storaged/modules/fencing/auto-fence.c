@@ -34,27 +34,27 @@ static int read_status(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-static enum step judge(const Core *c, const Roster *roster, json_object *status, const char *node)
+static enum step judge(const Core *c, const FencingState *fencing_state, json_object *status, const char *node)
 {
-        const char *boot = roster_get_text(roster, node, "boot");
-        bool is_online = roster_is_online(c, node);
+        const char *boot = fencing_state_get_text(fencing_state, node, "boot");
+        bool is_online = fencing_state_is_online(c, node);
 
         if (str_eq(node, c->node) || ha_is_used(c))
                 return STEP_NONE;
-        if (fenced_is_automatic(roster->fenced, node))
-                return is_online && fenced_has_rebooted(roster->fenced, node, boot) ? STEP_UNFENCE : STEP_WATCH;
-        if (!roster->options.follows_pve_ha || is_online || fenced_has(roster->fenced, node))
+        if (fenced_is_automatic(fencing_state->fenced, node))
+                return is_online && fenced_has_rebooted(fencing_state->fenced, node, boot) ? STEP_UNFENCE : STEP_WATCH;
+        if (!fencing_state->options.follows_pve_ha || is_online || fenced_has(fencing_state->fenced, node))
                 return STEP_NONE;
         return str_eq(json_get_string(json_get(status, "node_status"), node), "fence") ? STEP_FENCE : STEP_WATCH;
 }
 
 /* The node may run guests that only their SAN still serves, so the administrator must have allowed fences. */
-static bool is_gone_unfenced(const Core *c, const Roster *roster, const char *node)
+static bool is_gone_unfenced(const Core *c, const FencingState *fencing_state, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
-        return roster->options.follows_pve_ha && !ha_is_used(c) && !fenced_has(roster->fenced, node) &&
-               !fenced_has(roster->fenced, c->node) && node_check_gone(c, node, &ignored) == NODE_E_GONE;
+        return fencing_state->options.follows_pve_ha && !ha_is_used(c) && !fenced_has(fencing_state->fenced, node) &&
+               !fenced_has(fencing_state->fenced, c->node) && node_check_gone(c, node, &ignored) == NODE_E_GONE;
 }
 
 typedef struct Order {
@@ -64,14 +64,14 @@ typedef struct Order {
 
 static int is_wanted(Job *j, const char *node, void *data, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *status = NULL;
         const Order *o = data;
-        int r = job_roster_load(j, &roster, err) ?: job_aside(j, read_status, &status, err);
+        int r = job_fencing_state_load(j, &fencing_state, err) ?: job_in_io_thread(j, read_status, &status, err);
 
         if (r >= 0 && o->step == STEP_FENCE_SILENT)
-                return is_gone_unfenced(job_get_core(j), &roster, node);
-        return r < 0 ? r : judge(job_get_core(j), &roster, status, node) == o->step;
+                return is_gone_unfenced(job_get_core(j), &fencing_state, node);
+        return r < 0 ? r : judge(job_get_core(j), &fencing_state, status, node) == o->step;
 }
 
 static int run_order(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -133,16 +133,16 @@ static int knock(void *knocks, atomic_bool *is_ending, struct storaged_error *er
 }
 
 /* 1 or 0. An address that another node has, too, says nothing. */
-static int is_silent(Job *j, const Roster *roster, const char *node, struct storaged_error *err)
+static int is_silent(Job *j, const FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
         AUTO(knocks_deinit) Knocks knocks = { 0 };
         const Core *c = job_get_core(j);
         int r;
 
-        VEC_EACH (name, &roster->nodes)
-                if (strlist_split(str_eq(*name, node) ? &own : &others, roster_get_text(roster, *name, "addresses"),
-                                  ",") < 0)
+        VEC_EACH (name, &fencing_state->nodes)
+                if (strlist_split(str_eq(*name, node) ? &own : &others,
+                                  fencing_state_get_text(fencing_state, *name, "addresses"), ",") < 0)
                         return error_oom(err);
         for (size_t i = 0; c->links && i < own.n; i++) {
                 Knock one = { .port = links_get_port(c->links) };
@@ -163,56 +163,56 @@ static int is_silent(Job *j, const Roster *roster, const char *node, struct stor
 int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList able = STRLIST_INIT;
-        AUTO(roster_deinit) Roster roster = { 0 };
-        int r = job_roster_load(j, &roster, err);
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        int r = job_fencing_state_load(j, &fencing_state, err);
 
-        if (r >= 0 && is_gone_unfenced(job_get_core(j), &roster, node))
+        if (r >= 0 && is_gone_unfenced(job_get_core(j), &fencing_state, node))
                 r = job_fencing_list_able(j, storages, &able, NULL, err);
         if (r < 0 || able.n == 0)
                 return r;
-        r = is_silent(j, &roster, node, err);
+        r = is_silent(j, &fencing_state, node, err);
         return r <= 0 ? r : run_task(j, STEP_FENCE_SILENT, node, err);
 }
 
 static int follow(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *status = NULL;
         Core *c = job_get_core(j);
         bool is_watching = false;
-        int r = job_roster_load(j, &roster, err);
+        int r = job_fencing_state_load(j, &fencing_state, err);
 
         (void) data;
-        if (r >= 0 && roster.options.follows_pve_ha)
-                r = job_aside(j, read_status, &status, err);
-        if (r < 0 || fenced_has(roster.fenced, c->node))
+        if (r >= 0 && fencing_state.options.follows_pve_ha)
+                r = job_in_io_thread(j, read_status, &status, err);
+        if (r < 0 || fenced_has(fencing_state.fenced, c->node))
                 return r;
-        for (size_t i = 0; r != -ECANCELED && i < roster.nodes.n; i++) {
-                enum step step = judge(c, &roster, status, roster.nodes.items[i]);
+        for (size_t i = 0; r != -ECANCELED && i < fencing_state.nodes.n; i++) {
+                enum step step = judge(c, &fencing_state, status, fencing_state.nodes.items[i]);
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 is_watching |= step != STEP_NONE;
                 if (step >= STEP_FENCE && membership_is_majority(c->members) &&
-                    run_task(j, step, roster.nodes.items[i], &why) < 0)
+                    run_task(j, step, fencing_state.nodes.items[i], &why) < 0)
                         r = error_set(err, why.code, "%s", why.text);
         }
         if (r >= 0 && is_watching)
-                duty_want(c, &auto_fence_duty, POLL_USEC);
+                background_task_schedule(c, &auto_fence_background_task, POLL_USEC);
         return r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (schema_is_beside_pve(c->schema) && membership_is_cluster(c->members) && membership_is_majority(c->members))
-                duty_want(c, &auto_fence_duty, 0);
+                background_task_schedule(c, &auto_fence_background_task, 0);
 }
 
-const Duty auto_fence_duty = {
+const BackgroundTask auto_fence_background_task = {
         .name = "fencing",
         .id = "auto",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("cluster.cfg"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("cluster.cfg"),
         .on_event = on_event,
         .run = follow,
         .retry_first_usec = POLL_USEC,

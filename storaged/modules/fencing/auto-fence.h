@@ -10,4 +10,4 @@
 int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
 
 /* Fences the node that Proxmox VE's HA is about to recover, and ends both kinds of fences. */
-extern const Duty auto_fence_duty;
+extern const BackgroundTask auto_fence_background_task;

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The parts of cutoff.c that fence-node.c uses, too. All need a locked roster. */
+/* The parts of cutoff.c that fence-node.c uses, too. All need a locked fencing state. */
 #include "modules/fencing/cutoff.h"
 #include "modules/fencing/fencing-state.h"
 
 typedef struct Cutoff {
         Job *job;
-        Roster *roster;
+        FencingState *fencing_state;
         const char *node, *storage;
         unsigned flags;
 } Cutoff;
 
 /* Gives the node an entry, unless it has one, sets its state, and adds its present addresses. Saves nothing. */
-int cutoff_enter(Roster *r, const char *node, const char *state, struct storaged_error *err);
+int cutoff_enter(FencingState *r, const char *node, const char *state, struct storaged_error *err);
 /* -ESHUTDOWN if the storage refuses this side of the cluster, which may then be fenced itself. */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err);
 /* Whether the storage refuses the node's own trial write. Negative: there is no answer. */

@@ -33,7 +33,7 @@ static bool is_user(const Cutoff *x, const char *node)
 
 static bool stays(const Cutoff *x, const char *node)
 {
-        return !str_eq(node, x->node) && !roster_is_out(x->roster, node, x->storage);
+        return !str_eq(node, x->node) && !fencing_state_is_out(x->fencing_state, node, x->storage);
 }
 
 /* The node that talks to the storage: this one, if it has the storage. */
@@ -41,10 +41,10 @@ static const char *pick_agent(const Cutoff *x)
 {
         const Core *c = job_get_core(x->job);
 
-        for (size_t i = 0; !is_user(x, c->node) && i < x->roster->nodes.n; i++) {
-                const char *node = x->roster->nodes.items[i];
+        for (size_t i = 0; !is_user(x, c->node) && i < x->fencing_state->nodes.n; i++) {
+                const char *node = x->fencing_state->nodes.items[i];
 
-                if (stays(x, node) && is_user(x, node) && roster_is_online(c, node))
+                if (stays(x, node) && is_user(x, node) && fencing_state_is_online(c, node))
                         return node;
         }
         return c->node;
@@ -74,13 +74,13 @@ static int act(const Cutoff *x, const char *node, const char *action, json_objec
                struct storaged_error *err)
 {
         AUTO_JSON *all = params ? json_object_get(params) : json_object_new_object();
-        char key[ROSTER_KEY_SIZE];
+        char key[FENCING_STATE_KEY_SIZE];
 
         /* The majority breaks the lock as soon as this node has left it. */
-        if (x->roster->lock && (str_eq(action, "fence") || str_eq(action, "unfence")) &&
-            cluster_lock_check(x->roster->lock, err) < 0)
+        if (x->fencing_state->lock && (str_eq(action, "fence") || str_eq(action, "unfence")) &&
+            cluster_lock_check(x->fencing_state->lock, err) < 0)
                 return err->code;
-        if (json_add_string(all, "key", roster_get_key(x->roster, job_get_core(x->job), node, key)) < 0)
+        if (json_add_string(all, "key", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_fencing_step(x->job, &(FencingStep) { node, x->storage, action, all }, ret, err);
 }
@@ -122,12 +122,13 @@ static int add_addresses(const Cutoff *x, json_object *to)
         AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
         AUTO_JSON *here = NULL;
         bool is_complete = true;
-        int r = roster_make_record(false, &here);
+        int r = fencing_state_make_record(false, &here);
 
         if (r >= 0 && !str_eq(x->node, job_get_core(x->job)->node))
                 r = merge(&others, json_get_string(here, "addresses"), NULL);
-        for (size_t i = 0; r >= 0 && i < x->roster->nodes.n; i++) {
-                const char *node = x->roster->nodes.items[i], *list = roster_get_text(x->roster, node, "addresses");
+        for (size_t i = 0; r >= 0 && i < x->fencing_state->nodes.n; i++) {
+                const char *node = x->fencing_state->nodes.items[i],
+                           *list = fencing_state_get_text(x->fencing_state, node, "addresses");
 
                 if (!stays(x, node))
                         continue;
@@ -135,7 +136,7 @@ static int add_addresses(const Cutoff *x, json_object *to)
                 r = merge(&others, list, NULL);
         }
         if (r >= 0)
-                r = merge(&own, json_get_string(json_get(x->roster->fenced, x->node), "addresses"), &others);
+                r = merge(&own, json_get_string(json_get(x->fencing_state->fenced, x->node), "addresses"), &others);
         if (r >= 0 && is_complete && (x->flags & CUTOFF_KEEP_CEPH))
                 r = add_list(to, "other-addresses", &others);
         return r < 0 ? r : add_list(to, "addresses", &own);
@@ -145,13 +146,13 @@ static int add_keys(const Cutoff *x, json_object *to)
 {
         AUTO(strbuf_deinit) StrBuf all = STRBUF_INIT, needed = STRBUF_INIT;
 
-        for (size_t i = 0; i < x->roster->nodes.n; i++) {
-                const char *node = x->roster->nodes.items[i];
-                char key[ROSTER_KEY_SIZE];
+        for (size_t i = 0; i < x->fencing_state->nodes.n; i++) {
+                const char *node = x->fencing_state->nodes.items[i];
+                char key[FENCING_STATE_KEY_SIZE];
 
                 if (!stays(x, node))
                         continue;
-                strbuf_addf(&all, "%s,", roster_get_key(x->roster, job_get_core(x->job), node, key));
+                strbuf_addf(&all, "%s,", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key));
                 if (is_user(x, node))
                         strbuf_addf(&needed, "%s=%s,", node, key[0] ? key : "0");
         }
@@ -179,7 +180,7 @@ static int make_params(const Cutoff *x, json_object **ret, struct storaged_error
 
 /* --- the record */
 
-int cutoff_enter(Roster *r, const char *node, const char *state, struct storaged_error *err)
+int cutoff_enter(FencingState *r, const char *node, const char *state, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         json_object *entry = json_get(r->fenced, node);
@@ -192,9 +193,9 @@ int cutoff_enter(Roster *r, const char *node, const char *state, struct storaged
                         e = json_add_new(entry, "storages", json_object_new_object());
         }
         if (e >= 0 && !fenced_has(r->fenced, node))
-                e = json_add_string(entry, "boot", roster_get_text(r, node, "boot"));
+                e = json_add_string(entry, "boot", fencing_state_get_text(r, node, "boot"));
         if (e < 0 || merge(&addresses, json_get_string(entry, "addresses"), NULL) < 0 ||
-            merge(&addresses, roster_get_text(r, node, "addresses"), NULL) < 0 ||
+            merge(&addresses, fencing_state_get_text(r, node, "addresses"), NULL) < 0 ||
             add_list(entry, "addresses", &addresses) < 0 || json_add_string(entry, "state", state) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return 0;
@@ -220,9 +221,9 @@ static int save_row(const Cutoff *x, const char *method, const char *proof, json
             json_add_string(row, "proof", str_show(proof, strlen(proof), shown, sizeof(shown))) < 0 ||
             json_add_string(row, "place", get_place(x)) < 0 ||
             (params && json_add(row, "params", json_object_get(params)) < 0) ||
-            json_add(json_get(json_get(x->roster->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
+            json_add(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        return job_roster_save(x->job, x->roster, err);
+        return job_fencing_state_save(x->job, x->fencing_state, err);
 }
 
 /* --- cutting off */
@@ -247,20 +248,21 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Cutoff x = *(const Cutoff *) data;
-        const char *node = x.roster->nodes.items[i];
+        const char *node = x.fencing_state->nodes.items[i];
 
         x.job = j;
-        if (!stays(&x, node) || !roster_is_online(job_get_core(j), node) ||
+        if (!stays(&x, node) || !fencing_state_is_online(job_get_core(j), node) ||
             act(&x, node, "fence-register", NULL, NULL, &why) >= 0 || is_bystander(&x, node))
                 return 0;
         return error_set(err, why.code, "a reservation would also lock out node '%s', which can't register%s: %.700s",
-                         node, *roster_get_text(x.roster, node, "boot") ? "" : " (upgrade it first)", why.text);
+                         node, *fencing_state_get_text(x.fencing_state, node, "boot") ? "" : " (upgrade it first)",
+                         why.text);
 }
 
 /* Also nodes without the storage: they may have the group's locks started. The plugin checks those that are offline. */
 static int register_others(const Cutoff *x, struct storaged_error *err)
 {
-        return job_each(x->job, x->roster->nodes.n, FENCING_STEPS_AT_ONCE, register_other, (void *) x, err);
+        return job_each(x->job, x->fencing_state->nodes.n, FENCING_STEPS_AT_ONCE, register_other, (void *) x, err);
 }
 
 /* Whether a trial that was refused shows only that the storage is read-only. */
@@ -295,7 +297,7 @@ int cutoff_is_refused(const Cutoff *x)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         CutoffProof trial;
-        int r = roster_is_online(job_get_core(x->job), x->node)
+        int r = fencing_state_is_online(job_get_core(x->job), x->node)
                         ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
                         : -EHOSTDOWN;
 
@@ -315,8 +317,9 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
         if (r != CUTOFF_E_WRITTEN && !only_reads)
                 return error_set(err, r < 0 ? r : -EIO, "node '%s' can't write either: %.800s", agent,
                                  r < 0 ? why.text : trial.text);
-        r = roster_is_online(job_get_core(x->job), x->node) ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
-                                                            : -EHOSTDOWN;
+        r = fencing_state_is_online(job_get_core(x->job), x->node)
+                    ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
+                    : -EHOSTDOWN;
         if (r == CUTOFF_E_WRITTEN)
                 return error_set(err, -EBUSY, "node '%s' can still write (%s: %.200s), although the %s says: %.400s",
                                  x->node, trial.method, trial.text, proof->method, proof->text);
@@ -346,12 +349,13 @@ static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_er
 /* To an NVMe target, clones with one host identifier are one host: the key of either lets both write. */
 static int check_own_identity(const Cutoff *x, const CutoffProof *proof, struct storaged_error *err)
 {
-        const char *id = roster_get_text(x->roster, x->node, "nvme-host");
+        const char *id = fencing_state_get_text(x->fencing_state, x->node, "nvme-host");
 
-        for (size_t i = 0; *id && str_skip(proof->method, "NVMe") && i < x->roster->nodes.n; i++) {
-                const char *other = x->roster->nodes.items[i];
+        for (size_t i = 0; *id && str_skip(proof->method, "NVMe") && i < x->fencing_state->nodes.n; i++) {
+                const char *other = x->fencing_state->nodes.items[i];
 
-                if (stays(x, other) && strcasecmp(id, roster_get_text(x->roster, other, "nvme-host")) == 0)
+                if (stays(x, other) &&
+                    strcasecmp(id, fencing_state_get_text(x->fencing_state, other, "nvme-host")) == 0)
                         return error_set(err, -EBUSY,
                                          "nodes '%s' and '%s' have the same /etc/nvme/hostid, so the array can't tell "
                                          "them apart",
@@ -388,7 +392,7 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
                 *params = TAKE(ours);
         }
         if (r == -EOPNOTSUPP && !has_keys &&
-            fenced_has(x->roster->fenced, x->node)) /* a separation ends reading, too */
+            fenced_has(x->fencing_state->fenced, x->node)) /* a separation ends reading, too */
                 return prove_read_only(x, ret, err);
         if (r >= 0)
                 r = pass("cutoff.fenced", err);
@@ -400,7 +404,8 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
 
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
 {
-        AUTO_JSON *params = json_object_get(json_get(fenced_get_row(x->roster->fenced, x->node, x->storage), "params"));
+        AUTO_JSON *params =
+                json_object_get(json_get(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "params"));
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r = attempt(x, &params, ret, err);
 
@@ -413,12 +418,12 @@ int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
 /* DLM's word that a node is fenced reaches all nodes, but each knows only its own lockspaces. */
 static bool may_tell_dlm(const Cutoff *x, const char *groups)
 {
-        for (size_t i = 0; i < x->roster->nodes.n; i++) {
+        for (size_t i = 0; i < x->fencing_state->nodes.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 AUTO_JSON *params = json_object_new_object();
-                const char *node = x->roster->nodes.items[i];
+                const char *node = x->fencing_state->nodes.items[i];
 
-                if (str_eq(node, x->node) || !roster_is_online(job_get_core(x->job), node))
+                if (str_eq(node, x->node) || !fencing_state_is_online(job_get_core(x->job), node))
                         continue;
                 if (json_add_text(params, "groups", groups) < 0 ||
                     act(x, node, "fence-lockspaces", params, NULL, &why) < 0) {
@@ -431,14 +436,14 @@ static bool may_tell_dlm(const Cutoff *x, const char *groups)
 
 int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *err)
 {
-        uint32_t number = roster_get_id(x->roster, job_get_core(x->job), x->node);
+        uint32_t number = fencing_state_get_id(x->fencing_state, job_get_core(x->job), x->node);
         AUTO_JSON *params = NULL;
         char id[16] = "";
         int r;
 
         if (!may_offer(x, "fence-unlock"))
                 return 0;
-        if (number && !roster_is_online(job_get_core(x->job), x->node))
+        if (number && !fencing_state_is_online(job_get_core(x->job), x->node))
                 (void) snprintf(id, sizeof(id), "%u", number);
         if (id[0] && offers_group_step(x, "fence-lockspaces") && !may_tell_dlm(x, groups))
                 id[0] = '\0';
@@ -446,7 +451,8 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
         if (r < 0)
                 return r;
         if (json_add_text(params, "node-id", id) < 0 || json_add_text(params, "groups", groups) < 0 ||
-            json_add_string(params, "host-id", json_object_get_string(json_get(x->roster->host_ids, x->node))) < 0)
+            json_add_string(params, "host-id", json_object_get_string(json_get(x->fencing_state->host_ids, x->node))) <
+                    0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = act(x, pick_agent(x), "fence-unlock", params, NULL, err);
         if (r == -EOPNOTSUPP && !offers_group_step(x, "fence-unlock"))
@@ -458,7 +464,7 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
 
 static bool is_last(const Cutoff *x)
 {
-        json_object_object_foreach (x->roster->fenced, node, entry) {
+        json_object_object_foreach (x->fencing_state->fenced, node, entry) {
                 json_object_object_foreach (json_get(entry, "storages"), id, row) {
                         bool is_same = str_eq(node, x->node) && str_eq(id, x->storage);
 
@@ -494,11 +500,11 @@ int cutoff_revert(const Cutoff *x, struct storaged_error *err)
         if (!find_storage(x))
                 job_log(x->job, "%s: the storage is no longer defined; undo the fence there by hand", x->storage);
         else
-                r = revert_row(x, fenced_get_row(x->roster->fenced, x->node, x->storage), err);
+                r = revert_row(x, fenced_get_row(x->fencing_state->fenced, x->node, x->storage), err);
         if (r >= 0)
                 r = pass("cutoff.reverted", err);
         if (r >= 0)
-                json_object_object_del(json_get(json_get(x->roster->fenced, x->node), "storages"), x->storage);
+                json_object_object_del(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage);
         return r;
 }
 
@@ -519,19 +525,19 @@ int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
 int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(roster_deinit) Roster roster = { 0 };
-        Cutoff x = { j, &roster, "", storage, 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        Cutoff x = { j, &fencing_state, "", storage, 0 };
         CutoffProof proof;
         int r;
 
         if (!uses_keys(&x) || !find_storage(&x)->is_shared || !membership_is_cluster(job_get_core(j)->members))
                 return 0;
-        r = job_roster_lock(j, &roster, err);
+        r = job_fencing_state_lock(j, &fencing_state, err);
         if (r < 0)
                 return r;
         if (register_others(&x, &why) < 0)
                 job_log(j, "warning: storage '%s' can't fence a node: %s", storage, why.text);
-        json_object_object_foreach (roster.fenced, node, entry) {
+        json_object_object_foreach (fencing_state.fenced, node, entry) {
                 x.node = node;
                 if (r >= 0 && json_get_bool(json_get(json_get(entry, "storages"), storage), "fenced", false))
                         r = cutoff_run(&x, &proof, err);
@@ -544,29 +550,29 @@ int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err)
 int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
                        struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
-        int r = job_roster_lock(j, &roster, err);
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        int r = job_fencing_state_lock(j, &fencing_state, err);
 
-        if (r >= 0 && fenced_has(roster.fenced, node))
+        if (r >= 0 && fenced_has(fencing_state.fenced, node))
                 return error_set(err, -EBUSY, "node '%s' is fenced: run `pvesm unfence %s` first", node, node);
         if (r >= 0)
-                r = cutoff_enter(&roster, node, "separated", err);
-        return r < 0 ? r : cutoff_run(&(Cutoff) { j, &roster, node, storage, flags }, ret, err);
+                r = cutoff_enter(&fencing_state, node, "separated", err);
+        return r < 0 ? r : cutoff_run(&(Cutoff) { j, &fencing_state, node, storage, flags }, ret, err);
 }
 
 int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
-        int r = job_roster_lock(j, &roster, err);
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        int r = job_fencing_state_lock(j, &fencing_state, err);
 
-        if (r < 0 || fenced_has(roster.fenced, node) || !fenced_get_row(roster.fenced, node, storage))
+        if (r < 0 || fenced_has(fencing_state.fenced, node) || !fenced_get_row(fencing_state.fenced, node, storage))
                 return r;
-        r = cutoff_revert(&(Cutoff) { j, &roster, node, storage, 0 }, err);
+        r = cutoff_revert(&(Cutoff) { j, &fencing_state, node, storage, 0 }, err);
         if (r < 0)
                 return r;
-        if (json_object_object_length(json_get(json_get(roster.fenced, node), "storages")) == 0)
-                json_object_object_del(roster.fenced, node);
-        return job_roster_save(j, &roster, err);
+        if (json_object_object_length(json_get(json_get(fencing_state.fenced, node), "storages")) == 0)
+                json_object_object_del(fencing_state.fenced, node);
+        return job_fencing_state_save(j, &fencing_state, err);
 }
 
 int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, StrList *ret)
@@ -584,13 +590,13 @@ int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, S
 
 int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
-        const Cutoff x = { j, &roster, node, storage, 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        const Cutoff x = { j, &fencing_state, node, storage, 0 };
         int r;
 
         if (!fencing_step_is_offered(find_storage(&x), "fence-withdraw"))
                 return 0;
-        r = job_roster_load(j, &roster, err);
+        r = job_fencing_state_load(j, &fencing_state, err);
         return r < 0 ? r : act(&x, node, "fence-withdraw", NULL, NULL, err);
 }
 

@@ -58,8 +58,8 @@ static bool has_volume_on(const StrList *volumes, const char *storage)
 static bool has_guest_on(const Inventory *configs, const char *storage)
 {
         INVENTORY_EACH (g, configs)
-                GUEST_EACH_NEED (n, g)
-                        if (need_is_current(n) && volid_is_on(n->volid, storage))
+                GUEST_EACH_DISK_REF (n, g)
+                        if (disk_ref_is_current(n) && volid_is_on(n->volid, storage))
                                 return true;
         return false;
 }
@@ -95,7 +95,7 @@ static int list_storages(Job *j, const char *node, StrList *ret, struct storaged
 }
 
 typedef struct Sweep {
-        Roster *roster;
+        FencingState *fencing_state;
         const char *node;
         const StrList *storages;
         void (*visit)(const Cutoff *x, const char *groups);
@@ -113,7 +113,7 @@ static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *
                         continue;
                 if (i < first)
                         return 0; /* that one visits them all */
-                s->visit(&(Cutoff) { j, s->roster, s->node, s->storages->items[i], 0 }, s->groups);
+                s->visit(&(Cutoff) { j, s->fencing_state, s->node, s->storages->items[i], 0 }, s->groups);
                 r = job_check_stop(j, err);
         }
         return r;
@@ -155,13 +155,13 @@ static void unlock_storage(const Cutoff *x, const char *groups)
 
         if (is_group_without_locks(job_get_core(x->job), x->storage))
                 return;
-        if (json_get(fenced_get_row(x->roster->fenced, x->node, x->storage), "params") &&
+        if (json_get(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "params") &&
             cutoff_unlock(x, groups, &why) < 0)
                 job_log(x->job, "%s: a takeover must wait for the node's locks: %s", x->storage, why.text);
 }
 
 /* The fence holds without this, so a failure only delays the takeover. */
-static void release_locks(Job *j, Roster *roster, const char *node, const StrList *storages)
+static void release_locks(Job *j, FencingState *fencing_state, const char *node, const StrList *storages)
 {
         AUTO(strlist_deinit) StrList groups = STRLIST_INIT, types = STRLIST_INIT;
         AUTO(freep) char *joined = NULL;
@@ -174,7 +174,7 @@ static void release_locks(Job *j, Roster *roster, const char *node, const StrLis
                         (void) strlist_adds(&groups, storage_get_volume_group(s));
         }
         /* DLM takes no locks from a member, so it has to give them up itself. */
-        for (size_t i = 0; i < groups.n && roster_is_online(job_get_core(j), node); i++) {
+        for (size_t i = 0; i < groups.n && fencing_state_is_online(job_get_core(j), node); i++) {
                 JobAction a = { .type = types.items[i],
                                 .action = "cut-off",
                                 .node = node,
@@ -186,7 +186,7 @@ static void release_locks(Job *j, Roster *roster, const char *node, const StrLis
         }
         joined = strlist_join(&groups, ",");
         if (joined)
-                (void) sweep(j, &(Sweep) { roster, node, storages, unlock_storage, joined }, &why);
+                (void) sweep(j, &(Sweep) { fencing_state, node, storages, unlock_storage, joined }, &why);
 }
 
 /* Under its other locks the node may be changing any storage. A failure only makes the locks last until they expire. */
@@ -201,34 +201,35 @@ static void break_locks(Job *j, const char *node, const StrList *proven, bool is
                 job_log(j, "the cluster locks of node %s have to expire: %s", node, why.text);
 }
 
-static int set_state(Job *j, Roster *roster, const char *node, const char *state, struct storaged_error *err)
+static int set_state(Job *j, FencingState *fencing_state, const char *node, const char *state,
+                     struct storaged_error *err)
 {
-        int r = cutoff_enter(roster, node, state, err);
+        int r = cutoff_enter(fencing_state, node, state, err);
 
-        return r < 0 ? r : job_roster_save(j, roster, err);
+        return r < 0 ? r : job_fencing_state_save(j, fencing_state, err);
 }
 
 /* Whether a storage refuses this side of the cluster. */
-static bool is_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
+static bool is_shut_out(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
                         struct storaged_error *ret_why)
 {
         int r = 0;
 
         for (size_t i = 0; r != -ESHUTDOWN && r != -ECANCELED && i < storages->n; i++) {
                 *ret_why = (struct storaged_error) STORAGED_ERROR_INIT;
-                r = cutoff_check_own_access(&(Cutoff) { j, roster, node, storages->items[i], 0 }, ret_why);
+                r = cutoff_check_own_access(&(Cutoff) { j, fencing_state, node, storages->items[i], 0 }, ret_why);
         }
         return r == -ESHUTDOWN;
 }
 
 /* Without a majority the other side may have quorum, too, and a record of its own. Then the storages are the judge. */
-static int check_not_shut_out(Job *j, Roster *roster, const char *node, const StrList *storages,
+static int check_not_shut_out(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
                               struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
 
-        if (membership_is_majority(c->members) || !is_shut_out(j, roster, node, storages, &why))
+        if (membership_is_majority(c->members) || !is_shut_out(j, fencing_state, node, storages, &why))
                 return job_check_stop(j, err);
         return error_set(err, -EBUSY,
                          "%.600s: this side has no majority, so nothing was changed. Repair the cluster's network, "
@@ -238,33 +239,33 @@ static int check_not_shut_out(Job *j, Roster *roster, const char *node, const St
 }
 
 /* If both sides fenced at once, both would lose the storages. The side with the lowest id goes first. */
-static int break_tie(Job *j, const Roster *roster, struct storaged_error *err)
+static int break_tie(Job *j, const FencingState *fencing_state, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
 
-        if (membership_is_majority(c->members) || roster_is_online(c, roster->nodes.items[0]))
+        if (membership_is_majority(c->members) || fencing_state_is_online(c, fencing_state->nodes.items[0]))
                 return 0;
-        job_log(j, "this side has no majority: waiting %u s, in case node %s fences first", roster->options.delay_s,
-                roster->nodes.items[0]);
-        return job_sleep(j, roster->options.delay_s * USEC_PER_SEC, err);
+        job_log(j, "this side has no majority: waiting %u s, in case node %s fences first",
+                fencing_state->options.delay_s, fencing_state->nodes.items[0]);
+        return job_sleep(j, fencing_state->options.delay_s * USEC_PER_SEC, err);
 }
 
-static int begin_fence(Job *j, Roster *roster, const char *node, const StrList *storages, bool is_automatic,
-                       struct storaged_error *err)
+static int begin_fence(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
+                       bool is_automatic, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = break_tie(j, roster, err);
+        int r = break_tie(j, fencing_state, err);
 
         if (r >= 0)
-                r = check_not_shut_out(j, roster, node, storages, err);
+                r = check_not_shut_out(j, fencing_state, node, storages, err);
         if (r >= 0)
-                r = cutoff_enter(roster, node, "fencing", err);
+                r = cutoff_enter(fencing_state, node, "fencing", err);
         if (r >= 0 &&
-            (json_add_string(json_get(roster->fenced, node), "by", c->node) < 0 ||
-             json_add_bool01(json_get(roster->fenced, node), "automatic", is_automatic) < 0 ||
-             json_add_bool01(json_get(roster->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
+            (json_add_string(json_get(fencing_state->fenced, node), "by", c->node) < 0 ||
+             json_add_bool01(json_get(fencing_state->fenced, node), "automatic", is_automatic) < 0 ||
+             json_add_bool01(json_get(fencing_state->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
-        return r < 0 ? r : job_roster_save(j, roster, err);
+        return r < 0 ? r : job_fencing_state_save(j, fencing_state, err);
 }
 
 static void cut_off_storage(const Cutoff *x, const char *groups)
@@ -278,15 +279,15 @@ static void cut_off_storage(const Cutoff *x, const char *groups)
                 return;
         }
         /* It may be the saving of its proof that has failed. */
-        (void) json_add_bool01(fenced_get_row(x->roster->fenced, x->node, x->storage), "fenced", false);
+        (void) json_add_bool01(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "fenced", false);
         job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
 }
 
-static int filter_proven(const Roster *roster, const char *node, const StrList *storages, bool is_proven, StrList *ret,
-                         struct storaged_error *err)
+static int filter_proven(const FencingState *fencing_state, const char *node, const StrList *storages, bool is_proven,
+                         StrList *ret, struct storaged_error *err)
 {
         for (size_t i = 0; i < storages->n; i++)
-                if (fenced_is_proven(roster->fenced, node, storages->items[i]) == is_proven &&
+                if (fenced_is_proven(fencing_state->fenced, node, storages->items[i]) == is_proven &&
                     strlist_adds(ret, storages->items[i]) < 0)
                         return error_oom(err);
         return 0;
@@ -298,28 +299,29 @@ enum fence_kind {
         FENCE_KIND_RETRY,     /* it leaves the proofs that exist alone, because takeovers may be using them */
 };
 
-static int fence(Job *j, Roster *roster, const char *node, enum fence_kind kind, struct storaged_error *err)
+static int fence(Job *j, FencingState *fencing_state, const char *node, enum fence_kind kind,
+                 struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
         const Membership *members = job_get_core(j)->members;
         bool is_retry = kind == FENCE_KIND_RETRY;
         int r = list_storages(j, node, &storages, err);
 
-        if (r >= 0 && str_eq(json_get_string(json_get(roster->fenced, node), "state"), "separated"))
+        if (r >= 0 && str_eq(json_get_string(json_get(fencing_state->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
         if (r >= 0)
-                r = is_retry ? filter_proven(roster, node, &storages, false, &open, err)
-                             : begin_fence(j, roster, node, &storages, kind == FENCE_KIND_AUTOMATIC, err);
+                r = is_retry ? filter_proven(fencing_state, node, &storages, false, &open, err)
+                             : begin_fence(j, fencing_state, node, &storages, kind == FENCE_KIND_AUTOMATIC, err);
         if (r >= 0)
-                r = sweep(j, &(Sweep) { roster, node, is_retry ? &open : &storages, cut_off_storage }, err);
+                r = sweep(j, &(Sweep) { fencing_state, node, is_retry ? &open : &storages, cut_off_storage }, err);
         if (r >= 0)
-                r = filter_proven(roster, node, &storages, true, &done, err);
+                r = filter_proven(fencing_state, node, &storages, true, &done, err);
         if (r < 0)
                 return r;
-        release_locks(j, roster, node, &done);
+        release_locks(j, fencing_state, node, &done);
         break_locks(j, node, &done, done.n == storages.n);
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
-        r = set_state(j, roster, node, done.n == storages.n ? "fenced" : "incomplete", err);
+        r = set_state(j, fencing_state, node, done.n == storages.n ? "fenced" : "incomplete", err);
         if (r >= 0 && done.n < storages.n)
                 return error_set(err, -EBUSY,
                                  "node '%s' is not fenced from %zu of %zu shared storages: power it off%s, or "
@@ -335,12 +337,12 @@ static int fence(Job *j, Roster *roster, const char *node, enum fence_kind kind,
 /* --- unfence */
 
 /* A separated node has released the storages itself, so it needs no reboot: it only has to be a member again. */
-static int check_rejoined(Job *j, const Roster *roster, const char *node, struct storaged_error *err)
+static int check_rejoined(Job *j, const FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
         int r;
 
-        if (!strlist_has(&roster->nodes, node))
+        if (!strlist_has(&fencing_state->nodes, node))
                 return error_set(err, -EBUSY,
                                  "node '%s' was cut off by a separation: use --force only if it can no longer "
                                  "reach the storages",
@@ -351,9 +353,9 @@ static int check_rejoined(Job *j, const Roster *roster, const char *node, struct
         return r;
 }
 
-static int check_rebooted(const Roster *roster, const char *node, struct storaged_error *err)
+static int check_rebooted(const FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
-        if (fenced_has_rebooted(roster->fenced, node, roster_get_text(roster, node, "boot")))
+        if (fenced_has_rebooted(fencing_state->fenced, node, fencing_state_get_text(fencing_state, node, "boot")))
                 return 0;
         return error_set(err, -EBUSY,
                          "node '%s' has not reported a reboot since it was fenced, and may still have writes "
@@ -362,33 +364,36 @@ static int check_rebooted(const Roster *roster, const char *node, struct storage
 }
 
 /* From here on no takeover relies on the fence. */
-static int begin_unfence(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
+static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, StrList *ret,
+                         struct storaged_error *err)
 {
-        json_object *record = json_get(roster->records, node);
+        json_object *record = json_get(fencing_state->records, node);
         int r;
 
-        json_object_object_foreach (json_get(json_get(roster->fenced, node), "storages"), id, row)
+        json_object_object_foreach (json_get(json_get(fencing_state->fenced, node), "storages"), id, row)
                 if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
                     json_add_string(row, "proof", "being unfenced") < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, roster, node, ret, err);
-        if (r >= 0 && roster_has_watchdog(roster, node) && !roster_is_online(job_get_core(j), node)) {
+        r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, fencing_state, node, ret, err);
+        if (r >= 0 && fencing_state_has_watchdog(fencing_state, node) &&
+            !fencing_state_is_online(job_get_core(j), node)) {
                 json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
                 r = job_record_write(j, &fence_node_record_kind, node, record, NULL, err);
         }
-        return r < 0 ? r : set_state(j, roster, node, "unfencing", err);
+        return r < 0 ? r : set_state(j, fencing_state, node, "unfencing", err);
 }
 
 /* The storages of a fenced node that its entry says nothing about. */
-static int list_unrecorded(Job *j, Roster *roster, const char *node, StrList *ret, struct storaged_error *err)
+static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node, StrList *ret,
+                           struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
         int r = list_storages(j, node, &all, err);
 
         for (size_t i = 0; r >= 0 && i < all.n; i++)
-                if (!fenced_get_row(roster->fenced, node, all.items[i]) && strlist_adds(ret, all.items[i]) < 0)
+                if (!fenced_get_row(fencing_state->fenced, node, all.items[i]) && strlist_adds(ret, all.items[i]) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        return r < 0 || str_eq(node, job_get_core(j)->node) ? r : check_not_shut_out(j, roster, node, ret, err);
+        return r < 0 || str_eq(node, job_get_core(j)->node) ? r : check_not_shut_out(j, fencing_state, node, ret, err);
 }
 
 /*
@@ -409,20 +414,20 @@ static bool revert_unrecorded(const Cutoff *x, bool is_forced)
         return !is_left;
 }
 
-static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct storaged_error *err)
+static int unfence_unrecorded(Job *j, FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error refusal = STORAGED_ERROR_INIT;
         size_t n_left = 0;
-        int r = list_unrecorded(j, roster, node, &storages, err);
+        int r = list_unrecorded(j, fencing_state, node, &storages, err);
 
         if (r >= 0)
-                r = cutoff_enter(roster, node, "unfencing", err); /* for its addresses; it is not saved */
+                r = cutoff_enter(fencing_state, node, "unfencing", err); /* for its addresses; it is not saved */
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
-                n_left += !revert_unrecorded(&(Cutoff) { j, roster, node, storages.items[i], 0 }, true);
+                n_left += !revert_unrecorded(&(Cutoff) { j, fencing_state, node, storages.items[i], 0 }, true);
                 r = job_check_stop(j, err);
         }
-        if (r >= 0 && str_eq(node, job_get_core(j)->node) && is_shut_out(j, roster, node, &storages, &refusal))
+        if (r >= 0 && str_eq(node, job_get_core(j)->node) && is_shut_out(j, fencing_state, node, &storages, &refusal))
                 return error_set(err, -EBUSY, "%.800s: check the storage and this node's hook, and unfence it again",
                                  refusal.text);
         if (r >= 0 && n_left > 0)
@@ -433,22 +438,22 @@ static int unfence_unrecorded(Job *j, Roster *roster, const char *node, struct s
 }
 
 /* The caller knows that the node has rebooted, unless it is forced. */
-static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, struct storaged_error *err)
+static int unfence(Job *j, FencingState *fencing_state, const char *node, bool is_forced, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, others = STRLIST_INIT;
         size_t n_left = 0;
         int r;
 
-        if (!json_get(roster->fenced, node)) {
+        if (!json_get(fencing_state->fenced, node)) {
                 job_log(j, "node %s is not fenced", node);
-                return is_forced ? unfence_unrecorded(j, roster, node, err) : 0;
+                return is_forced ? unfence_unrecorded(j, fencing_state, node, err) : 0;
         }
-        r = fenced_has(roster->fenced, node) ? list_unrecorded(j, roster, node, &others, err) : 0;
+        r = fenced_has(fencing_state->fenced, node) ? list_unrecorded(j, fencing_state, node, &others, err) : 0;
         if (r >= 0)
-                r = begin_unfence(j, roster, node, &storages, err);
+                r = begin_unfence(j, fencing_state, node, &storages, err);
         for (size_t i = 0; r >= 0 && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                bool is_left = cutoff_revert(&(Cutoff) { j, roster, node, storages.items[i], 0 }, &why) < 0;
+                bool is_left = cutoff_revert(&(Cutoff) { j, fencing_state, node, storages.items[i], 0 }, &why) < 0;
 
                 job_log(j, "%s: %s%s", storages.items[i], is_left ? "NOT UNFENCED: " : "unfenced",
                         is_left ? why.text : "");
@@ -456,14 +461,14 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
                 r = job_check_stop(j, err);
         }
         for (size_t i = 0; r >= 0 && i < others.n; i++) {
-                n_left += !revert_unrecorded(&(Cutoff) { j, roster, node, others.items[i], 0 }, is_forced);
+                n_left += !revert_unrecorded(&(Cutoff) { j, fencing_state, node, others.items[i], 0 }, is_forced);
                 r = job_check_stop(j, err);
         }
         if (r < 0)
                 return r;
         if (n_left == 0)
-                json_object_object_del(roster->fenced, node);
-        r = job_roster_save(j, roster, err);
+                json_object_object_del(fencing_state->fenced, node);
+        r = job_fencing_state_save(j, fencing_state, err);
         if (r >= 0 && n_left > 0)
                 return error_set(err, -EBUSY,
                                  "node '%s' stays fenced, because %zu of %zu storages failed: remove the cause "
@@ -473,29 +478,30 @@ static int unfence(Job *j, Roster *roster, const char *node, bool is_forced, str
 }
 
 /* This node's guests must be gone, so it has to reboot first. The entry is what shows that it has. */
-static int rescue(Job *j, Roster *roster, struct storaged_error *err)
+static int rescue(Job *j, FencingState *fencing_state, struct storaged_error *err)
 {
         const char *self = job_get_core(j)->node;
-        int r = fenced_has(roster->fenced, self) ? 0 : set_state(j, roster, self, "unfencing", err);
+        int r = fenced_has(fencing_state->fenced, self) ? 0 : set_state(j, fencing_state, self, "unfencing", err);
 
         if (r < 0)
                 return r;
-        if (check_rebooted(roster, self, NULL) < 0)
+        if (check_rebooted(fencing_state, self, NULL) < 0)
                 return error_set(err, -EBUSY,
                                  "node '%s' may still have writes pending: reboot it first, and repeat this command",
                                  self);
-        if (json_object_object_length(json_get(json_get(roster->fenced, self), "storages")) == 0)
-                r = unfence_unrecorded(j, roster, self, err);
-        return r < 0 ? r : unfence(j, roster, self, true, err);
+        if (json_object_object_length(json_get(json_get(fencing_state->fenced, self), "storages")) == 0)
+                r = unfence_unrecorded(j, fencing_state, self, err);
+        return r < 0 ? r : unfence(j, fencing_state, self, true, err);
 }
 
-static int advise_rescue(const Core *c, const Roster *roster, struct storaged_error *err)
+static int advise_rescue(const Core *c, const FencingState *fencing_state, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf dead = STRBUF_INIT;
 
-        for (size_t i = 0; i < roster->nodes.n; i++)
-                if (!str_eq(roster->nodes.items[i], c->node) && !fenced_has(roster->fenced, roster->nodes.items[i]))
-                        strbuf_addf(&dead, "%s%s", dead.len > 0 ? "," : " --dead-node ", roster->nodes.items[i]);
+        for (size_t i = 0; i < fencing_state->nodes.n; i++)
+                if (!str_eq(fencing_state->nodes.items[i], c->node) &&
+                    !fenced_has(fencing_state->fenced, fencing_state->nodes.items[i]))
+                        strbuf_addf(&dead, "%s%s", dead.len > 0 ? "," : " --dead-node ", fencing_state->nodes.items[i]);
         if (strbuf_error(&dead) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return error_set(err, -EBUSY,
@@ -505,31 +511,32 @@ static int advise_rescue(const Core *c, const Roster *roster, struct storaged_er
 }
 
 /* If no unfenced node is left, a fenced one may let itself in. */
-static int run_while_fenced(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
+static int run_while_fenced(Job *j, FencingState *fencing_state, const FenceNode *f, struct storaged_error *err)
 {
-        AUTO(freep) RescueFacts *members = calloc(roster->nodes.n + 1, sizeof(*members));
+        AUTO(freep) RescueFacts *members = calloc(fencing_state->nodes.n + 1, sizeof(*members));
         AUTO(strlist_deinit) StrList dead = STRLIST_INIT;
         const Core *c = job_get_core(j);
         bool is_own = f->work == FENCE_NODE_UNDO_FORCED && str_eq(f->node, c->node);
-        size_t n = roster->nodes.n, obstacle;
+        size_t n = fencing_state->nodes.n, obstacle;
 
         if (!members || strlist_split(&dead, f->dead_nodes, ",; ") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         for (size_t i = 0; i < n; i++)
-                members[i] = (RescueFacts) { .is_fenced = str_eq(roster->nodes.items[i], c->node) ||
-                                                          fenced_has(roster->fenced, roster->nodes.items[i]),
-                                             .is_online = roster_is_online(c, roster->nodes.items[i]),
-                                             .is_named = strlist_has(&dead, roster->nodes.items[i]) };
+                members[i] =
+                        (RescueFacts) { .is_fenced = str_eq(fencing_state->nodes.items[i], c->node) ||
+                                                     fenced_has(fencing_state->fenced, fencing_state->nodes.items[i]),
+                                        .is_online = fencing_state_is_online(c, fencing_state->nodes.items[i]),
+                                        .is_named = strlist_has(&dead, fencing_state->nodes.items[i]) };
         obstacle = fencing_find_rescue_obstacle(members, n);
-        if (!roster->is_cluster || (obstacle < n && members[obstacle].is_online))
+        if (!fencing_state->is_cluster || (obstacle < n && members[obstacle].is_online))
                 return error_set(err, -EBUSY, "node '%s' is fenced itself: run this on another node", c->node);
         if (obstacle < n || !is_own)
-                return advise_rescue(c, roster, err);
-        return rescue(j, roster, err);
+                return advise_rescue(c, fencing_state, err);
+        return rescue(j, fencing_state, err);
 }
 
 /* A node that was offline when it was fenced has no record of that. Only the storages can tell. */
-static int run_while_alone(Job *j, Roster *roster, const FenceNode *f, struct storaged_error *err)
+static int run_while_alone(Job *j, FencingState *fencing_state, const FenceNode *f, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -537,37 +544,39 @@ static int run_while_alone(Job *j, Roster *roster, const FenceNode *f, struct st
 
         if (r < 0)
                 return r;
-        if (is_shut_out(j, roster, f->node, &storages, &why))
-                return run_while_fenced(j, roster, f, err);
+        if (is_shut_out(j, fencing_state, f->node, &storages, &why))
+                return run_while_fenced(j, fencing_state, f, err);
         job_log(j, "no storage is known to refuse node %s; nothing was changed", f->node);
         return job_check_stop(j, err);
 }
 
-static bool is_alone(const Core *c, const Roster *roster)
+static bool is_alone(const Core *c, const FencingState *fencing_state)
 {
-        for (size_t i = 0; i < roster->nodes.n; i++)
-                if (!str_eq(roster->nodes.items[i], c->node) && roster_is_online(c, roster->nodes.items[i]))
+        for (size_t i = 0; i < fencing_state->nodes.n; i++)
+                if (!str_eq(fencing_state->nodes.items[i], c->node) &&
+                    fencing_state_is_online(c, fencing_state->nodes.items[i]))
                         return false;
-        return roster->is_cluster;
+        return fencing_state->is_cluster;
 }
 
 /* --- the task */
 
 /* Things may have changed while the task waited for the lock. */
-static bool is_needed(const Core *c, const Roster *roster, const FenceNode *f)
+static bool is_needed(const Core *c, const FencingState *fencing_state, const FenceNode *f)
 {
         if (f->work == FENCE_NODE_AGAIN)
-                return follow_up_is_retry_due(c, roster, f->node);
-        return f->work != FENCE_NODE_LOST || (!ha_is_used(c) && membership_is_majority(c->members) &&
-                                              !roster_is_online(c, f->node) && roster_has_watchdog(roster, f->node));
+                return follow_up_is_retry_due(c, fencing_state, f->node);
+        return f->work != FENCE_NODE_LOST ||
+               (!ha_is_used(c) && membership_is_majority(c->members) && !fencing_state_is_online(c, f->node) &&
+                fencing_state_has_watchdog(fencing_state, f->node));
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const Core *c = job_get_core(j);
         const FenceNode *f = data;
-        int r = f && f->node && f->dead_nodes ? job_roster_lock(j, &roster, err)
+        int r = f && f->node && f->dead_nodes ? job_fencing_state_lock(j, &fencing_state, err)
                                               : error_set(err, -ENOMEM, "out of memory");
 
         (void) ret;
@@ -576,25 +585,26 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         r = job_read_config(j, err);
         if (r < 0)
                 return r;
-        if (fenced_has(roster.fenced, c->node))
-                return run_while_fenced(j, &roster, f, err);
-        if (str_eq(f->node, c->node) && f->work == FENCE_NODE_UNDO_FORCED && is_alone(c, &roster))
-                return run_while_alone(j, &roster, f, err);
+        if (fenced_has(fencing_state.fenced, c->node))
+                return run_while_fenced(j, &fencing_state, f, err);
+        if (str_eq(f->node, c->node) && f->work == FENCE_NODE_UNDO_FORCED && is_alone(c, &fencing_state))
+                return run_while_alone(j, &fencing_state, f, err);
         if (str_eq(f->node, c->node))
                 return error_set(err, -EINVAL, "node '%s' is this node: run this on another one", c->node);
-        if (!strlist_has(&roster.nodes, f->node) && !removed_find(&roster.removed, f->node) &&
-            !json_get(roster.fenced, f->node))
+        if (!strlist_has(&fencing_state.nodes, f->node) && !removed_find(&fencing_state.removed, f->node) &&
+            !json_get(fencing_state.fenced, f->node))
                 return error_set(err, -ENOENT, "no such node '%s': `pvesm fencing list` lists the nodes", f->node);
-        if (!is_needed(c, &roster, f)) {
+        if (!is_needed(c, &fencing_state, f)) {
                 job_log(j, "node %s no longer needs to be fenced", f->node);
                 return 0;
         }
         if (f->work < FENCE_NODE_UNDO)
-                return fence(j, &roster, f->node, f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
-        if (f->work == FENCE_NODE_UNDO && json_get(roster.fenced, f->node))
-                r = fenced_has(roster.fenced, f->node) ? check_rebooted(&roster, f->node, err)
-                                                       : check_rejoined(j, &roster, f->node, err);
-        return r < 0 ? r : unfence(j, &roster, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
+                return fence(j, &fencing_state, f->node,
+                             f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
+        if (f->work == FENCE_NODE_UNDO && json_get(fencing_state.fenced, f->node))
+                r = fenced_has(fencing_state.fenced, f->node) ? check_rebooted(&fencing_state, f->node, err)
+                                                              : check_rejoined(j, &fencing_state, f->node, err);
+        return r < 0 ? r : unfence(j, &fencing_state, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
 }
 
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)
@@ -617,10 +627,10 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
 /* --- for HA */
 
 /* 0 or FENCE_E_UNWANTED. */
-static int begin_order(Job *j, const FenceOrder *order, Roster *ret, struct storaged_error *err)
+static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = job_roster_lock(j, ret, err);
+        int r = job_fencing_state_lock(j, ret, err);
 
         if (r >= 0)
                 r = job_read_config(j, err);
@@ -637,27 +647,28 @@ static int begin_order(Job *j, const FenceOrder *order, Roster *ret, struct stor
 
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const char *node = order->node;
-        int r = begin_order(j, order, &roster, err);
+        int r = begin_order(j, order, &fencing_state, err);
 
         if (r != 0)
                 return r;
-        if (!fenced_has(roster.fenced, node))
-                return fence(j, &roster, node, FENCE_KIND_AUTOMATIC, err);
-        if (!str_eq(json_get_string(json_get(roster.fenced, node), "state"), "unfencing"))
-                return fence(j, &roster, node, FENCE_KIND_RETRY, err);
-        return fence(j, &roster, node, fenced_is_automatic(roster.fenced, node) ? FENCE_KIND_AUTOMATIC : FENCE_KIND_NEW,
-                     err);
+        if (!fenced_has(fencing_state.fenced, node))
+                return fence(j, &fencing_state, node, FENCE_KIND_AUTOMATIC, err);
+        if (!str_eq(json_get_string(json_get(fencing_state.fenced, node), "state"), "unfencing"))
+                return fence(j, &fencing_state, node, FENCE_KIND_RETRY, err);
+        return fence(j, &fencing_state, node,
+                     fenced_is_automatic(fencing_state.fenced, node) ? FENCE_KIND_AUTOMATIC : FENCE_KIND_NEW, err);
 }
 
 int job_unfence_node(Job *j, const FenceOrder *order, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
-        int r = begin_order(j, order, &roster, err);
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        int r = begin_order(j, order, &fencing_state, err);
 
         if (r != 0)
                 return r;
-        return fenced_is_automatic(roster.fenced, order->node) ? unfence(j, &roster, order->node, false, err)
-                                                               : FENCE_E_UNWANTED;
+        return fenced_is_automatic(fencing_state.fenced, order->node)
+                       ? unfence(j, &fencing_state, order->node, false, err)
+                       : FENCE_E_UNWANTED;
 }

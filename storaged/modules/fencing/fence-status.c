@@ -20,15 +20,15 @@ static int add_rows(json_object *rows, json_object *to)
         return 0;
 }
 
-static int add_node(const Roster *roster, const char *node, json_object *to)
+static int add_node(const FencingState *fencing_state, const char *node, json_object *to)
 {
         AUTO_JSON *o = json_object_new_object(), *rows = json_object_new_array();
-        json_object *entry = json_get(roster->fenced, node);
+        json_object *entry = json_get(fencing_state->fenced, node);
 
         if ((entry && add_rows(json_get(entry, "storages"), rows) < 0) || json_add_string(o, "node", node) < 0 ||
             json_add_string(o, "state", entry ? json_get_string(entry, "state") : "unfenced") < 0 ||
-            json_add_string(o, "addresses", roster_get_text(roster, node, "addresses")) < 0 ||
-            json_add_bool01(o, "watchdog", roster_has_watchdog(roster, node)) < 0 ||
+            json_add_string(o, "addresses", fencing_state_get_text(fencing_state, node, "addresses")) < 0 ||
+            json_add_bool01(o, "watchdog", fencing_state_has_watchdog(fencing_state, node)) < 0 ||
             json_add_new(o, "storages", TAKE(rows)) < 0)
                 return -ENOMEM;
         return json_push(to, TAKE(o));
@@ -36,20 +36,20 @@ static int add_node(const Roster *roster, const char *node, json_object *to)
 
 static int query(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *o = json_object_new_object(), *nodes = json_object_new_array();
-        int r = job_roster_load(j, &roster, err);
+        int r = job_fencing_state_load(j, &fencing_state, err);
 
         (void) data;
         if (r < 0)
                 return r;
-        for (size_t i = 0; r >= 0 && i < roster.nodes.n; i++)
-                r = add_node(&roster, roster.nodes.items[i], nodes);
-        json_object_object_foreach (roster.fenced, node, entry)
-                if (r >= 0 && entry && !strlist_has(&roster.nodes, node))
-                        r = add_node(&roster, node, nodes);
-        if (r < 0 || json_add_string(o, "mode", roster.options.is_automatic ? "auto" : "manual") < 0 ||
-            json_add_text(o, "error", roster.options.error) < 0 || json_add_new(o, "nodes", TAKE(nodes)) < 0)
+        for (size_t i = 0; r >= 0 && i < fencing_state.nodes.n; i++)
+                r = add_node(&fencing_state, fencing_state.nodes.items[i], nodes);
+        json_object_object_foreach (fencing_state.fenced, node, entry)
+                if (r >= 0 && entry && !strlist_has(&fencing_state.nodes, node))
+                        r = add_node(&fencing_state, node, nodes);
+        if (r < 0 || json_add_string(o, "mode", fencing_state.options.is_automatic ? "auto" : "manual") < 0 ||
+            json_add_text(o, "error", fencing_state.options.error) < 0 || json_add_new(o, "nodes", TAKE(nodes)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         *ret = TAKE(o);
         return 0;
@@ -70,34 +70,34 @@ static const char *find_failure(Problems *list, json_object *entry)
         return "the task has not finished";
 }
 
-static bool has_returned(const Core *c, const Roster *roster, const char *node, json_object *entry)
+static bool has_returned(const Core *c, const FencingState *fencing_state, const char *node, json_object *entry)
 {
-        const char *boot = roster_get_text(roster, node, "boot");
+        const char *boot = fencing_state_get_text(fencing_state, node, "boot");
 
-        return roster_is_online(c, node) && *boot && !str_eq(boot, json_get_string(entry, "boot"));
+        return fencing_state_is_online(c, node) && *boot && !str_eq(boot, json_get_string(entry, "boot"));
 }
 
-static void add_incomplete(Problems *list, const Roster *roster, const char *node, json_object *entry)
+static void add_incomplete(Problems *list, const FencingState *fencing_state, const char *node, json_object *entry)
 {
         Problem p = { "FENCE_INCOMPLETE", SEVERITY_ERROR, .member = node,
                       .remedy = problem_text(list, "power it off, or remove the cause and run `pvesm fence %s`", node),
                       .alarm = { "fence-incomplete", .is_shared = true } };
 
-        if (has_returned(list->core, roster, node, entry))
+        if (has_returned(list->core, fencing_state, node, entry))
                 p.remedy = problem_text(list, "if it is repaired, run `pvesm unfence %s` on another node", node);
         problem_add(list, &p, "node '%s' is not fenced from all storages, and may still write: %s", node,
                     find_failure(list, entry));
 }
 
-static void add_fenced(Problems *list, const Roster *roster, const char *node, json_object *entry)
+static void add_fenced(Problems *list, const FencingState *fencing_state, const char *node, json_object *entry)
 {
-        bool is_back = has_returned(list->core, roster, node, entry);
+        bool is_back = has_returned(list->core, fencing_state, node, entry);
         Problem p = { is_back ? "NODE_STILL_FENCED" : "NODE_FENCED", .member = node,
                       .alarm = { "node-fenced", .is_shared = true } };
 
         if (str_eq(json_get_string(entry, "state"), "unfencing"))
                 p.remedy = problem_text(list, "`pvesm unfence %s` has not finished: repeat it", node);
-        else if (!strlist_has(&roster->nodes, node))
+        else if (!strlist_has(&fencing_state->nodes, node))
                 p.remedy =
                         problem_text(list, "once it is reinstalled or scrapped, run `pvesm unfence %s --force`", node);
         else
@@ -119,7 +119,7 @@ static void check_majority(Problems *list)
                             "running with a quorum of their own");
 }
 
-static void check_record(Problems *list, const Roster *roster)
+static void check_record(Problems *list, const FencingState *fencing_state)
 {
         const Problem off = {
                 "FENCING_NOT_AUTOMATIC", SEVERITY_ERROR, .object = "cluster.cfg",
@@ -127,15 +127,15 @@ static void check_record(Problems *list, const Roster *roster)
                 .alarm = { "fencing-off", .is_shared = true }
         };
 
-        if (roster->options.error[0])
-                problem_add(list, &off, "%s", roster->options.error);
-        json_object_object_foreach (roster->fenced, node, entry) {
+        if (fencing_state->options.error[0])
+                problem_add(list, &off, "%s", fencing_state->options.error);
+        json_object_object_foreach (fencing_state->fenced, node, entry) {
                 const char *state = json_get_string(entry, "state");
 
                 if (str_eq(state, "fencing") || str_eq(state, "incomplete"))
-                        add_incomplete(list, roster, node, entry);
-                else if (fenced_has(roster->fenced, node))
-                        add_fenced(list, roster, node, entry);
+                        add_incomplete(list, fencing_state, node, entry);
+                else if (fenced_has(fencing_state->fenced, node))
+                        add_fenced(list, fencing_state, node, entry);
         }
 }
 
@@ -143,16 +143,16 @@ void problems_of_fences(Problems *list)
 {
         static const char *const alarms[] = { "node-fenced", "fence-incomplete", "fencing-off" };
         const Problem damaged = { "FENCE_RECORD_DAMAGED", SEVERITY_ERROR, .object = "state.json" };
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
         if (!membership_is_cluster(list->core->members))
                 return;
         check_majority(list);
-        r = job_roster_load(list->job, &roster, &why);
+        r = job_fencing_state_load(list->job, &fencing_state, &why);
         if (r >= 0)
-                check_record(list, &roster);
+                check_record(list, &fencing_state);
         else if (r == -EBADMSG)
                 problem_add(list, &damaged, "%s", why.text);
         for (size_t i = 0; i < sizeof(alarms) / sizeof(alarms[0]); i++)

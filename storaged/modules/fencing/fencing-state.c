@@ -109,19 +109,21 @@ static void check_options(Aside *work)
         (void) load_options(&work->core->paths, &(FencingOptions) { 0 }); /* whoever needs them gets the error */
 }
 
-static void on_file(Core *c, const DutyEvent *e)
+static void on_file(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (!c->is_late)
                 aside_detach(c, check_options);
 }
 
-const Duty fencing_options_duty = { .wake_on = DUTY_ON_START, .files = DUTY_FILES("cluster.cfg"), .on_event = on_file };
+const BackgroundTask fencing_options_background_task = { .wake_on = WAKE_ON_START,
+                                                         .files = WATCHED_FILES("cluster.cfg"),
+                                                         .on_event = on_file };
 
 /* --- loading and saving */
 
 /* A damaged record counts as missing, and its node replaces it. */
-static int load_records(const Paths *p, Roster *r)
+static int load_records(const Paths *p, FencingState *r)
 {
         r->records = json_object_new_object();
         for (size_t i = 0; i < r->nodes.n + r->removed.n; i++) {
@@ -138,7 +140,7 @@ static int load_records(const Paths *p, Roster *r)
 }
 
 /* Every node does this every few seconds, with a record for each node. */
-static int load_nodes(Core *c, Roster *r, struct storaged_error *err)
+static int load_nodes(Core *c, FencingState *r, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
         AUTO(freep) char *nodes = NULL;
@@ -160,7 +162,7 @@ static int load_nodes(Core *c, Roster *r, struct storaged_error *err)
 
 static int load(Core *c, void *data, struct storaged_error *err)
 {
-        Roster *r = data;
+        FencingState *r = data;
         int e = removed_load(&c->paths, &r->removed, err) ?: load_nodes(c, r, err);
 
         return e ?: fenced_load(&c->paths, &r->fenced, err);
@@ -178,7 +180,7 @@ static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
         o->is_automatic = o->is_automatic && fencing_may_be_automatic(&facts, o->error, sizeof(o->error));
 }
 
-int job_roster_load_as(Job *j, bool has_ha, Roster *ret, struct storaged_error *err)
+int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         size_t n = 0;
@@ -191,24 +193,24 @@ int job_roster_load_as(Job *j, bool has_ha, Roster *ret, struct storaged_error *
         for (size_t i = 0; ret->is_cluster && i < n; i++)
                 if (strlist_adds(&ret->nodes, members[i].name) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        r = job_aside(j, load, ret, err);
+        r = job_in_io_thread(j, load, ret, err);
         complete_options(c, has_ha, &ret->options);
         return r;
 }
 
-int job_roster_load(Job *j, Roster *ret, struct storaged_error *err)
+int job_fencing_state_load(Job *j, FencingState *ret, struct storaged_error *err)
 {
-        return job_roster_load_as(j, ha_is_used(job_get_core(j)), ret, err);
+        return job_fencing_state_load_as(j, ha_is_used(job_get_core(j)), ret, err);
 }
 
-int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err)
+int job_fencing_state_lock(Job *j, FencingState *ret, struct storaged_error *err)
 {
         int r = job_lock(j, "storaged-fence", false, LOCK_WAIT_EXPIRY_USEC, &ret->lock, err);
 
-        return r < 0 ? r : job_roster_load(j, ret, err);
+        return r < 0 ? r : job_fencing_state_load(j, ret, err);
 }
 
-void roster_deinit(Roster *r)
+void fencing_state_deinit(FencingState *r)
 {
         if (r->lock)
                 (void) cluster_lock_release(r->lock);
@@ -219,7 +221,7 @@ void roster_deinit(Roster *r)
         json_object_put(r->host_ids);
 }
 
-int job_roster_save(Job *j, const Roster *r, struct storaged_error *err)
+int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error *err)
 {
         AUTO_JSON *file = json_object_new_object();
 
@@ -232,7 +234,8 @@ int job_roster_save(Job *j, const Roster *r, struct storaged_error *err)
 /* --- questions */
 
 /* As in lvmpersist(8): with sanlock a generation and the host id, otherwise just a number for the host. */
-const char *roster_get_key(const Roster *r, const Core *c, const char *node, char ret[static ROSTER_KEY_SIZE])
+const char *fencing_state_get_key(const FencingState *r, const Core *c, const char *node,
+                                  char ret[static FENCING_STATE_KEY_SIZE])
 {
         const Member *m = membership_find(c->members, node);
         uint64_t host_id = json_get_uint(r->host_ids, node, 0);
@@ -240,11 +243,11 @@ const char *roster_get_key(const Roster *r, const Core *c, const char *node, cha
 
         ret[0] = '\0';
         if (number)
-                (void) snprintf(ret, ROSTER_KEY_SIZE, "0x%016" PRIx64, LVM_KEY | number);
+                (void) snprintf(ret, FENCING_STATE_KEY_SIZE, "0x%016" PRIx64, LVM_KEY | number);
         return ret;
 }
 
-uint32_t roster_get_id(const Roster *r, const Core *c, const char *node)
+uint32_t fencing_state_get_id(const FencingState *r, const Core *c, const char *node)
 {
         const Member *m = membership_find(c->members, node);
         const RemovedNode *former = removed_find(&r->removed, node);
@@ -252,24 +255,24 @@ uint32_t roster_get_id(const Roster *r, const Core *c, const char *node)
         return m ? m->id : former ? former->id : 0;
 }
 
-const char *roster_get_text(const Roster *r, const char *node, const char *key)
+const char *fencing_state_get_text(const FencingState *r, const char *node, const char *key)
 {
         const char *text = json_get_string(json_get(r->records, node), key);
 
         return text ? text : "";
 }
 
-bool roster_has_watchdog(const Roster *r, const char *node)
+bool fencing_state_has_watchdog(const FencingState *r, const char *node)
 {
         return json_get_int(json_get(r->records, node), "watchdog", 0) == 1;
 }
 
-bool roster_is_out(const Roster *r, const char *node, const char *storage)
+bool fencing_state_is_out(const FencingState *r, const char *node, const char *storage)
 {
         return fenced_has(r->fenced, node) || fenced_get_row(r->fenced, node, storage);
 }
 
-bool roster_is_online(const Core *c, const char *node)
+bool fencing_state_is_online(const Core *c, const char *node)
 {
         const Member *m = membership_find(c->members, node);
 
@@ -302,7 +305,7 @@ static int list_addresses(StrList *ret)
         return r;
 }
 
-int roster_make_record(bool has_watchdog, json_object **ret)
+int fencing_state_make_record(bool has_watchdog, json_object **ret)
 {
         AUTO(strlist_deinit) StrList list = STRLIST_INIT;
         AUTO(freep) char *nvme_host = NULL, *addresses = NULL;

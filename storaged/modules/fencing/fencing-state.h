@@ -6,8 +6,8 @@
 #include "core/nodes/fenced.h"
 #include "core/nodes/removed.h"
 
-#define ROSTER_KEY_SIZE 24
-#define ROSTER_BOOT_SIZE 40
+#define FENCING_STATE_KEY_SIZE 24
+#define FENCING_STATE_BOOT_SIZE 40
 
 typedef struct FencingOptions {
         bool is_automatic, follows_pve_ha;
@@ -16,7 +16,7 @@ typedef struct FencingOptions {
         char error[256]; /* why cluster.cfg is ignored, or "" */
 } FencingOptions;
 
-typedef struct Roster {
+typedef struct FencingState {
         ClusterLock *lock;   /* needed to save it; or NULL */
         bool is_cluster;     /* else `nodes` are the directories in nodes/ */
         StrList nodes;       /* by their ids */
@@ -26,30 +26,31 @@ typedef struct Roster {
         RemovedNodes removed;
         json_object *host_ids;
         FencingOptions options;
-} Roster;
+} FencingState;
 
 /* Logs what is ignored in cluster.cfg. Nothing else would read that file before it is needed. */
-extern const Duty fencing_options_duty;
+extern const BackgroundTask fencing_options_background_task;
 
-void roster_deinit(Roster *r);
-int job_roster_load(Job *j, Roster *ret, struct storaged_error *err);
+void fencing_state_deinit(FencingState *r);
+int job_fencing_state_load(Job *j, FencingState *ret, struct storaged_error *err);
 /* With the options as they would be with or without HA resources. */
-int job_roster_load_as(Job *j, bool has_ha, Roster *ret, struct storaged_error *err);
+int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct storaged_error *err);
 /* The same under the cluster lock of fencing, which it keeps. */
-int job_roster_lock(Job *j, Roster *ret, struct storaged_error *err);
+int job_fencing_state_lock(Job *j, FencingState *ret, struct storaged_error *err);
 /* Writes `fenced`. */
-int job_roster_save(Job *j, const Roster *r, struct storaged_error *err);
+int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error *err);
 
 /* The node's reservation key; "" if it has none. Returns `ret`. */
-const char *roster_get_key(const Roster *r, const Core *c, const char *node, char ret[static ROSTER_KEY_SIZE]);
+const char *fencing_state_get_key(const FencingState *r, const Core *c, const char *node,
+                                  char ret[static FENCING_STATE_KEY_SIZE]);
 /* Its id in Corosync, also if it is a former member; 0: unknown. */
-uint32_t roster_get_id(const Roster *r, const Core *c, const char *node);
+uint32_t fencing_state_get_id(const FencingState *r, const Core *c, const char *node);
 /* A text of the node's record; "" if it has none. */
-const char *roster_get_text(const Roster *r, const char *node, const char *key);
-bool roster_has_watchdog(const Roster *r, const char *node);
+const char *fencing_state_get_text(const FencingState *r, const char *node, const char *key);
+bool fencing_state_has_watchdog(const FencingState *r, const char *node);
 /* Whether the node is fenced, or cut off that storage. */
-bool roster_is_out(const Roster *r, const char *node, const char *storage);
-bool roster_is_online(const Core *c, const char *node);
+bool fencing_state_is_out(const FencingState *r, const char *node, const char *storage);
+bool fencing_state_is_online(const Core *c, const char *node);
 
 /* This node's record as it is now. */
-int roster_make_record(bool has_watchdog, json_object **ret);
+int fencing_state_make_record(bool has_watchdog, json_object **ret);

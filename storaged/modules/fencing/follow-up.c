@@ -50,54 +50,54 @@ static bool is_confirmed(Job *j, json_object *entry)
 
 int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const char *node = json_get_string(entry, "node");
-        int r = job_roster_lock(j, &roster, err);
+        int r = job_fencing_state_lock(j, &fencing_state, err);
 
-        if (r < 0 || json_get(roster.fenced, node))
+        if (r < 0 || json_get(fencing_state.fenced, node))
                 return r;
         if (!is_confirmed(j, entry)) /* it was unfenced */
                 return job_check_stop(j, err);
         log_warning("the cluster had lost the record that node '%s' is fenced; it is being restored", node);
-        if (json_add(roster.fenced, node, json_object_get(entry)) < 0)
+        if (json_add(fencing_state.fenced, node, json_object_get(entry)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        return job_roster_save(j, &roster, err);
+        return job_fencing_state_save(j, &fencing_state, err);
 }
 
 /* --- a fence has failed, or was interrupted */
 
-static bool is_keeper(const Core *c, const Roster *roster, json_object *entry)
+static bool is_keeper(const Core *c, const FencingState *fencing_state, json_object *entry)
 {
-        AUTO(freep) KeeperFacts *members = calloc(roster->nodes.n, sizeof(*members));
-        size_t n = members ? roster->nodes.n : 0, keeper;
+        AUTO(freep) KeeperFacts *members = calloc(fencing_state->nodes.n, sizeof(*members));
+        size_t n = members ? fencing_state->nodes.n : 0, keeper;
 
         for (size_t i = 0; i < n; i++) {
-                const char *node = roster->nodes.items[i];
+                const char *node = fencing_state->nodes.items[i];
 
-                members[i] = (KeeperFacts) { .is_online = roster_is_online(c, node),
-                                             .is_fenced = fenced_has(roster->fenced, node),
-                                             .has_watchdog = roster_has_watchdog(roster, node),
+                members[i] = (KeeperFacts) { .is_online = fencing_state_is_online(c, node),
+                                             .is_fenced = fenced_has(fencing_state->fenced, node),
+                                             .has_watchdog = fencing_state_has_watchdog(fencing_state, node),
                                              .is_author = str_eq(json_get_string(entry, "by"), node) };
         }
         keeper = fencing_pick_keeper(members, n);
-        return keeper < n && str_eq(roster->nodes.items[keeper], c->node);
+        return keeper < n && str_eq(fencing_state->nodes.items[keeper], c->node);
 }
 
-bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *node)
+bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, const char *node)
 {
-        json_object *entry = json_get(roster->fenced, node);
+        json_object *entry = json_get(fencing_state->fenced, node);
         RetryFacts facts = { .state = json_get_string(entry, "state"),
-                             .is_automatic = roster->options.is_automatic,
-                             .is_online = roster_is_online(c, node) };
+                             .is_automatic = fencing_state->options.is_automatic,
+                             .is_online = fencing_state_is_online(c, node) };
 
-        if (!entry || !roster->is_cluster || !membership_is_majority(c->members))
+        if (!entry || !fencing_state->is_cluster || !membership_is_majority(c->members))
                 return false;
-        if (ha_is_used(c) && fenced_is_automatic(roster->fenced, node))
+        if (ha_is_used(c) && fenced_is_automatic(fencing_state->fenced, node))
                 return false; /* the manager repeats its own */
         json_object_object_foreach (json_get(entry, "storages"), id, row)
                 facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
                                             fencing_step_may_be_offered(c, config_find(c->config, id), "fence");
-        return fencing_wants_retry(&facts) && is_keeper(c, roster, entry);
+        return fencing_wants_retry(&facts) && is_keeper(c, fencing_state, entry);
 }
 
 /* --- DLM waits for a node */
@@ -113,25 +113,25 @@ bool dlm_wait_is_possible(const Core *c)
         return str_printf(&path, "%s" DIR_CLUSTER, c->paths.root) >= 0 && access(path, F_OK) == 0;
 }
 
-/* Returns its name, which belongs to the roster; or NULL. */
-static const char *find_node(const Core *c, const Roster *roster, uint32_t id, AwaitedFacts *ret)
+/* Returns its name, which belongs to the fencing state; or NULL. */
+static const char *find_node(const Core *c, const FencingState *fencing_state, uint32_t id, AwaitedFacts *ret)
 {
         const char *name = NULL;
 
         *ret = (AwaitedFacts) { 0 };
-        for (size_t i = 0; i < roster->removed.n; i++)
-                if (roster->removed.items[i].id == id) {
-                        name = roster->removed.items[i].name;
-                        ret->has_left_cleanly = roster->removed.items[i].is_clean;
+        for (size_t i = 0; i < fencing_state->removed.n; i++)
+                if (fencing_state->removed.items[i].id == id) {
+                        name = fencing_state->removed.items[i].name;
+                        ret->has_left_cleanly = fencing_state->removed.items[i].is_clean;
                 }
-        for (size_t i = 0; i < roster->nodes.n; i++)
-                if (roster_get_id(roster, c, roster->nodes.items[i]) == id) {
-                        name = roster->nodes.items[i];
+        for (size_t i = 0; i < fencing_state->nodes.n; i++)
+                if (fencing_state_get_id(fencing_state, c, fencing_state->nodes.items[i]) == id) {
+                        name = fencing_state->nodes.items[i];
                         ret->is_member = true;
-                        ret->is_online = roster_is_online(c, name);
+                        ret->is_online = fencing_state_is_online(c, name);
                 }
-        if (name && roster_get_id(roster, c, name) == id) /* else a newer node has its name */
-                ret->state = json_get_string(json_get(roster->fenced, name), "state");
+        if (name && fencing_state_get_id(fencing_state, c, name) == id) /* else a newer node has its name */
+                ret->state = json_get_string(json_get(fencing_state->fenced, name), "state");
         return name;
 }
 
@@ -147,14 +147,14 @@ static int list_groups(const Core *c, json_object *entry, StrList *ret_storages,
         return 0;
 }
 
-static int tell_by_groups(Job *j, Roster *roster, const char *node, const StrList *storages, const StrList *groups,
-                          struct storaged_error *err)
+static int tell_by_groups(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
+                          const StrList *groups, struct storaged_error *err)
 {
         AUTO(freep) char *joined = strlist_join(groups, ",");
         int r = joined ? 0 : error_set(err, -ENOMEM, "out of memory");
 
         for (size_t i = 0; r >= 0 && i < storages->n; i++)
-                r = cutoff_unlock(&(Cutoff) { j, roster, node, storages->items[i], 0 }, joined, err);
+                r = cutoff_unlock(&(Cutoff) { j, fencing_state, node, storages->items[i], 0 }, joined, err);
         return r;
 }
 
@@ -166,17 +166,17 @@ static bool is_voter_without_lockspaces(Job *j, const char *node)
         return job_fencing_step(j, &(FencingStep) { node, "-", "fence-lockspaces", NULL }, NULL, &ignored) >= 0;
 }
 
-static int check_unused(Job *j, const Roster *roster, struct storaged_error *err)
+static int check_unused(Job *j, const FencingState *fencing_state, struct storaged_error *err)
 {
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < roster->nodes.n; i++) {
+        for (size_t i = 0; r >= 0 && i < fencing_state->nodes.n; i++) {
                 const JobAction a = { .type = VOLUME_GROUP_PLUGIN,
                                       .action = "dlm-unused",
-                                      .node = roster->nodes.items[i] };
+                                      .node = fencing_state->nodes.items[i] };
                 AUTO(answers_deinit) Answers answers = { 0 };
 
-                if (roster_is_online(job_get_core(j), a.node) && !is_voter_without_lockspaces(j, a.node))
+                if (fencing_state_is_online(job_get_core(j), a.node) && !is_voter_without_lockspaces(j, a.node))
                         r = job_act(j, &a, &answers, err);
         }
         return r;
@@ -198,44 +198,44 @@ static int tell(Job *j, const char *node, uint32_t id, struct storaged_error *er
  * It takes no lock, which the node may have held when it died. An unfence that overtakes it does no harm: that needs a
  * node that has rebooted or is off.
  */
-static int end_wait(Job *j, Roster *roster, uint32_t id, struct storaged_error *err)
+static int end_wait(Job *j, FencingState *fencing_state, uint32_t id, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, groups = STRLIST_INIT;
         const Core *c = job_get_core(j);
         AwaitedFacts facts;
-        const char *node = find_node(c, roster, id, &facts);
+        const char *node = find_node(c, fencing_state, id, &facts);
         enum awaited_verdict verdict;
         int r;
 
-        if (facts.state && list_groups(c, json_get(roster->fenced, node), &storages, &groups) < 0)
+        if (facts.state && list_groups(c, json_get(fencing_state->fenced, node), &storages, &groups) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         facts.n_groups = groups.n;
         verdict = fencing_judge_awaited(&facts);
         if (verdict == AWAITED_WAIT)
                 return 0;
         if (verdict == AWAITED_BY_GROUPS)
-                return tell_by_groups(j, roster, node, &storages, &groups, err);
-        r = verdict == AWAITED_IF_UNUSED ? check_unused(j, roster, err) : 0;
+                return tell_by_groups(j, fencing_state, node, &storages, &groups, err);
+        r = verdict == AWAITED_IF_UNUSED ? check_unused(j, fencing_state, err) : 0;
         return r < 0 ? r : tell(j, node, id, err);
 }
 
 int job_dlm_wait_end(Job *j, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *ids = NULL;
         const Core *c = job_get_core(j);
         int r = job_act_here(j, &(ActionCall) { .type = VOLUME_GROUP_PLUGIN, .action = "dlm-awaited" }, &ids, err);
         size_t n = json_count_rows(ids);
 
         if (r >= 0 && n > 0)
-                r = job_roster_load(j, &roster, err);
+                r = job_fencing_state_load(j, &fencing_state, err);
         if (r < 0)
                 return r;
         for (size_t i = 0; r != -ECANCELED && i < n && membership_is_quorate(c->members); i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 uint32_t id = (uint32_t) json_object_get_int64(json_get_row(ids, i));
 
-                if (!fenced_has(roster.fenced, c->node) && end_wait(j, &roster, id, &why) < 0)
+                if (!fenced_has(fencing_state.fenced, c->node) && end_wait(j, &fencing_state, id, &why) < 0)
                         r = error_set(err, why.code, "DLM keeps waiting for the node with id %u: %.900s", id, why.text);
         }
         return r < 0 ? r : (int) n;

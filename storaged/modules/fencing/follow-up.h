@@ -12,7 +12,7 @@ int follow_up_find_dropped(const char *self, json_object *before, json_object *a
 int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
 
 /* Whether this node has to repeat the fence of that one. */
-bool follow_up_is_retry_due(const Core *c, const Roster *roster, const char *node);
+bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, const char *node);
 
 /* Whether dlm_controld runs on this node. */
 bool dlm_wait_is_possible(const Core *c);

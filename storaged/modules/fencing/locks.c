@@ -41,7 +41,7 @@ static int job_visit(Job *j, const char *node, Breaking *b, struct storaged_erro
         if (!m || m->is_online || m->id == 0 || !membership_is_majority(members))
                 return 0;
         b->holder = m->id;
-        return job_aside(j, visit_locks, b, err);
+        return job_in_io_thread(j, visit_locks, b, err);
 }
 
 int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err)
@@ -115,7 +115,7 @@ int job_locks_break_hung(Job *j, const char *node, struct storaged_error *err)
         const Membership *members = job_get_core(j)->members;
         const Member *m = membership_find(members, node);
         AUTO(breaking_deinit) Breaking b = { .holder = m ? m->id : 0 };
-        int r = b.holder != 0 && membership_is_majority(members) ? job_aside(j, break_idle, &b, err) : 0;
+        int r = b.holder != 0 && membership_is_majority(members) ? job_in_io_thread(j, break_idle, &b, err) : 0;
 
         log_broken(j, node, &b.found);
         return r;

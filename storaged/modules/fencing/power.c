@@ -221,7 +221,7 @@ int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_
         int r = read_device(j, node, &device, err) ?: run_agent(j, device, "status", err);
         const Member *m = membership_find(c->members, node);
 
-        duty_want(c, &power_duty, 0);
+        background_task_schedule(c, &power_background_task, 0);
         if (r < 0)
                 return r;
         if (r == STATUS_OFF && m && m->is_online)
@@ -278,24 +278,24 @@ static int check_all(Job *j, void *data, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (json_object_object_length(k.devices) > 0)
-                duty_want(c, &power_duty, CHECK_PERIOD_USEC);
+                background_task_schedule(c, &power_background_task, CHECK_PERIOD_USEC);
         if (json_object_object_length(k.failures) == 0)
                 return record_remove(&c->paths, &device_failures_record_kind, NULL, NULL, err);
-        return record_store(&c->paths, &device_failures_record_kind, NULL, k.failures, NULL, err) ?: DUTY_E_AGAIN;
+        return record_store(&c->paths, &device_failures_record_kind, NULL, k.failures, NULL, err) ?: BACKGROUND_E_AGAIN;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (membership_is_cluster(c->members))
-                duty_want(c, &power_duty, 0);
+                background_task_schedule(c, &power_background_task, 0);
 }
 
-const Duty power_duty = {
+const BackgroundTask power_background_task = {
         .name = "fencing",
         .id = "devices",
-        .wake_on = DUTY_ON_READY,
-        .files = DUTY_FILES(FENCE_DEVICES_FILE),
+        .wake_on = WAKE_ON_READY,
+        .files = WATCHED_FILES(FENCE_DEVICES_FILE),
         .on_event = on_event,
         .run = check_all,
         .retry_first_usec = 60 * USEC_PER_SEC,

@@ -18,6 +18,6 @@ int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err);
 int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_error *err);
 
 /* Checks the devices of the other nodes hourly, and after a change. */
-extern const Duty power_duty;
+extern const BackgroundTask power_background_task;
 /* A check of problem/problem.h: what that has found. */
 void problems_of_fence_devices(Problems *list);

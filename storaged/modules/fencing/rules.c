@@ -72,7 +72,7 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f)
                 return "is fenced";
         if (!f->is_majority)
                 return "is not part of a majority";
-        if (f->pulse_age_usec > RECENT_USEC)
+        if (f->quorum_check_age_usec > RECENT_USEC)
                 return "gets no messages through Corosync";
         /* Then it would not learn that it is fenced. */
         if (f->files_age_usec > fencing_get_probe_interval_usec(f->timeout_s) + RECENT_USEC)

@@ -23,8 +23,8 @@ bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t siz
 typedef struct WatchdogFacts {
         unsigned timeout_s;
         bool is_fenced, is_majority;
-        uint64_t pulse_age_usec; /* of the last round trip through Corosync */
-        uint64_t files_age_usec; /* since the cluster file system last answered that it has quorum */
+        uint64_t quorum_check_age_usec; /* of the last round trip through Corosync */
+        uint64_t files_age_usec;        /* since the cluster file system last answered that it has quorum */
 } WatchdogFacts;
 
 /* How often a node with a watchdog of that timeout checks its cluster file system. */

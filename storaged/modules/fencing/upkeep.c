@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Several duties, each a job that events start and that is repeated after a failure. They are separate because each may
- * wait for a long time: a dead SAN must not keep a node from noticing that it is fenced. Without a shared storage that
- * can fence, nothing runs.
+ * Several background tasks, each a job that events start and that is repeated after a failure. They are separate
+ * because each may wait for a long time: a dead SAN must not keep a node from noticing that it is fenced. Without a
+ * shared storage that can fence, nothing runs.
  */
 #include "modules/fencing/upkeep.h"
 
@@ -38,11 +38,12 @@
 #define DLM_PAUSE_MAX_USEC (32 * USEC_PER_SEC)
 #define RETRY_MAX_USEC (320 * USEC_PER_SEC)
 
-#define FENCING_DUTY(what, function)                                                    \
+#define FENCING_BACKGROUND_TASK(what, function)                                         \
         .name = "fencing", .id = what, .run = function, .retry_first_usec = RETRY_USEC, \
         .retry_max_usec = RETRY_MAX_USEC, .failure = "fencing"
 
-static const Duty keys_duty, losses_duty, probe_duty, restore_duty, dlm_duty, retries_duty;
+static const BackgroundTask keys_background_task, losses_background_task, probe_background_task,
+        restore_background_task, dlm_background_task, retries_background_task;
 
 typedef struct Fencing {
         Core *core;
@@ -58,14 +59,14 @@ typedef struct Fencing {
         bool has_enabled_keys; /* in multipathd */
         json_object *fenced;   /* as it was read last */
         json_object *dropped;  /* its entries that this node made without a majority, and that have vanished; or NULL */
-        char key[ROSTER_KEY_SIZE];
+        char key[FENCING_STATE_KEY_SIZE];
         Uevents *paths;
         sd_event_source *addresses;
 } Fencing;
 
-static int load_roster(Job *j, Roster *ret, struct storaged_error *err)
+static int load_fencing_state(Job *j, FencingState *ret, struct storaged_error *err)
 {
-        int r = job_roster_load(j, ret, err);
+        int r = job_fencing_state_load(j, ret, err);
 
         return r < 0 ? r : job_check_stop(j, err);
 }
@@ -91,7 +92,7 @@ static int serve_dlm(Job *j, void *data, struct storaged_error *err)
                 f->dlm_pause_usec *= 2;
         else if (r == 0 && !has_fences(f))
                 return 0;
-        duty_want(f->core, &dlm_duty, f->dlm_pause_usec);
+        background_task_schedule(f->core, &dlm_background_task, f->dlm_pause_usec);
         return r < 0 ? r : 0;
 }
 
@@ -100,7 +101,7 @@ static void look_at_dlm(Fencing *f)
         if (!membership_is_cluster(f->core->members) || (!has_fences(f) && !dlm_wait_is_possible(f->core)))
                 return;
         f->dlm_pause_usec = USEC_PER_SEC;
-        duty_want(f->core, &dlm_duty, f->dlm_pause_usec);
+        background_task_schedule(f->core, &dlm_background_task, f->dlm_pause_usec);
 }
 
 /* --- the key on the LUNs */
@@ -116,13 +117,14 @@ static int act(Job *j, const Fencing *f, const char *storage, const char *action
         return job_fencing_step(j, &(FencingStep) { f->core->node, storage, action, params }, NULL, err);
 }
 
-static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *storage, struct storaged_error *err)
+static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state, const char *storage,
+                    struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster current = { 0 };
+        AUTO(fencing_state_deinit) FencingState current = { 0 };
         const StorageConfig *s;
         int r;
 
-        if (roster_is_out(roster, f->core->node, storage))
+        if (fencing_state_is_out(fencing_state, f->core->node, storage))
                 return 0;
         r = act(j, f, storage, "fence-register", false, err);
         if (!has_fences(f) || r == -ENOTBLK || r == -EOPNOTSUPP)
@@ -130,8 +132,8 @@ static int keep_key(Job *j, const Fencing *f, const Roster *roster, const char *
         if (r != -ESHUTDOWN)
                 return r;
         /* Our copy of the record may be from before we were fenced. With the majority's lock it is current. */
-        r = job_roster_lock(j, &current, err);
-        if (r < 0 || roster_is_out(&current, f->core->node, storage))
+        r = job_fencing_state_lock(j, &current, err);
+        if (r < 0 || fencing_state_is_out(&current, f->core->node, storage))
                 return r;
         s = config_find(f->core->config, storage);
         if (!s || !membership_is_majority(f->core->members) ||
@@ -154,15 +156,15 @@ static void enable_keys(Job *j, Fencing *f)
         if (r < 0)
                 log_warning("set `reservation_key file` in multipath.conf: %s", why.text);
         f->has_enabled_keys = true;
-        duty_want(f->core, &keys_duty, 0);
+        background_task_schedule(f->core, &keys_background_task, 0);
 }
 
 static int keep_keys(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
-        int r = load_roster(j, &roster, err);
+        int r = load_fencing_state(j, &fencing_state, err);
         const Config *config = f->core->config;
 
         (void) data;
@@ -179,7 +181,7 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
         for (size_t i = 0; r != -ECANCELED && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (keep_key(j, f, &roster, storages.items[i], &why) < 0)
+                if (keep_key(j, f, &fencing_state, storages.items[i], &why) < 0)
                         r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
         }
         if (r != -ECANCELED && storages.n > 0 && has_fences(f) && !f->has_enabled_keys)
@@ -194,7 +196,7 @@ static void on_uevent(void *userdata, const Uevent *e)
         /* A map changes when it gets a new path. */
         if (!e || (str_skip(e->name, "dm-") && str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED")) ||
             (str_skip(e->name, "sd") && str_eq(e->action, "add")))
-                duty_want(f->core, &keys_duty, 0);
+                background_task_schedule(f->core, &keys_background_task, 0);
 }
 
 /* The LVM plugin registers the key in this file when it starts a group's locks. `key` "": none. */
@@ -211,7 +213,7 @@ static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
                 return r;
         (void) snprintf(f->key, sizeof(f->key), "%s", key);
         if (*key)
-                duty_want(f->core, &keys_duty, 0);
+                background_task_schedule(f->core, &keys_background_task, 0);
         return 0;
 }
 
@@ -230,25 +232,28 @@ static int restore_dropped(Job *j, void *data, struct storaged_error *err)
 }
 
 /* Paths matter only while a LUN may be reserved: before that, all nodes register again. */
-static int follow_fences(Fencing *f, const Roster *roster, struct storaged_error *err)
+static int follow_fences(Fencing *f, const FencingState *fencing_state, struct storaged_error *err)
 {
         const Core *c = f->core;
-        char key[ROSTER_KEY_SIZE];
+        char key[FENCING_STATE_KEY_SIZE];
         bool had_fences = has_fences(f), was_out = json_get(f->fenced, c->node);
-        int r = publish_key(f, fenced_has(roster->fenced, c->node) ? "" : roster_get_key(roster, c, c->node, key), err);
+        int r = publish_key(
+                f,
+                fenced_has(fencing_state->fenced, c->node) ? "" : fencing_state_get_key(fencing_state, c, c->node, key),
+                err);
 
-        if (follow_up_find_dropped(c->node, f->fenced, roster->fenced, &f->dropped) < 0)
+        if (follow_up_find_dropped(c->node, f->fenced, fencing_state->fenced, &f->dropped) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (json_count_rows(f->dropped) > 0)
-                duty_want(f->core, &restore_duty, 0);
+                background_task_schedule(f->core, &restore_background_task, 0);
         json_object_put(f->fenced);
-        f->fenced = json_object_get(roster->fenced);
+        f->fenced = json_object_get(fencing_state->fenced);
         if (has_fences(f))
                 look_at_dlm(f);
-        if (has_fences(f) && !ha_is_used(c) && duty_get_pause(c, &auto_fence_duty) == 0)
-                duty_want(f->core, &auto_fence_duty, 0);
-        if (had_fences != has_fences(f) || was_out || duty_get_pause(c, &keys_duty) > 0)
-                duty_want(f->core, &keys_duty, 0);
+        if (has_fences(f) && !ha_is_used(c) && background_task_get_pause(c, &auto_fence_background_task) == 0)
+                background_task_schedule(f->core, &auto_fence_background_task, 0);
+        if (had_fences != has_fences(f) || was_out || background_task_get_pause(c, &keys_background_task) > 0)
+                background_task_schedule(f->core, &keys_background_task, 0);
         if (!has_fences(f))
                 f->paths = uevents_free(f->paths);
         else if (r >= 0 && !f->paths)
@@ -271,13 +276,14 @@ static int run_fence(Job *j, enum fence_node_work work, const char *node, struct
 /* The lock makes it wait for a fence that is still running. */
 static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
-        int r = job_roster_lock(j, &roster, err);
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        int r = job_fencing_state_lock(j, &fencing_state, err);
 
         if (r < 0)
                 return r;
-        json_object_object_foreach (roster.fenced, node, entry)
-                if (entry && follow_up_is_retry_due(job_get_core(j), &roster, node) && strlist_adds(ret, node) < 0)
+        json_object_object_foreach (fencing_state.fenced, node, entry)
+                if (entry && follow_up_is_retry_due(job_get_core(j), &fencing_state, node) &&
+                    strlist_adds(ret, node) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
         return 0;
 }
@@ -299,15 +305,15 @@ static int retry_fences(Job *j, void *data, struct storaged_error *err)
 }
 
 /* Each attempt changes the record, so only a new failure may cut the pause short. */
-static void plan_retries(Fencing *f, const Roster *roster)
+static void plan_retries(Fencing *f, const FencingState *fencing_state)
 {
         size_t n = 0;
 
-        json_object_object_foreach (roster->fenced, node, entry)
-                n += entry && follow_up_is_retry_due(f->core, roster, node);
+        json_object_object_foreach (fencing_state->fenced, node, entry)
+                n += entry && follow_up_is_retry_due(f->core, fencing_state, node);
         if (n > f->n_unfinished) {
-                duty_reset_pause(f->core, &retries_duty);
-                duty_want(f->core, &retries_duty, RETRY_USEC);
+                background_task_reset_pause(f->core, &retries_background_task);
+                background_task_schedule(f->core, &retries_background_task, RETRY_USEC);
         }
         f->n_unfinished = n;
 }
@@ -324,7 +330,7 @@ static void look(Core *c)
                         c->config->storages[i]->is_shared &&
                         (membership_is_cluster(c->members) || fencing_step_is_offered(c->config->storages[i], "fence"));
         if (is_needed)
-                duty_want(c, &fencing_duty, 0);
+                background_task_schedule(c, &fencing_background_task, 0);
 }
 
 static int on_address(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -398,17 +404,18 @@ static int keep_in_step(Job *j, void *data, struct storaged_error *err)
 {
         Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
         Probe p = { 0 };
-        int r = f->watchdog ? job_aside(j, probe_files, &p, err) : 0;
+        int r = f->watchdog ? job_in_io_thread(j, probe_files, &p, err) : 0;
 
         (void) data;
         if (p.fenced && !json_object_equal(p.fenced, f->fenced))
-                duty_want(f->core, &fencing_duty, 0);
+                background_task_schedule(f->core, &fencing_background_task, 0);
         json_object_put(p.fenced);
         if (f->watchdog && p.is_in_step)
                 watchdog_note_files(f->watchdog);
         if (f->watchdog)
-                duty_want(f->core, &probe_duty,
-                          p.is_in_step ? fencing_get_probe_interval_usec(f->options.watchdog_s) : USEC_PER_SEC);
+                background_task_schedule(f->core, &probe_background_task,
+                                         p.is_in_step ? fencing_get_probe_interval_usec(f->options.watchdog_s)
+                                                      : USEC_PER_SEC);
         return r;
 }
 
@@ -457,13 +464,13 @@ static int arm_watchdog(Fencing *f, struct storaged_error *err)
  * restarts without quorum arms it all the same if the node's record says so, because the others rely on that record.
  * Where no node can be replaced, it would only reset the survivor.
  */
-static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, struct storaged_error *err)
+static int keep_watchdog(Fencing *f, const FencingState *fencing_state, const char *boot, struct storaged_error *err)
 {
-        json_object *entry = json_get(roster->fenced, f->core->node);
-        const FencingOptions *o = &roster->options;
-        bool is_wanted = o->is_automatic && roster->is_cluster && !membership_needs_all(f->core->members);
-        bool is_promised = roster_has_watchdog(roster, f->core->node) &&
-                           str_eq(roster_get_text(roster, f->core->node, "boot"), boot);
+        json_object *entry = json_get(fencing_state->fenced, f->core->node);
+        const FencingOptions *o = &fencing_state->options;
+        bool is_wanted = o->is_automatic && fencing_state->is_cluster && !membership_needs_all(f->core->members);
+        bool is_promised = fencing_state_has_watchdog(fencing_state, f->core->node) &&
+                           str_eq(fencing_state_get_text(fencing_state, f->core->node, "boot"), boot);
         int r = follow_guard(f, err);
 
         if (o->error[0] && !str_eq(o->error, f->options.error))
@@ -478,69 +485,70 @@ static int keep_watchdog(Fencing *f, const Roster *roster, const char *boot, str
             (is_promised || membership_is_majority(f->core->members))) {
                 r = arm_watchdog(f, err);
                 f->is_watchdog_busy = r == -EBUSY;
-                duty_want(f->core, &probe_duty, 0);
+                background_task_schedule(f->core, &probe_background_task, 0);
         }
         if (f->watchdog)
-                watchdog_set_fenced(f->watchdog, fenced_has(roster->fenced, f->core->node) &&
+                watchdog_set_fenced(f->watchdog, fenced_has(fencing_state->fenced, f->core->node) &&
                                                          str_eq(json_get_string(entry, "boot"), boot));
         return r;
 }
 
-static int update_record(Job *j, Fencing *f, const Roster *roster, struct storaged_error *err)
+static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, struct storaged_error *err)
 {
         AUTO_JSON *record = NULL;
         const Core *c = f->core;
-        bool is_member = strlist_has(&roster->nodes, c->node), is_quorate = membership_is_quorate(c->members);
+        bool is_member = strlist_has(&fencing_state->nodes, c->node), is_quorate = membership_is_quorate(c->members);
         int armed, r = is_member && !f->addresses ? watch_addresses(f) : 0;
 
         if (r >= 0)
-                r = roster_make_record(false, &record);
+                r = fencing_state_make_record(false, &record);
         if (r < 0)
                 return error_set(err, r, "can't read this node's addresses: %s", strerror(-r));
-        armed = keep_watchdog(f, roster, json_get_string(record, "boot"), err);
+        armed = keep_watchdog(f, fencing_state, json_get_string(record, "boot"), err);
         if (f->options.is_automatic)
-                duty_want(f->core, &losses_duty, 0);
-        plan_retries(f, roster);
-        r = follow_fences(f, roster, err);
+                background_task_schedule(f->core, &losses_background_task, 0);
+        plan_retries(f, fencing_state);
+        r = follow_fences(f, fencing_state, err);
         if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog || f->is_guard_armed) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
         if (r >= 0 && pve_manages_multipath(c) && json_add_bool01(record, PVE_MULTIPATH_ABILITY, true) < 0)
                 r = error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && is_member && is_quorate && !json_object_equal(record, json_get(roster->records, c->node))) {
+        if (r >= 0 && is_member && is_quorate &&
+            !json_object_equal(record, json_get(fencing_state->records, c->node))) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (job_record_write(j, &fence_node_record_kind, c->node, record, NULL, &why) < 0)
                         return error_set(err, why.code, "%s", why.text);
         }
-        f->is_recorded = r >= 0 && is_quorate && is_member && roster->is_cluster;
+        f->is_recorded = r >= 0 && is_quorate && is_member && fencing_state->is_cluster;
         return r < 0 ? r : armed;
 }
 
 static int keep_record(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         Core *c = job_get_core(j);
-        int r = load_roster(j, &roster, err);
+        int r = load_fencing_state(j, &fencing_state, err);
 
         (void) data;
         json_object_put(c->node_records);
-        c->node_records = r < 0 ? NULL : json_object_get(roster.records);
+        c->node_records = r < 0 ? NULL : json_object_get(fencing_state.records);
         if (r >= 0 && !releases_are_announced(c))
-                duty_want(c, &releases_duty, releases_duty.delay_usec);
-        return r < 0 ? r : update_record(j, fencing_module_state(c)->upkeep, &roster, err);
+                background_task_schedule(c, &releases_background_task, releases_background_task.delay_usec);
+        return r < 0 ? r : update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err);
 }
 
 /* --- lost nodes */
 
 /* Of the nodes whose storaged is known to run, the one with the lowest id fences. */
-static bool is_in_charge(const Core *c, const Roster *roster)
+static bool is_in_charge(const Core *c, const FencingState *fencing_state)
 {
-        for (size_t i = 0; membership_is_majority(c->members) && i < roster->nodes.n; i++) {
-                const char *node = roster->nodes.items[i];
+        for (size_t i = 0; membership_is_majority(c->members) && i < fencing_state->nodes.n; i++) {
+                const char *node = fencing_state->nodes.items[i];
 
-                if (roster_is_online(c, node) &&
-                    (roster_has_watchdog(roster, node) || membership_needs_all(c->members)) &&
-                    !fenced_has(roster->fenced, node))
+                if (fencing_state_is_online(c, node) &&
+                    (fencing_state_has_watchdog(fencing_state, node) || membership_needs_all(c->members)) &&
+                    !fenced_has(fencing_state->fenced, node))
                         return str_eq(node, c->node);
         }
         return false;
@@ -549,24 +557,25 @@ static bool is_in_charge(const Core *c, const Roster *roster)
 /* A node that was shut down has disarmed its watchdog, and is not lost. With HA, its manager fences. */
 static int fence_lost(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         Core *c = job_get_core(j);
-        int r = load_roster(j, &roster, err);
+        int r = load_fencing_state(j, &fencing_state, err);
 
         (void) data;
         if (r < 0 || ha_is_used(c))
                 return r;
-        for (size_t i = 0; roster.options.is_automatic && is_in_charge(c, &roster) && i < roster.nodes.n; i++) {
-                const char *node = roster.nodes.items[i];
+        for (size_t i = 0;
+             fencing_state.options.is_automatic && is_in_charge(c, &fencing_state) && i < fencing_state.nodes.n; i++) {
+                const char *node = fencing_state.nodes.items[i];
                 const Member *m = membership_find(c->members, node);
                 uint64_t due, now = now_usec();
 
-                if (!m || m->is_online || !m->gone_usec || !roster_has_watchdog(&roster, node) ||
-                    json_get(roster.fenced, node))
+                if (!m || m->is_online || !m->gone_usec || !fencing_state_has_watchdog(&fencing_state, node) ||
+                    json_get(fencing_state.fenced, node))
                         continue;
-                due = m->gone_usec + roster.options.delay_s * USEC_PER_SEC;
+                due = m->gone_usec + fencing_state.options.delay_s * USEC_PER_SEC;
                 if (due > now) {
-                        duty_want(c, &losses_duty, due - now);
+                        background_task_schedule(c, &losses_background_task, due - now);
                         continue;
                 }
                 r = run_fence(j, FENCE_NODE_LOST, node, err);
@@ -576,32 +585,34 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
 
 /* --- events */
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         Fencing *f = fencing_module_state(c)->upkeep;
 
         if (!f || c->is_stopping)
                 return;
-        if (e->trigger == DUTY_ON_START || e->trigger == DUTY_ON_MEMBERS)
+        if (e->trigger == WAKE_ON_START || e->trigger == WAKE_ON_MEMBERS)
                 look_at_dlm(f);
         /* When members change, the cluster file system is slow, so it is read only if something depends on them. */
-        if (e->trigger != DUTY_ON_MEMBERS || !f->is_recorded || duty_get_pause(c, &fencing_duty) > 0 ||
-            f->options.is_automatic || f->options.error[0] || has_fences(f))
+        if (e->trigger != WAKE_ON_MEMBERS || !f->is_recorded ||
+            background_task_get_pause(c, &fencing_background_task) > 0 || f->options.is_automatic ||
+            f->options.error[0] || has_fences(f))
                 look(c);
 }
 
-const Duty fencing_duty = {
-        FENCING_DUTY("record", keep_record),
-        .wake_on = DUTY_ON_START | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids", "ha/resources.cfg"),
+const BackgroundTask fencing_background_task = {
+        FENCING_BACKGROUND_TASK("record", keep_record),
+        .wake_on = WAKE_ON_START | WAKE_ON_CONFIG | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("cluster.cfg", "priv/storaged/fencing*", "priv/storaged/host-ids", "ha/resources.cfg"),
         .on_event = on_event,
 };
-static const Duty keys_duty = { FENCING_DUTY("keys", keep_keys) };
-static const Duty losses_duty = { FENCING_DUTY("losses", fence_lost) };
-static const Duty probe_duty = { FENCING_DUTY("probe", keep_in_step), .is_vital = true };
-static const Duty restore_duty = { FENCING_DUTY("restore", restore_dropped) };
-static const Duty dlm_duty = { FENCING_DUTY("dlm", serve_dlm) };
-static const Duty retries_duty = { FENCING_DUTY("retries", retry_fences) };
+static const BackgroundTask keys_background_task = { FENCING_BACKGROUND_TASK("keys", keep_keys) };
+static const BackgroundTask losses_background_task = { FENCING_BACKGROUND_TASK("losses", fence_lost) };
+static const BackgroundTask probe_background_task = { FENCING_BACKGROUND_TASK("probe", keep_in_step),
+                                                      .is_vital = true };
+static const BackgroundTask restore_background_task = { FENCING_BACKGROUND_TASK("restore", restore_dropped) };
+static const BackgroundTask dlm_background_task = { FENCING_BACKGROUND_TASK("dlm", serve_dlm) };
+static const BackgroundTask retries_background_task = { FENCING_BACKGROUND_TASK("retries", retry_fences) };
 
 bool fencing_is_automatic(const Core *c)
 {
@@ -612,7 +623,7 @@ bool fencing_is_watchdog_busy(Core *c)
 {
         if (!fencing_module_state(c)->upkeep || !fencing_module_state(c)->upkeep->is_watchdog_busy)
                 return false;
-        duty_want(c, &fencing_duty, 0);
+        background_task_schedule(c, &fencing_background_task, 0);
         return true;
 }
 
@@ -634,8 +645,8 @@ void fencing_follow_guard(Core *c)
 {
         if (!fencing_module_state(c)->upkeep || c->is_stopping)
                 return;
-        (void) follow_guard(fencing_module_state(c)->upkeep, NULL); /* the duty reports it */
-        duty_want(c, &fencing_duty, 0);
+        (void) follow_guard(fencing_module_state(c)->upkeep, NULL); /* the background task reports it */
+        background_task_schedule(c, &fencing_background_task, 0);
 }
 
 int fencing_open(Core *c)
@@ -646,7 +657,7 @@ int fencing_open(Core *c)
         fencing_module_state(c)->upkeep->core = c;
         fencing_module_state(c)->upkeep->idle = IDLE_WATCHDOG_INIT;
         (void) follow_guard(fencing_module_state(c)->upkeep,
-                            NULL); /* an idle watchdog can't wait for the duty, which reports failures */
+                            NULL); /* an idle watchdog can't wait for the background task, which reports failures */
         return 0;
 }
 
@@ -659,7 +670,7 @@ void fencing_close(Core *c)
                 return;
         (void) follow_guard(f, NULL);
         if ((f->watchdog || (f->is_guarded && !f->is_guard_armed)) &&
-            (roster_make_record(false, &record) < 0 ||
+            (fencing_state_make_record(false, &record) < 0 ||
              record_store(&c->paths, &fence_node_record_kind, c->node, record, FENCE_NONE, NULL) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);

@@ -3,8 +3,8 @@
 /* What each node does by itself for fencing: its record, its reservation key, its watchdog, and fencing lost nodes. */
 #include "core/job/background-task.h"
 
-/* Keeps the record and the watchdog, and wakes the other duties of upkeep.c. */
-extern const Duty fencing_duty;
+/* Keeps the record and the watchdog, and wakes the other background tasks of upkeep.c. */
+extern const BackgroundTask fencing_background_task;
 
 /* Sets Core.fencing. 0 or -ENOMEM. */
 int fencing_open(Core *c);

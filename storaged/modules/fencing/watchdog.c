@@ -29,13 +29,13 @@ struct Watchdog {
 static int on_timer(sd_event_source *timer, uint64_t usec, void *userdata)
 {
         Watchdog *w = userdata;
-        uint64_t pulse_usec = membership_get_pulse_usec(w->core->members), now = now_usec();
-        const char *why = fencing_judge_watchdog(
-                &(WatchdogFacts) { .timeout_s = w->timeout_s,
-                                   .is_fenced = w->is_fenced,
-                                   .is_majority = membership_is_majority(w->core->members),
-                                   .pulse_age_usec = now - (pulse_usec > w->armed_usec ? pulse_usec : w->armed_usec),
-                                   .files_age_usec = now - w->files_usec });
+        uint64_t quorum_check_usec = membership_get_pulse_usec(w->core->members), now = now_usec();
+        const char *why = fencing_judge_watchdog(&(WatchdogFacts) {
+                .timeout_s = w->timeout_s,
+                .is_fenced = w->is_fenced,
+                .is_majority = membership_is_majority(w->core->members),
+                .quorum_check_age_usec = now - (quorum_check_usec > w->armed_usec ? quorum_check_usec : w->armed_usec),
+                .files_age_usec = now - w->files_usec });
         bool is_starving = why != NULL;
 
         (void) usec;

@@ -52,7 +52,7 @@ static int add_guest(json_object *call, const Guest *guest)
 {
         Guest bare = *guest;
 
-        bare.needs.n = 0;
+        bare.disk_refs.n = 0;
         return json_add_new(call, "guest", guest_to_json(&bare));
 }
 

@@ -254,7 +254,7 @@ static int read_batch(Job *j, const Reading *g, size_t *next, struct storaged_er
                 if (is_wanted(g, file->node) && !is_current(cache, g->list, file, now))
                         b->items[b->n++].file = *file;
         }
-        r = b->n > 0 ? job_aside(j, read_run, b, err) : 0;
+        r = b->n > 0 ? job_in_io_thread(j, read_run, b, err) : 0;
         for (Item *item = b->items; r >= 0 && item < b->items + b->n; item++) {
                 r = item->result < 0 && item->result != -ENOENT ? item->result : remember(cache, g->list, item);
                 if (r < 0)
@@ -265,7 +265,7 @@ static int read_batch(Job *j, const Reading *g, size_t *next, struct storaged_er
 
 static int resolve_mappings(const Text *mappings, Guest *g)
 {
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 const char *id = n->path && mappings->data ? str_skip(n->path, GUESTCONF_MAPPING) : NULL;
                 char *path = NULL;
                 int r = id ? guestconf_find_mapping(mappings->data, mappings->len, id, g->node, &path) : -ENOENT;
@@ -342,7 +342,7 @@ int job_read_configs_naming(Job *j, const char *node, const char *volid, Invento
             !(guest_module_state(c)->guests = calloc(1, sizeof(*guest_module_state(c)->guests))))
                 return error_oom(err);
         g.list = list_share(guest_module_state(c)->guests->list);
-        r = job_aside(j, list_run, &g, err);
+        r = job_in_io_thread(j, list_run, &g, err);
         if (r < 0)
                 return r;
         if (g.newer) {
@@ -371,6 +371,6 @@ static int read_ahead(Job *j, void *data, struct storaged_error *err)
         return guard_covers(job_get_core(j)->paths.cluster) ? job_read_configs_naming(j, NULL, NULL, NULL, err) : 0;
 }
 
-const Duty configs_duty = {
-        .name = "read", .id = "guests", .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS, .run = read_ahead
+const BackgroundTask configs_background_task = {
+        .name = "read", .id = "guests", .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS, .run = read_ahead
 };

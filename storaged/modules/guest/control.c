@@ -17,7 +17,7 @@ static const struct {
         unsigned wait_s;   /* for the turn */
 } reasons[] = {
         [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
-        [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_LOAN] = { "paused", 1 },
+        [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_TEMP_EXTENSION] = { "paused", 1 },
         [PAUSE_MIGRATION] = { "paused", 60 },  [PAUSE_FREEZE] = { "paused", 1 },
 };
 

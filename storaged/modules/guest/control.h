@@ -10,7 +10,7 @@ enum pause_reason {
         PAUSE_IO_ERROR, /* QEMU has paused it, and we only resume it */
         PAUSE_MOVE,
         PAUSE_SNAPSHOT,
-        PAUSE_LOAN,
+        PAUSE_TEMP_EXTENSION,
         PAUSE_MIGRATION,
         PAUSE_FREEZE,
 };

@@ -21,7 +21,7 @@ static enum disk_right judge_owner(const Request *r, const Guest *g)
         return DISK_RIGHT_NONE;
 }
 
-static int add_disk(json_object *rights, const Need *disk, enum disk_right right)
+static int add_disk(json_object *rights, const DiskRef *disk, enum disk_right right)
 {
         for (size_t i = 0; i <= disk->aliases.n; i++) {
                 const char *volid = i > 0 ? disk->aliases.items[i - 1] : disk->volid;
@@ -43,8 +43,8 @@ static int find(Job *j, void *request, json_object **ret, struct storaged_error 
         INVENTORY_EACH (g, &guests) {
                 const enum disk_right right = judge_owner(r, g);
 
-                GUEST_EACH_NEED (disk, g)
-                        if (disk->volid && need_get_lease(g, disk) == NEED_LEASE_TAKE &&
+                GUEST_EACH_DISK_REF (disk, g)
+                        if (disk->volid && disk_ref_get_lease(g, disk) == DISK_REF_LEASE_TAKE &&
                             add_disk(r->disk_rights, disk, right) < 0)
                                 return error_oom(err);
         }

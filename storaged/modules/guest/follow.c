@@ -43,7 +43,7 @@ typedef struct Followed {
 
 typedef struct Follower {
         sd_event_source *watch;
-        VEC(Followed) guests; /* only the duty's job changes them */
+        VEC(Followed) guests; /* only the background task's job changes them */
         bool doubts_all;      /* leases may be gone, or paths may have become volumes */
 } Follower;
 
@@ -133,10 +133,10 @@ static bool tie_to_process(Job *j, const Followed *f, const char *volid)
 
 static bool is_unplugged(const GuestVolume *old, const Guest *g, const GuestVolumes *now)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (str_eq(n->path, old->path))
                         return false;
-        return old->lease == NEED_LEASE_TAKE && !guest_volumes_find(now, old->volid);
+        return old->lease == DISK_REF_LEASE_TAKE && !guest_volumes_find(now, old->volid);
 }
 
 /* Whoever plugs a device in again expects it to exist. So it stays active, until another node asks for it. */
@@ -179,7 +179,7 @@ static char *describe_conflict(Job *j, const char *name, const GuestVolumes *vol
                 AUTO(freep) VolumeRecords *records = NULL;
                 char *text = NULL;
 
-                if (v->lease != NEED_LEASE_TAKE || job_read_records(j, v->volid, &records, &ignored) < 0 ||
+                if (v->lease != DISK_REF_LEASE_TAKE || job_read_records(j, v->volid, &records, &ignored) < 0 ||
                     records->is_shared_disk || volume_get_place(records, job_get_core(j)->node) != HELD_ELSEWHERE)
                         continue;
                 (void) str_printf(&text, "guest %s writes to volume '%s', which node '%s' holds", name, v->volid,
@@ -207,16 +207,17 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
         if (!may_take_leases(&g))
                 return 0;
         VEC_EACH (v, &now)
-                if (v->lease == NEED_LEASE_TAKE && (saved_note_change(job_get_core(j), v->volid, g.uuid, &why)
-                                                            ?: settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why)) < 0)
+                if (v->lease == DISK_REF_LEASE_TAKE &&
+                    (saved_note_change(job_get_core(j), v->volid, g.uuid, &why)
+                             ?: settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why)) < 0)
                         r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
         set_conflict(f, r < 0 ? describe_conflict(j, f->name, &now) : NULL);
         VEC_EACH (v, &now)
-                if (r == 0 && v->lease == NEED_LEASE_TAKE && !tie_to_process(j, f, v->volid))
-                        r = DUTY_E_AGAIN;
-        GUEST_EACH_NEED (n, &g)
+                if (r == 0 && v->lease == DISK_REF_LEASE_TAKE && !tie_to_process(j, f, v->volid))
+                        r = BACKGROUND_E_AGAIN;
+        GUEST_EACH_DISK_REF (n, &g)
                 if (r == 0 && n->is_drive && n->is_unresolved)
-                        r = DUTY_E_AGAIN;
+                        r = BACKGROUND_E_AGAIN;
         /* Not repeated: by then the lease may be that of another guest. */
         VEC_EACH (v, &f->volumes)
                 if (is_unplugged(v, &g, &now) && release(j, f, &g, v, &why) < 0)
@@ -229,7 +230,7 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
 
 static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
 {
-        const FsSeen seen = domain_look(job_get_core(j), "run", f->name);
+        const FsSeen seen = domain_query(job_get_core(j), "run", f->name);
         pid_t pid = 0;
         int r;
 
@@ -248,12 +249,12 @@ static int follow_if_changed(Job *j, Followed *f, struct storaged_error *err)
         return r;
 }
 
-/* --- the duty */
+/* --- the background task */
 
 static int on_status(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source, (void) event;
-        duty_want(core, &follow_duty, 0);
+        background_task_schedule(core, &follow_background_task, 0);
         publish_running_soon(core);
         return 0;
 }
@@ -320,19 +321,19 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (guest_module_state(c)->follower)
                 guest_module_state(c)->follower->doubts_all = true;
         if (!c->is_stopping && domain_has_hook(c))
-                duty_want(c, &follow_duty, 0);
+                background_task_schedule(c, &follow_background_task, 0);
 }
 
-const Duty follow_duty = {
+const BackgroundTask follow_background_task = {
         .name = "follow",
         .id = "guests",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
         .on_event = on_event,
         .run = follow_all,
         .retry_first_usec = USEC_PER_SEC,
@@ -366,7 +367,7 @@ static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct stor
         GuestVolumeState state;
         int r;
 
-        if (v->lease != NEED_LEASE_TAKE || !storage || !core_find_usable(job_get_core(j), storage, NULL))
+        if (v->lease != DISK_REF_LEASE_TAKE || !storage || !core_find_usable(job_get_core(j), storage, NULL))
                 return storage ? 0 : error_oom(err);
         r = g->owner == GUEST_PVE ? job_managed_get(j, storage, err) : 1;
         if (r <= 0)
@@ -405,9 +406,9 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
 static bool is_needed(const Inventory *running, const char *volid)
 {
         INVENTORY_EACH (g, running) {
-                const Need *n = g->owner == GUEST_NONE ? NULL : guest_find_need(g, volid);
+                const DiskRef *n = g->owner == GUEST_NONE ? NULL : guest_find_disk_ref(g, volid);
 
-                if (n && need_is_in_use(g, n))
+                if (n && disk_ref_is_in_use(g, n))
                         return true;
         }
         return false;

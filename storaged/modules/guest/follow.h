@@ -5,8 +5,8 @@
 #include "core/problem/problem.h"
 #include "modules/guest/inventory.h"
 
-/* For libvirt's guests: the hook covers their start and end, and this duty the time between. */
-extern const Duty follow_duty;
+/* For libvirt's guests: the hook covers their start and end, and this background task the time between. */
+extern const BackgroundTask follow_background_task;
 
 void follow_end(Core *c);
 /* Reports the guests that have a disk which another node holds. libvirt asks nobody before a hot plug. */

@@ -22,7 +22,7 @@ json_object *guest_to_summary(const Guest *g)
 
 static bool needs_storage(const Guest *g, const char *storage)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (volid_is_on(n->volid, storage))
                         return true;
         return false;
@@ -114,13 +114,13 @@ static int add_formats(const Guest *g, const char *volid, json_object *use)
         uint32_t formats = UINT32_MAX;
         int r = names ? 0 : -ENOMEM;
 
-        GUEST_EACH_NEED (n, g) {
-                if (!need_is_on(n, volid))
+        GUEST_EACH_DISK_REF (n, g) {
+                if (!disk_ref_is_on(n, volid))
                         continue;
-                formats &= need_get_formats(g, n);
-                if (r >= 0 && n->role == NEED_NVRAM)
+                formats &= disk_ref_get_formats(g, n);
+                if (r >= 0 && n->role == DISK_REF_NVRAM)
                         r = json_add_bool01(use, "needs_file", true);
-                if (r >= 0 && need_rules_out_chains(g, n))
+                if (r >= 0 && disk_ref_rules_out_chains(g, n))
                         r = json_add_bool01(use, "no_chains", true);
         }
         for (uint32_t format = 1; r >= 0 && formats != UINT32_MAX && format <= formats; format <<= 1)
@@ -132,12 +132,12 @@ static int add_formats(const Guest *g, const char *volid, json_object *use)
 static json_object *make_use(const Guest *g, const char *volid)
 {
         static const char *const lists[] = { "needs", "disks", "volumes", "open" };
-        const Need *n = guest_find_need(g, volid);
-        AUTO_JSON *use = guest_to_json(g), *row = need_to_json(g, n);
-        bool is_disk = need_is_drive(n), is_in_snapshot = false;
+        const DiskRef *n = guest_find_disk_ref(g, volid);
+        AUTO_JSON *use = guest_to_json(g), *row = disk_ref_to_json(g, n);
+        bool is_disk = disk_ref_is_drive(n), is_in_snapshot = false;
 
-        GUEST_EACH_NEED (other, g)
-                is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && need_is_on(other, volid);
+        GUEST_EACH_DISK_REF (other, g)
+                is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && disk_ref_is_on(other, volid);
         if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 || add_formats(g, volid, use) < 0 ||
             (is_in_snapshot && json_add_bool01(use, "is_in_snapshot", true) < 0) ||
             (is_disk && json_add(use, "disk", TAKE(row)) < 0))
@@ -160,9 +160,10 @@ static json_object *make_no_use(void)
 /* Guests share such files, and none of them writes to it. */
 static bool only_reads(const Guest *g, const char *volid)
 {
-        GUEST_EACH_NEED (n, g)
-                if (need_is_on(n, volid) &&
-                    (n->is_attached || (n->role != NEED_HOOK && n->role != NEED_SNIPPET && n->role != NEED_MEDIUM)))
+        GUEST_EACH_DISK_REF (n, g)
+                if (disk_ref_is_on(n, volid) &&
+                    (n->is_attached ||
+                     (n->role != DISK_REF_HOOK && n->role != DISK_REF_SNIPPET && n->role != DISK_REF_MEDIUM)))
                         return false;
         return true;
 }

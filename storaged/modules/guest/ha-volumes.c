@@ -60,7 +60,7 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
         if (!ha_is_used(job_get_core(j)) || !(q->volid ?: q->storage) || q->depth == INVENTORY_PROCESSES ||
             q->part == INVENTORY_UNDER_LOCK)
                 return 0;
-        return job_ha_store_load(j, &store, err) ?: job_aside(j, search, &s, err);
+        return job_ha_store_load(j, &store, err) ?: job_in_io_thread(j, search, &s, err);
 }
 
 int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)

@@ -52,7 +52,7 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
                 return 0;
         r = job_inventory(j, &query, &guests, err);
         INVENTORY_EACH (g, &guests)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         const char *volname = volid_is_on(n->volid, next->id) ? strchr(n->volid, ':') + 1 : NULL;
 
                         if (volname && is_left_behind(c, next, volname) && !is_missing(j, g, next->id, volname))
@@ -71,7 +71,7 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
 #define AS_DISK "attach the volume as an ordinary disk"
 
 /* LVs that were named by hand keep their autoactivation. */
-static bool is_activated_on_demand(const Need *n, const char *storage)
+static bool is_activated_on_demand(const DiskRef *n, const char *storage)
 {
         struct storaged_volname name;
         bool is_there = volid_is_on(n->volid, storage);
@@ -93,10 +93,10 @@ static int check_configured_paths(Job *j, const char *storage, struct storaged_e
         int r = job_read_configs(j, NULL, &confs, err);
 
         INVENTORY_EACH (g, &confs)
-                GUEST_EACH_NEED (n, g) {
-                        AUTO(need_deinit) Need place = { 0 };
+                GUEST_EACH_DISK_REF (n, g) {
+                        AUTO(disk_ref_deinit) DiskRef place = { 0 };
 
-                        if (r < 0 || n->volid || !path_is_device(n->path ?: "") || !need_is_current(n))
+                        if (r < 0 || n->volid || !path_is_device(n->path ?: "") || !disk_ref_is_current(n))
                                 continue;
                         r = job_guest_locate(j, n->path, &place, err);
                         if (r >= 0 && is_activated_on_demand(&place, storage) && !guest_find_drive(g, place.volid))
@@ -105,11 +105,11 @@ static int check_configured_paths(Job *j, const char *storage, struct storaged_e
         return r;
 }
 
-static int check_activator(Job *j, const Guest *g, const Need *n, struct storaged_error *err)
+static int check_activator(Job *j, const Guest *g, const DiskRef *n, struct storaged_error *err)
 {
         const bool is_libvirt = g->owner == GUEST_LIBVIRT;
-        const bool is_scripted =
-                g->owner == GUEST_QEMU && g->is_running && (n->is_written || need_get_lease(g, n) == NEED_LEASE_TAKE);
+        const bool is_scripted = g->owner == GUEST_QEMU && g->is_running &&
+                                 (n->is_written || disk_ref_get_lease(g, n) == DISK_REF_LEASE_TAKE);
         AUTO(freep) VolumeRecords *v = NULL;
 
         if (is_libvirt && !g->has_hook)
@@ -154,8 +154,8 @@ static int check_activators(Job *j, const char *storage, bool with_others, struc
         int r = check_configured_paths(j, storage, err) ?: job_inventory(j, &query, &guests, err);
 
         INVENTORY_EACH (g, &guests)
-                GUEST_EACH_NEED (n, g)
-                        if (r >= 0 && need_is_current(n) && is_activated_on_demand(n, storage))
+                GUEST_EACH_DISK_REF (n, g)
+                        if (r >= 0 && disk_ref_is_current(n) && is_activated_on_demand(n, storage))
                                 r = g->owner == GUEST_NONE ? check_other_user(j, &guests, g, n->volid, err)
                                                            : check_activator(j, g, n, err);
         return r;

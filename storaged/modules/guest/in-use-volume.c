@@ -43,7 +43,7 @@ static void checked_free(void *data)
         Checked *g = data;
 
         if (g->is_noted)
-                rename_settle_later(g->request->core, g->volid);
+                rename_reconcile_later(g->request->core, g->volid);
         inventory_deinit(&g->guests);
         for (size_t i = 0; i < g->locks.n; i++)
                 closep(&g->locks.items[i]);
@@ -73,7 +73,7 @@ static void report(const VolumeJob *request, const char *line)
 
 /* --- changes */
 
-static int prepare_follower(Job *j, Checked *g, const Guest *guest, const Need *n, struct storaged_error *err)
+static int prepare_follower(Job *j, Checked *g, const Guest *guest, const DiskRef *n, struct storaged_error *err)
 {
         int fd = -EBADF, r;
 
@@ -133,7 +133,7 @@ static int prepare_size_followers(Job *j, Checked *g, struct storaged_error *err
         if (g->is_harmless && job_inventory_of_configs(j, g->volid, &g->guests, &why) < 0)
                 return judge_stale_size(g, &why, err);
         INVENTORY_EACH (guest, &g->guests) {
-                const Need *n = guest_find_drive(guest, g->volid);
+                const DiskRef *n = guest_find_drive(guest, g->volid);
                 const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
                 bool is_ours = s && (s->is_shared || str_eq(guest->node, job_get_core(j)->node));
 
@@ -193,7 +193,7 @@ static int note_rename(Job *j, Checked *g, struct storaged_error *err)
         VEC_EACH (i, &g->followers) {
                 Guest bare = g->guests.guests.items[*i];
 
-                bare.needs.n = 0;
+                bare.disk_refs.n = 0;
                 if (json_push(guests, guest_to_json(&bare)) < 0)
                         return error_oom(err);
         }
@@ -212,7 +212,7 @@ static int check_change(Job *j, Checked *g, enum in_use_intent intent, struct st
         if (r >= 0 && (is_op(g->request, VOLUME_DELETE_SNAPSHOT) || is_op(g->request, VOLUME_CHECK_DELETE_SNAPSHOT)))
                 r = in_use_check_snapshot(&g->guests, g->volid, json_get_string(g->request->args, "snapshot"), err);
         INVENTORY_EACH (guest, &g->guests) {
-                const Need *n = NULL;
+                const DiskRef *n = NULL;
                 enum in_use_verdict verdict = r < 0 ? IN_USE_PASS : in_use_judge(guest, g->volid, intent, &n, err);
                 AUTO(freep) char *line = NULL;
 
@@ -290,8 +290,8 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
         if (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0)
                 (void) job_inventory(j, &q, &g->guests, &ignored);
         INVENTORY_EACH (guest, &g->guests)
-                GUEST_EACH_NEED (n, guest)
-                        if (n->is_drive && !n->is_readonly && need_is_on_snapshot_of(n, g->volid) &&
+                GUEST_EACH_DISK_REF (n, guest)
+                        if (n->is_drive && !n->is_readonly && disk_ref_is_on_snapshot_of(n, g->volid) &&
                             in_use_judge(guest, g->volid, IN_USE_CHANGE, NULL, err) == IN_USE_REFUSE)
                                 return -EBUSY;
         return job_check_stop(j, err);
@@ -326,10 +326,10 @@ static int check_backing(Job *j, const Checked *g, const Inventory *there, const
 
         INVENTORY_EACH (guest, there) {
                 const Guest *definition = guest->uuid ? inventory_find_named(&defined, guest->uuid) : NULL;
-                const Need *open = guest_find_need(guest, g->volid),
-                           *n = definition ? guest_find_need(definition, g->volid) : open;
+                const DiskRef *open = guest_find_disk_ref(guest, g->volid),
+                              *n = definition ? guest_find_disk_ref(definition, g->volid) : open;
 
-                if (r >= 0 && g->request->is_disk && open && open->is_attached && n && n->role == NEED_BACKING)
+                if (r >= 0 && g->request->is_disk && open && open->is_attached && n && n->role == DISK_REF_BACKING)
                         return error_set(
                                 err, -EBUSY,
                                 "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first",
@@ -358,10 +358,11 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
         if (r >= 0)
                 r = job_running_find_nodes(j, g->volid, &nodes, err);
         INVENTORY_EACH (guest, &confs) {
-                const Need *n = guest_find_need(guest, g->volid);
+                const DiskRef *n = guest_find_disk_ref(guest, g->volid);
 
-                if (r >= 0 && n && need_is_current(n) && need_is_exclusive(n) && !str_eq(guest->node, c->node) &&
-                    !strlist_has(&nodes, guest->node) && strlist_adds(&nodes, guest->node) < 0)
+                if (r >= 0 && n && disk_ref_is_current(n) && disk_ref_is_exclusive(n) &&
+                    !str_eq(guest->node, c->node) && !strlist_has(&nodes, guest->node) &&
+                    strlist_adds(&nodes, guest->node) < 0)
                         r = error_oom(err);
         }
         for (size_t i = 0; r >= 0 && i < nodes.n; i++) {

@@ -9,10 +9,10 @@
 
 #define SLOT_MAX 160
 
-static const char *describe_slot(const Need *n, char buf[static SLOT_MAX])
+static const char *describe_slot(const DiskRef *n, char buf[static SLOT_MAX])
 {
-        static const char *const prefixes[NEED_ROLE_MAX] = {
-                [NEED_BACKING] = "backing file of ", [NEED_DATA_FILE] = "data file of "
+        static const char *const prefixes[DISK_REF_ROLE_MAX] = {
+                [DISK_REF_BACKING] = "backing file of ", [DISK_REF_DATA_FILE] = "data file of "
         };
 
         (void) snprintf(buf, SLOT_MAX, "%s%.60s%s%.60s", prefixes[n->role] ?: "", n->slot,
@@ -20,7 +20,8 @@ static const char *describe_slot(const Need *n, char buf[static SLOT_MAX])
         return buf;
 }
 
-static enum in_use_verdict refuse_in_use(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static enum in_use_verdict refuse_in_use(const Guest *g, const DiskRef *n, const char *volid,
+                                         struct storaged_error *err)
 {
         char slot[SLOT_MAX];
 
@@ -43,7 +44,7 @@ static enum in_use_verdict refuse_in_use(const Guest *g, const Need *n, const ch
         return IN_USE_REFUSE;
 }
 
-static enum in_use_verdict refuse(const Guest *g, const Need *n, const char *volid, const char *why,
+static enum in_use_verdict refuse(const Guest *g, const DiskRef *n, const char *volid, const char *why,
                                   struct storaged_error *err)
 {
         char slot[SLOT_MAX];
@@ -54,20 +55,20 @@ static enum in_use_verdict refuse(const Guest *g, const Need *n, const char *vol
 }
 
 /* Proxmox VE looks it up in the configuration each time, also while the guest runs. */
-static bool is_snippet(const Need *n)
+static bool is_snippet(const DiskRef *n)
 {
-        return n->role == NEED_HOOK || n->role == NEED_SNIPPET;
+        return n->role == DISK_REF_HOOK || n->role == DISK_REF_SNIPPET;
 }
 
-static bool is_layer(const Need *n)
+static bool is_layer(const DiskRef *n)
 {
-        return n->role == NEED_BACKING || n->role == NEED_DATA_FILE;
+        return n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE;
 }
 
 /* Why the volume must not vanish or change its content, even though the guest is stopped; or NULL. */
-static const char *why_it_must_stay(const Need *n)
+static const char *why_it_must_stay(const DiskRef *n)
 {
-        if (n->role == NEED_UNKNOWN)
+        if (n->role == DISK_REF_UNKNOWN)
                 return "that line may refer to it in a way that storaged does not understand; remove the reference "
                        "first";
         return is_layer(n) ? "stop its guest, then detach it with `qemu-img rebase` or `qemu-img convert`, or remove "
@@ -76,14 +77,14 @@ static const char *why_it_must_stay(const Need *n)
 }
 
 /* Whether the guest's configuration can be given the volume's new name. */
-static enum in_use_verdict judge_switch(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static enum in_use_verdict judge_switch(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
-        bool is_in_conf = n->role == NEED_UNUSED || n->role == NEED_MEMORY || is_snippet(n);
+        bool is_in_conf = n->role == DISK_REF_UNUSED || n->role == DISK_REF_MEMORY || is_snippet(n);
         AUTO(freep) char *alias = NULL;
 
         if (why_it_must_stay(n))
                 return refuse(g, n, volid, why_it_must_stay(n), err);
-        if (!n->is_drive && !(g->owner == GUEST_LIBVIRT ? n->role == NEED_NVRAM : is_in_conf))
+        if (!n->is_drive && !(g->owner == GUEST_LIBVIRT ? n->role == DISK_REF_NVRAM : is_in_conf))
                 return refuse(g, n, volid, "storaged can't change that reference; remove it first", err);
         if (n->pinned || g->pinned)
                 return refuse(g, n, volid, n->pinned ?: g->pinned, err);
@@ -93,9 +94,9 @@ static enum in_use_verdict judge_switch(const Guest *g, const Need *n, const cha
         return refuse(g, n, volid, alias ?: "it knows it by another id", err);
 }
 
-static enum in_use_verdict judge_move(const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static enum in_use_verdict judge_move(const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
-        bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && need_is_current(n);
+        bool is_expected = g->is_running && g->owner == GUEST_PVE && n->is_drive && disk_ref_is_current(n);
 
         /* A template is copied first. The old one stays until its clones have followed. */
         if (n->is_readonly && !n->is_drive && str_skip(volid_get_file_name(volid), "base"))
@@ -106,13 +107,13 @@ static enum in_use_verdict judge_move(const Guest *g, const Need *n, const char 
                 return judge_switch(g, n, volid, err);
         if (n->is_drive && g->problem)
                 return refuse(g, n, volid, g->problem, err);
-        if ((need_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
+        if ((disk_ref_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
                 return refuse_in_use(g, n, volid, err);
         return judge_switch(g, n, volid, err);
 }
 
 /* A reader does not mind a copy. */
-static enum in_use_verdict judge_other(const Guest *g, const Need *n, const char *volid, enum in_use_intent intent,
+static enum in_use_verdict judge_other(const Guest *g, const DiskRef *n, const char *volid, enum in_use_intent intent,
                                        struct storaged_error *err)
 {
         if (intent != IN_USE_FREE && intent != IN_USE_DISCARD && !(intent == IN_USE_MOVE && n->is_written))
@@ -123,7 +124,7 @@ static enum in_use_verdict judge_other(const Guest *g, const Need *n, const char
 }
 
 /* Once a snapshot is written to, the layers above it are outdated: a copy or a merge would mix old and new data. */
-static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const Need *n, const char *volid,
+static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const DiskRef *n, const char *volid,
                                                    enum in_use_intent intent, struct storaged_error *err)
 {
         AUTO(freep) char *why = NULL;
@@ -135,7 +136,7 @@ static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const Need *n
         return refuse(g, n, volid, why ?: "its disk is a snapshot", err);
 }
 
-static enum in_use_verdict judge_need(const Guest *g, const Need *n, const char *volid, enum in_use_intent intent,
+static enum in_use_verdict judge_need(const Guest *g, const DiskRef *n, const char *volid, enum in_use_intent intent,
                                       struct storaged_error *err)
 {
         const char *why = NULL;
@@ -143,15 +144,15 @@ static enum in_use_verdict judge_need(const Guest *g, const Need *n, const char 
 
         if (g->owner == GUEST_NONE)
                 return judge_other(g, n, volid, intent, err);
-        if ((need_is_snapshot_as_drive(n) || (n->is_drive && need_is_on_snapshot_of(n, volid))) &&
+        if ((disk_ref_is_snapshot_as_drive(n) || (n->is_drive && disk_ref_is_on_snapshot_of(n, volid))) &&
             intent != IN_USE_RELEASE)
                 return judge_snapshot_as_drive(g, n, volid, intent, err);
         if (intent == IN_USE_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
-        if (intent == IN_USE_RELEASE && ((n->is_readonly && !need_is_below_overlay(g, n)) || is_snippet(n)))
+        if (intent == IN_USE_RELEASE && ((n->is_readonly && !disk_ref_is_below_overlay(g, n)) || is_snippet(n)))
                 return IN_USE_PASS;
-        if (need_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= IN_USE_FREE))
+        if (disk_ref_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= IN_USE_FREE))
                 return refuse_in_use(g, n, volid, err);
         /* Only libvirt knows whether it has saved the guest's memory, or is about to start it. */
         if (g->owner == GUEST_LIBVIRT && !g->is_running && g->problem && intent > IN_USE_CHANGE)
@@ -164,10 +165,10 @@ static enum in_use_verdict judge_need(const Guest *g, const Need *n, const char 
                 return why ? refuse(g, n, volid, why, err) : IN_USE_PASS;
         case IN_USE_FREE:
                 /* The id of a linked clone outlives it in its line. While it exists, its storage keeps the template. */
-                why = n->role == NEED_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
+                why = n->role == DISK_REF_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
                 return why ? refuse(g, n, volid, why, err) : IN_USE_WARN;
         case IN_USE_RENAME:
-                if (n->role == NEED_CLOUDINIT)
+                if (n->role == DISK_REF_CLOUDINIT)
                         return refuse(g, n, volid, "a cloud-init drive is known by its name; remove the drive first",
                                       err);
                 return judge_switch(g, n, volid, err);
@@ -181,14 +182,14 @@ static enum in_use_verdict judge_need(const Guest *g, const Need *n, const char 
         }
 }
 
-enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent, const Need **ret_need,
-                                 struct storaged_error *err)
+enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent,
+                                 const DiskRef **ret_disk_ref, struct storaged_error *err)
 {
-        const Need *first = guest_find_need(g, volid), *gravest = first;
+        const DiskRef *first = guest_find_disk_ref(g, volid), *gravest = first;
         enum in_use_verdict verdict = first ? judge_need(g, first, volid, intent, err) : IN_USE_PASS;
 
-        GUEST_EACH_NEED (n, g) {
-                bool is_on = need_is_on(n, volid) || (n->is_drive && need_is_on_snapshot_of(n, volid));
+        GUEST_EACH_DISK_REF (n, g) {
+                bool is_on = disk_ref_is_on(n, volid) || (n->is_drive && disk_ref_is_on_snapshot_of(n, volid));
                 enum in_use_verdict other = verdict < IN_USE_REFUSE && n != first && is_on
                                                     ? judge_need(g, n, volid, intent, err)
                                                     : IN_USE_PASS;
@@ -198,12 +199,12 @@ enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_
                         gravest = n;
                 }
         }
-        if (ret_need)
-                *ret_need = gravest;
+        if (ret_disk_ref)
+                *ret_disk_ref = gravest;
         return verdict;
 }
 
-static int refuse_overlay(const Need *overlay, const char *volid, struct storaged_error *err)
+static int refuse_overlay(const DiskRef *overlay, const char *volid, struct storaged_error *err)
 {
         return error_set(err, -EBUSY,
                          "the image %s is built on volume '%s': stop its guest, then detach it with `qemu-img rebase` "
@@ -229,7 +230,7 @@ static int check_unpublished(const Inventory *v, const char *volid, struct stora
         if (inventory_has_guest_with(v, volid))
                 return 0;
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (g->is_unasked && g->owner == GUEST_LIBVIRT && is_sibling(volid, n->volid))
                                 return error_set(err, -EBUSY,
                                                  "volume '%s' may be a new disk of guest %s on node %s, which can't be "
@@ -240,12 +241,12 @@ static int check_unpublished(const Inventory *v, const char *volid, struct stora
 
 int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err)
 {
-        const Need *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
+        const DiskRef *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
         bool is_mirrored = false;
 
         /* The guests first: they explain what their swtpm or loop device has open. */
         INVENTORY_EACH (g, v) {
-                const Need *n = NULL;
+                const DiskRef *n = NULL;
 
                 if (g->owner != GUEST_NONE && in_use_judge(g, volid, intent, &n, err) == IN_USE_REFUSE)
                         return -EBUSY;
@@ -262,29 +263,30 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
 }
 
 /* The storage relinks the files of its own chain, but not the image through which a disk enters that chain. */
-static bool enters_chain(const Guest *g, const Need *n, const char *volid)
+static bool enters_chain(const Guest *g, const DiskRef *n, const char *volid)
 {
-        for (const Need *above = g->needs.items; above < n; above++)
-                if (str_eq(above->slot, n->slot) && (need_is_on(above, volid) || need_is_on_snapshot_of(above, volid)))
+        for (const DiskRef *above = g->disk_refs.items; above < n; above++)
+                if (str_eq(above->slot, n->slot) &&
+                    (disk_ref_is_on(above, volid) || disk_ref_is_on_snapshot_of(above, volid)))
                         return false;
-        return n->role == NEED_BACKING && !n->is_attached;
+        return n->role == DISK_REF_BACKING && !n->is_attached;
 }
 
 int in_use_check_chain(const Inventory *v, const char *volid, const char *deleted, struct storaged_error *err)
 {
-        const Need *overlay = deleted ? overlays_get(v, deleted) : NULL;
+        const DiskRef *overlay = deleted ? overlays_get(v, deleted) : NULL;
 
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         const char *why = NULL;
 
-                        if (n->has_fixed_chain && need_is_on(n, volid))
+                        if (n->has_fixed_chain && disk_ref_is_on(n, volid))
                                 why = "its definition would still list the old layers: remove the disk's "
                                       "<backingStore> "
                                       "with `virsh edit` first";
-                        else if (deleted && need_is_on(n, deleted) && n->is_drive)
+                        else if (deleted && disk_ref_is_on(n, deleted) && n->is_drive)
                                 why = "that snapshot is its disk: detach it first";
-                        else if (deleted && need_is_on(n, deleted) && enters_chain(g, n, volid))
+                        else if (deleted && disk_ref_is_on(n, deleted) && enters_chain(g, n, volid))
                                 why = why_it_must_stay(n);
                         if (why) {
                                 (void) refuse(g, n, volid, why, err);
@@ -297,9 +299,9 @@ int in_use_check_chain(const Inventory *v, const char *volid, const char *delete
 int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err)
 {
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (g->owner == GUEST_LIBVIRT && n->is_in_snapshot && str_eq(n->section, name) &&
-                            need_is_on(n, volid)) {
+                            disk_ref_is_on(n, volid)) {
                                 (void) refuse(g, n, volid,
                                               "that snapshot is libvirt's; remove it with `virsh snapshot-delete`",
                                               err);
@@ -311,8 +313,8 @@ int in_use_check_snapshot(const Inventory *v, const char *volid, const char *nam
 int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
 {
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g)
-                        if (need_is_drive(n) && need_is_on(n, volid) && n->path && !str_eq(n->path, path))
+                GUEST_EACH_DISK_REF (n, g)
+                        if (disk_ref_is_drive(n) && disk_ref_is_on(n, volid) && n->path && !str_eq(n->path, path))
                                 return error_set(
                                         err, -EBUSY,
                                         "guest %s would not find a snapshot beside %s: change its disk to %s first",
@@ -344,7 +346,7 @@ static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged
         AUTO_JSON *fenced = NULL;
 
         INVENTORY_EACH (g, v) {
-                int r = storage && g->is_unasked && !fenced ? job_aside(j, read_fenced, &fenced, err) : 0;
+                int r = storage && g->is_unasked && !fenced ? job_in_io_thread(j, read_fenced, &fenced, err) : 0;
 
                 if (r < 0)
                         return r;
@@ -400,9 +402,9 @@ int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_int
         q.part = INVENTORY_UNDER_LOCK;
         r = job_inventory(j, &q, &rest, err);
         INVENTORY_EACH (g, &rest) {
-                const Need *n = guest_find_need(g, volid);
+                const DiskRef *n = guest_find_disk_ref(g, volid);
 
-                if (r >= 0 && n && !(n->role == NEED_ARGUMENT && is_described(v, g)) && inventory_add(v, g) < 0)
+                if (r >= 0 && n && !(n->role == DISK_REF_ARGUMENT && is_described(v, g)) && inventory_add(v, g) < 0)
                         r = error_set(err, -ENOMEM, "out of memory");
         }
         if (r >= 0)

@@ -23,8 +23,8 @@ enum in_use_verdict {
 };
 
 /* Pure. The verdict on one guest is the gravest on any of its needs; *ret_need (or NULL) gets that need. */
-enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent, const Need **ret_need,
-                                 struct storaged_error *err);
+enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_intent intent,
+                                 const DiskRef **ret_disk_ref, struct storaged_error *err);
 /* Pure. -EBUSY if one of the guests refuses, or an overlay would break; the plan of a move reports those itself. */
 int in_use_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err);
 /* Pure. The same for a change of the volume's chain of snapshots. `deleted` (or NULL): the id of a file that goes. */

@@ -29,7 +29,7 @@ void inventory_deinit(Inventory *v)
                 guest_deinit(g);
         VEC_DEINIT(&v->guests);
         for (size_t i = 0; i < v->overlays.n; i++)
-                need_deinit(&v->overlays.items[i]);
+                disk_ref_deinit(&v->overlays.items[i]);
         VEC_DEINIT(&v->overlays);
         VEC_EACH (ha, &v->ha_volumes) {
                 free(ha->volid);
@@ -52,7 +52,7 @@ int inventory_add(Inventory *v, Guest *g)
 bool inventory_has_guest_with(const Inventory *v, const char *volid)
 {
         INVENTORY_EACH (g, v)
-                if (g->owner != GUEST_NONE && guest_find_need(g, volid))
+                if (g->owner != GUEST_NONE && guest_find_disk_ref(g, volid))
                         return true;
         return false;
 }
@@ -85,10 +85,10 @@ const Guest *inventory_find_configured(const Inventory *v, const char *volid, co
         const Guest *found = NULL;
 
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g) {
-                        if (!n->is_configured || (node && !str_eq(g->node, node)) || !need_is_on(n, volid))
+                GUEST_EACH_DISK_REF (n, g) {
+                        if (!n->is_configured || (node && !str_eq(g->node, node)) || !disk_ref_is_on(n, volid))
                                 continue;
-                        if (n->is_drive && need_is_current(n))
+                        if (n->is_drive && disk_ref_is_current(n))
                                 return g;
                         found = found ?: g;
                 }
@@ -98,9 +98,9 @@ const Guest *inventory_find_configured(const Inventory *v, const char *volid, co
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node)
 {
         INVENTORY_EACH (g, v) {
-                const Need *n = !node || str_eq(g->node, node) ? guest_find_need(g, volid) : NULL;
+                const DiskRef *n = !node || str_eq(g->node, node) ? guest_find_disk_ref(g, volid) : NULL;
 
-                if (n && need_is_in_use(g, n))
+                if (n && disk_ref_is_in_use(g, n))
                         return g;
         }
         return NULL;
@@ -123,9 +123,9 @@ const Guest *inventory_find_named(const Inventory *v, const char *name)
 static void mark_unasked(Guest *g)
 {
         g->is_unasked = true;
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (!n->volid)
-                        n->role = NEED_UNKNOWN;
+                        n->role = DISK_REF_UNKNOWN;
 }
 
 int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct storaged_error *err)
@@ -334,7 +334,7 @@ static int add_silent_nodes(Job *j, Asking *a, Inventory *v, struct storaged_err
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         size_t first = v->guests.n;
-        int r = a->query->part == INVENTORY_BEFORE_LOCK ? 0 : job_aside(j, list_nodes, &nodes, err);
+        int r = a->query->part == INVENTORY_BEFORE_LOCK ? 0 : job_in_io_thread(j, list_nodes, &nodes, err);
 
         for (size_t i = 0; r >= 0 && i < nodes.n; i++)
                 if (is_silent(a, nodes.items[i]))

@@ -21,7 +21,7 @@ typedef struct HaVolume {
 /* Zeroed is empty. */
 typedef struct Inventory {
         VEC(Guest) guests;
-        VEC(Need) overlays; /* only from overlays.h: what an image file needs; the slot is its path */
+        VEC(DiskRef) overlays; /* only from overlays.h: what an image file needs; the slot is its path */
         VEC(HaVolume) ha_volumes;
         bool lacks_layers; /* a storage of this node has not answered: see Need.is_unresolved */
 } Inventory;
@@ -87,7 +87,7 @@ int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, stru
 
 /* A guest on `node` (NULL: on any) whose configuration names the volume; a current disk first. Borrowed, or NULL. */
 const Guest *inventory_find_configured(const Inventory *v, const char *volid, const char *node);
-/* A guest on `node` (NULL: on any) that uses the volume now, or may do so: need_is_in_use(). Borrowed, or NULL. */
+/* A guest on `node` (NULL: on any) that uses the volume now, or may do so: disk_ref_is_in_use(). Borrowed, or NULL. */
 const Guest *inventory_find_user(const Inventory *v, const char *volid, const char *node);
 /* The guest with this id, else with this name or UUID; one that runs is preferred. Borrowed, or NULL. */
 const Guest *inventory_find_named(const Inventory *v, const char *name);
@@ -95,7 +95,7 @@ const Guest *inventory_find_named(const Inventory *v, const char *name);
 /* Whether the file exists below the root. */
 bool inventory_has_file(const Core *c, const char *name);
 /* Reads the <vmid>.conf files ahead, so that the first migration or takeover does not have to. */
-extern const Duty configs_duty;
+extern const BackgroundTask configs_background_task;
 void inventory_end(Core *c);
 /* Appends the guests in the <vmid>.conf files of one node, or (NULL) of all, by VMID. They count as stopped, and their
  * paths are not looked up. */

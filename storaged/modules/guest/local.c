@@ -75,15 +75,15 @@ static int join_domain(Guest *process, Guest *domain)
         *domain = old;
         process->pid = old.pid;
         move_text(&process->started, &domain->started);
-        GUEST_EACH_NEED (n, domain) {
-                Need *known = n->volid ? (Need *) guest_find_need(process, n->volid) : NULL;
+        GUEST_EACH_DISK_REF (n, domain) {
+                DiskRef *known = n->volid ? (DiskRef *) guest_find_disk_ref(process, n->volid) : NULL;
 
-                if (r < 0 || !n->volid || n->role == NEED_ARGUMENT)
+                if (r < 0 || !n->volid || n->role == DISK_REF_ARGUMENT)
                         continue;
                 if (known && known->is_attached)
                         known->is_written |= n->is_written;
                 else
-                        r = guest_add_need(process, n);
+                        r = guest_add_disk_ref(process, n);
         }
         return r;
 }
@@ -158,7 +158,7 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
 
 /* --- <vmid>.conf, of Proxmox VE and of plain QEMU */
 
-static int take_location(Need *found, Need *n)
+static int take_location(DiskRef *found, DiskRef *n)
 {
         n->aliases = found->aliases;
         found->aliases = STRLIST_INIT;
@@ -168,12 +168,12 @@ static int take_location(Need *found, Need *n)
         if (n->volid)
                 return str_printf(&n->pinned, "%s", GUEST_HAS_PATH);
         if (!n->is_drive && guestconf_may_name_volume(n->path))
-                n->role = NEED_UNKNOWN;
+                n->role = DISK_REF_UNKNOWN;
         return 0;
 }
 
 /* A path may be that of a volume, and a volume may have other ids, on storages that contain it too. */
-static const char *name_to_locate(const Local *l, const Need *n)
+static const char *name_to_locate(const Local *l, const DiskRef *n)
 {
         const char *only = l->query->volid;
 
@@ -183,9 +183,9 @@ static const char *name_to_locate(const Local *l, const Need *n)
 }
 
 /* A socket in `args`, or a serial port. */
-static bool is_irrelevant(const Need *n)
+static bool is_irrelevant(const DiskRef *n)
 {
-        return !n->volid && !n->is_drive && (n->role == NEED_UNKNOWN || n->role == NEED_ARGUMENT) &&
+        return !n->volid && !n->is_drive && (n->role == DISK_REF_UNKNOWN || n->role == DISK_REF_ARGUMENT) &&
                !guestconf_may_name_volume(n->path ?: "");
 }
 
@@ -197,7 +197,7 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
         int r = 0;
 
         INVENTORY_EACH (g, confs)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && name_to_locate(l, n))
                                 r = strlist_adds(&names, name_to_locate(l, n));
         if (r >= 0)
@@ -205,15 +205,15 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
         INVENTORY_EACH (g, confs) {
                 size_t kept = 0;
 
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         if (r >= 0 && name_to_locate(l, n))
                                 r = take_location(&found.items[next++], n);
                         if (is_irrelevant(n))
-                                need_deinit(n);
+                                disk_ref_deinit(n);
                         else
-                                g->needs.items[kept++] = *n;
+                                g->disk_refs.items[kept++] = *n;
                 }
-                g->needs.n = kept;
+                g->disk_refs.n = kept;
         }
         return r;
 }
@@ -238,11 +238,11 @@ static uint32_t vmid_of_process(const Local *l, const Guest *process)
 }
 
 /* With `-snapshot`, the drive is a temporary file of QEMU, and the disk is the next layer. */
-static bool is_below_temporary(const Guest *process, const Need *live)
+static bool is_below_temporary(const Guest *process, const DiskRef *live)
 {
-        const Need *above = live > process->needs.items ? live - 1 : NULL;
+        const DiskRef *above = live > process->disk_refs.items ? live - 1 : NULL;
 
-        return live->role == NEED_BACKING && above && above->is_drive && !above->volid &&
+        return live->role == DISK_REF_BACKING && above && above->is_drive && !above->volid &&
                strstr(above->path ?: "", "/vl.");
 }
 
@@ -251,9 +251,10 @@ static size_t count_common_disks(const Guest *process, const Guest *conf)
 {
         size_t count = 0;
 
-        GUEST_EACH_NEED (n, conf) {
-                const Need *live =
-                        n->volid && !n->section && need_is_exclusive(n) ? guest_find_need(process, n->volid) : NULL;
+        GUEST_EACH_DISK_REF (n, conf) {
+                const DiskRef *live = n->volid && !n->section && disk_ref_is_exclusive(n)
+                                              ? guest_find_disk_ref(process, n->volid)
+                                              : NULL;
 
                 count += live && (((live->is_drive || live->is_written) && !live->is_readonly) ||
                                   is_below_temporary(process, live));
@@ -270,7 +271,7 @@ static uint32_t vmid_by_disks(const Guest *process, const Inventory *confs)
         INVENTORY_EACH (conf, confs) {
                 size_t count = conf->owner == GUEST_PVE ? 0 : count_common_disks(process, conf);
 
-                if (count > most || (best && count == most && conf->needs.n < best->needs.n)) {
+                if (count > most || (best && count == most && conf->disk_refs.n < best->disk_refs.n)) {
                         best = conf;
                         most = count;
                 }
@@ -284,33 +285,34 @@ static bool is_process_of(const Guest *process, uint32_t vmid, const Guest *conf
 }
 
 /* QEMU's own iSCSI client names a disk by its LUN number, so only the slot tells which volume that is. */
-static bool is_lun_in_slot(const Need *live, const Need *n)
+static bool is_lun_in_slot(const DiskRef *live, const DiskRef *n)
 {
         return str_skip(live->path ?: "", "iscsi://") && !live->volid &&
                str_eq(str_skip(live->slot, "drive-") ?: live->slot, n->slot);
 }
 
 /* The same need as the running guest has it: as a drive, as a layer, or only as a file if QEMU was not asked. */
-static Need *find_live(const Guest *process, const Need *n)
+static DiskRef *find_live(const Guest *process, const DiskRef *n)
 {
-        GUEST_EACH_NEED (live, process) {
-                bool is_like = live->role == NEED_FILE || live->role == n->role || (live->is_drive && n->is_drive);
+        GUEST_EACH_DISK_REF (live, process) {
+                bool is_like = live->role == DISK_REF_FILE || live->role == n->role || (live->is_drive && n->is_drive);
 
-                if (is_like && !live->is_configured && need_is_current(n) &&
-                    (n->volid ? need_is_on(live, n->volid) || is_lun_in_slot(live, n) : str_eq(live->path, n->path)))
+                if (is_like && !live->is_configured && disk_ref_is_current(n) &&
+                    (n->volid ? disk_ref_is_on(live, n->volid) || is_lun_in_slot(live, n)
+                              : str_eq(live->path, n->path)))
                         return live;
         }
         return NULL;
 }
 
 /* The configuration's slot replaces QEMU's name of the drive, also in the layers below it. */
-static int join_need(Guest *process, Need *live, Need *n)
+static int join_need(Guest *process, DiskRef *live, DiskRef *n)
 {
-        if (live->role == NEED_FILE) {
+        if (live->role == DISK_REF_FILE) {
                 live->is_attached &= !n->is_drive; /* QEMU has not listed it as a drive */
                 live->is_cdrom = n->is_cdrom;
         }
-        GUEST_EACH_NEED (layer, process) {
+        GUEST_EACH_DISK_REF (layer, process) {
                 if (!live->is_drive || layer == live || !str_eq(layer->slot, live->slot))
                         continue;
                 free(layer->slot);
@@ -343,11 +345,11 @@ static int join_conf(Guest *process, Guest *conf)
         move_text(&process->name, &conf->name);
         move_text(&process->lock, &conf->lock);
         move_text(&process->state_storage, &conf->state_storage);
-        GUEST_EACH_NEED (n, conf) {
-                Need *live = find_live(process, n);
+        GUEST_EACH_DISK_REF (n, conf) {
+                DiskRef *live = find_live(process, n);
 
                 if (r >= 0)
-                        r = live ? join_need(process, live, n) : guest_add_need(process, n);
+                        r = live ? join_need(process, live, n) : guest_add_disk_ref(process, n);
         }
         return r;
 }
@@ -428,11 +430,11 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
 
 /* --- the layers of disks that no process has open */
 
-static bool may_have_layers(const Core *c, const Local *l, const Need *n, const char *storage)
+static bool may_have_layers(const Core *c, const Local *l, const DiskRef *n, const char *storage)
 {
         const StorageConfig *s = config_find(c->config, storage);
         const char *name = n->volid ?: n->path;
-        bool is_image = n->role == NEED_DISK || n->role == NEED_EFI || n->role == NEED_UNUSED;
+        bool is_image = n->role == DISK_REF_DISK || n->role == DISK_REF_EFI || n->role == DISK_REF_UNUSED;
 
         if (!is_image || !name || (l->is_foreign ? !s || !s->is_shared : n->is_attached))
                 return false;
@@ -442,7 +444,7 @@ static bool may_have_layers(const Core *c, const Local *l, const Need *n, const 
 }
 
 /* Only a move looks for links. What a process has open is known by its real path. */
-static bool may_be_link(const Core *c, const Local *l, const Need *n, const char *storage)
+static bool may_be_link(const Core *c, const Local *l, const DiskRef *n, const char *storage)
 {
         const StorageConfig *s = config_find(c->config, storage);
 
@@ -472,25 +474,25 @@ static int by_storage(const void *a, const void *b)
 
 static int add_layer(const Image *image, json_object *row)
 {
-        AUTO(need_deinit) Need layer = { 0 };
-        Need *disk = &image->guest->needs.items[image->index];
-        int r = need_from_json(row, &layer);
+        AUTO(disk_ref_deinit) DiskRef layer = { 0 };
+        DiskRef *disk = &image->guest->disk_refs.items[image->index];
+        int r = disk_ref_from_json(row, &layer);
 
-        if (r >= 0 && layer.role == NEED_FILE) {
+        if (r >= 0 && layer.role == DISK_REF_FILE) {
                 free(TAKE(disk->pinned));
                 r = str_printf(&disk->pinned, "%s", GUEST_LINKED);
         }
-        GUEST_EACH_NEED (known, image->guest)
+        GUEST_EACH_DISK_REF (known, image->guest)
                 if (known->role == layer.role &&
-                    (layer.volid ? need_is_on(known, layer.volid) : str_eq(known->path, layer.path)))
+                    (layer.volid ? disk_ref_is_on(known, layer.volid) : str_eq(known->path, layer.path)))
                         return r;
         free(layer.slot);
         layer.slot = strdup(disk->slot);
         layer.is_attached = disk->is_attached;
         /* Like its disk, it is not current. */
-        if (r >= 0 && !need_is_current(disk))
+        if (r >= 0 && !disk_ref_is_current(disk))
                 r = str_printf(&layer.section, "%s", disk->section ?: "unused");
-        return r < 0 ? r : guest_add_need(image->guest, &layer);
+        return r < 0 ? r : guest_add_disk_ref(image->guest, &layer);
 }
 
 static int read_headers(Job *j, const Local *l, const Image *images, size_t n, struct storaged_error *err)
@@ -500,7 +502,8 @@ static int read_headers(Job *j, const Local *l, const Image *images, size_t n, s
         int r = disks ? 0 : -ENOMEM;
 
         for (size_t i = 0; r >= 0 && i < n; i++) {
-                json_object *disk = need_to_json(images[i].guest, &images[i].guest->needs.items[images[i].index]);
+                json_object *disk =
+                        disk_ref_to_json(images[i].guest, &images[i].guest->disk_refs.items[images[i].index]);
 
                 if (disk && l->is_foreign)
                         json_object_object_del(disk, "path"); /* it may mean nothing here */
@@ -528,7 +531,7 @@ static bool is_unresponsive(Core *c, const char *storage)
 static void mark_unresolved(const Local *l, const Image *images, size_t n)
 {
         for (size_t i = 0; !l->is_foreign && i < n; i++)
-                images[i].guest->needs.items[images[i].index].is_unresolved |= images[i].has_header;
+                images[i].guest->disk_refs.items[images[i].index].is_unresolved |= images[i].has_header;
 }
 
 /* A storage that does not answer is left out, or it would stop the work on all others. */
@@ -539,8 +542,8 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
         int r = 0;
 
         INVENTORY_EACH (g, &l->found)
-                GUEST_EACH_NEED (n, g) {
-                        Image image = { g, (size_t) (n - g->needs.items) };
+                GUEST_EACH_DISK_REF (n, g) {
+                        Image image = { g, (size_t) (n - g->disk_refs.items) };
                         const char *volname;
 
                         if (n->volid)
@@ -586,7 +589,7 @@ static bool is_shared(const Core *c, const char *volid)
         return s && s->is_shared;
 }
 
-static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *n)
+static const char *name_if_elsewhere(const Core *c, const Local *l, const DiskRef *n)
 {
         const InventoryQuery *q = l->query;
         const char *name, *own;
@@ -597,7 +600,7 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *
                 return path_is_local(n->path) ? n->path : NULL;
         if (!q->volid)
                 return volid_is_on(n->volid, q->storage) ? NULL : n->volid;
-        if (need_is_on(n, q->volid) || need_is_on_snapshot_of(n, q->volid))
+        if (disk_ref_is_on(n, q->volid) || disk_ref_is_on_snapshot_of(n, q->volid))
                 return NULL;
         name = volid_get_file_name(n->volid);
         own = volid_get_file_name(q->volid);
@@ -605,11 +608,11 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const Need *
 }
 
 /* A guest that is known to have the volume also has it open by the real path: that is no second way. */
-static int pin_indirect(const Guest *g, Need *n, const char *volid)
+static int pin_indirect(const Guest *g, DiskRef *n, const char *volid)
 {
-        const Need *known = volid ? guest_find_need(g, volid) : NULL;
+        const DiskRef *known = volid ? guest_find_disk_ref(g, volid) : NULL;
 
-        if (!volid || need_is_on(n, volid) || (known && n->is_attached && !n->is_configured))
+        if (!volid || disk_ref_is_on(n, volid) || (known && n->is_attached && !n->is_configured))
                 return 0;
         free(TAKE(n->pinned));
         if (str_printf(&n->pinned, "it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
@@ -632,14 +635,14 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
         if ((q->depth != INVENTORY_ALL && !q->with_layers) || !(q->volid ?: q->storage))
                 return 0;
         INVENTORY_EACH (g, &l->found)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && name_if_elsewhere(c, l, n))
                                 r = strlist_adds(&names, name_if_elsewhere(c, l, n));
         if (r >= 0)
                 r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, true, q->volid ?: q->storage }, &found,
                                          err);
         INVENTORY_EACH (g, &l->found)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && next < found.n && name_if_elsewhere(c, l, n))
                                 r = pin_indirect(g, n, found.items[next++].volid);
         return r;
@@ -661,9 +664,9 @@ static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
         int r = 0;
 
         INVENTORY_EACH (g, &l->found)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && l->query->depth != INVENTORY_PROCESSES &&
-                            (!l->query->volid || need_is_on(n, l->query->volid)))
+                            (!l->query->volid || disk_ref_is_on(n, l->query->volid)))
                                 r = job_guest_choose_volume(j, n, err);
         return r;
 }
@@ -676,7 +679,7 @@ static int add_host_disks(Job *j, Local *l, struct storaged_error *err)
         if (l->query->depth != INVENTORY_ALL || l->query->volid)
                 return 0;
         INVENTORY_EACH (g, &l->found)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && !n->volid && n->path)
                                 r = host_disk_find(job_get_core(j)->paths.root, n->path, &n->host_disk)
                                             ?: host_disk_identify(job_get_core(j)->paths.root, n->path, &n->device_id);
@@ -714,7 +717,7 @@ static int collect(Job *j, Local *l, struct storaged_error *err)
 static bool is_needed_by_any(const Inventory *v, const char *volid)
 {
         INVENTORY_EACH (g, v)
-                if (guest_find_need(g, volid))
+                if (guest_find_disk_ref(g, volid))
                         return true;
         return false;
 }
@@ -723,17 +726,18 @@ static bool is_needed_by_any(const Inventory *v, const char *volid)
  */
 static int add_twin_ids(Core *c, const char *volid, Inventory *v)
 {
-        AUTO(strlist_deinit) StrList twins = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList storage_aliases = STRLIST_INIT;
         char storage[STORAGE_ID_MAX];
         const char *volname;
         const StorageConfig *s =
                 volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
-        int r = s && storage_get_server(s) ? twins_list(c, storage, &twins) : 0;
+        int r = s && storage_get_server(s) ? storage_aliases_list(c, storage, &storage_aliases) : 0;
 
-        VEC_EACH (twin, &twins)
+        VEC_EACH (twin, &storage_aliases)
                 INVENTORY_EACH (g, v)
-                        GUEST_EACH_NEED (n, g)
-                                if (r >= 0 && n->is_attached && volid_is_on(n->volid, *twin) && !need_is_on(n, volid) &&
+                        GUEST_EACH_DISK_REF (n, g)
+                                if (r >= 0 && n->is_attached && volid_is_on(n->volid, *twin) &&
+                                    !disk_ref_is_on(n, volid) &&
                                     str_eq(volname_canonical(strchr(n->volid, ':') + 1), volname_canonical(volname)))
                                         r = strlist_adds(&n->aliases, volid);
         return r;
@@ -760,7 +764,7 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         INVENTORY_EACH (g, &l.found) {
                 if (r >= 0 && !g->node)
                         r = str_printf(&g->node, "%s", job_get_core(j)->node);
-                if (r >= 0 && (!q->volid || q->part == INVENTORY_BEFORE_LOCK || guest_find_need(g, q->volid)))
+                if (r >= 0 && (!q->volid || q->part == INVENTORY_BEFORE_LOCK || guest_find_disk_ref(g, q->volid)))
                         r = inventory_add(ret, g);
         }
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;

@@ -22,7 +22,7 @@ static bool needs_test(Core *c, const Guest *g, const char *mounts, bool tests_a
 
         if (pauses_has_lost_lock(c, g->id))
                 return true;
-        GUEST_EACH_NEED (disk, g) {
+        GUEST_EACH_DISK_REF (disk, g) {
                 char id[STORAGE_ID_MAX];
                 const StorageConfig *s;
                 const char *volname;

@@ -32,7 +32,7 @@ typedef struct Check {
         bool compares_bases; /* the caller does */
         VEC(Proof) proofs;
         /* The disk that is being checked. */
-        const Need *disk;
+        const DiskRef *disk;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
 } Check;
@@ -73,7 +73,7 @@ static int check_shared(Job *j, Check *c, struct storaged_error *err)
                          c->disk->is_cdrom ? "eject the medium" : "move the disk to a shared storage");
 }
 
-static bool is_on_shared_storage(const Core *c, const Need *n)
+static bool is_on_shared_storage(const Core *c, const DiskRef *n)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && volid_is_on(n->volid, c->config->storages[i]->id))
@@ -81,7 +81,7 @@ static bool is_on_shared_storage(const Core *c, const Need *n)
         return false;
 }
 
-bool guest_is_local_medium(const Core *c, const Need *drive)
+bool guest_is_local_medium(const Core *c, const DiskRef *drive)
 {
         const bool is_medium = drive->is_cdrom || (drive->is_readonly && str_eq(drive->format, "raw"));
         const bool is_file = path_is_local(drive->path) && !path_is_device(drive->path) && !drive->is_unresolved;
@@ -89,16 +89,16 @@ bool guest_is_local_medium(const Core *c, const Need *drive)
         return is_medium && is_file && !is_on_shared_storage(c, drive);
 }
 
-bool guest_is_local_layer(const Core *c, const Need *drive, const Need *n)
+bool guest_is_local_layer(const Core *c, const DiskRef *drive, const DiskRef *n)
 {
-        return (n->role == NEED_BACKING || n->role == NEED_DATA_FILE) && need_is_current(n) &&
+        return (n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE) && disk_ref_is_current(n) &&
                str_eq(n->slot, drive->slot) && path_is_local(n->path) && is_on_shared_storage(c, drive) &&
                !is_on_shared_storage(c, n);
 }
 
-const Need *guest_find_local_layer(const Core *c, const Guest *g, const Need *drive)
+const DiskRef *guest_find_local_layer(const Core *c, const Guest *g, const DiskRef *drive)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (guest_is_local_layer(c, drive, n))
                         return n;
         return NULL;
@@ -106,9 +106,9 @@ const Need *guest_find_local_layer(const Core *c, const Guest *g, const Need *dr
 
 static int check_layers(Job *j, Check *c, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (n, c->guest)
+        GUEST_EACH_DISK_REF (n, c->guest)
                 if (guest_is_local_layer(job_get_core(j), c->disk, n) &&
-                    !(c->compares_bases && n->role == NEED_BACKING))
+                    !(c->compares_bases && n->role == DISK_REF_BACKING))
                         return error_set(
                                 err, -EXDEV,
                                 "it is built on %s, which is not on a shared storage: merge that into the "
@@ -209,12 +209,12 @@ static int check_identity(Job *j, Check *c, struct storaged_error *err)
                          proof.odd_node, c->storage);
 }
 
-int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v, const char *target,
+int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords *v, const char *target,
                         struct storaged_error *err)
 {
         if (v->is_moving || disk->mirror)
                 return error_set(err, -EBUSY, "it is being moved to another storage: wait until that has ended");
-        if (!need_is_unshared(disk) || v->is_shared_disk)
+        if (!disk_ref_is_unshared(disk) || v->is_shared_disk)
                 return 0;
         if (!volume_is_free(v))
                 return volume_check_migration(v, g->node, target, err);
@@ -243,15 +243,15 @@ static const struct {
 };
 
 /* The code of the first check that fails, or NULL. A path that the configuration calls shared is taken at its word. */
-static const char *check_disk(Job *j, Check *c, const Need *disk, struct storaged_error *why)
+static const char *check_disk(Job *j, Check *c, const DiskRef *disk, struct storaged_error *why)
 {
         if (c->guest->owner == GUEST_LIBVIRT && guest_is_local_medium(job_get_core(j), disk))
                 return NULL; /* the migration itself compares that file on both nodes */
         c->disk = disk;
         c->volid = disk->volid;
-        GUEST_EACH_NEED (n, c->guest) /* an overlay that lies beside its volume migrates with it */
-                if (need_may_be_overlay(disk) && !volid_is_loose(disk->volid) &&
-                    file_has_same_stem(disk->volid, n->volid) && need_get_lease(c->guest, n) == NEED_LEASE_TAKE)
+        GUEST_EACH_DISK_REF (n, c->guest) /* an overlay that lies beside its volume migrates with it */
+                if (disk_ref_may_be_overlay(disk) && !volid_is_loose(disk->volid) &&
+                    file_has_same_stem(disk->volid, n->volid) && disk_ref_get_lease(c->guest, n) == DISK_REF_LEASE_TAKE)
                         c->volid = n->volid;
         for (size_t i = 0; i < ELEMENTSOF(checks) && (disk->volid || !disk->is_everywhere); i++)
                 if (checks[i].run(j, c, why) < 0)
@@ -266,8 +266,8 @@ int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const St
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = 0;
 
-        GUEST_EACH_NEED (disk, g)
-                if (r >= 0 && need_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
+        GUEST_EACH_DISK_REF (disk, g)
+                if (r >= 0 && disk_ref_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
                     check_disk(j, &c, disk, &why))
                         r = error_set(err, why.code, "disk %s: %s", disk->slot, why.text);
         VEC_DEINIT(&c.proofs);
@@ -301,11 +301,11 @@ static int check_all(Job *j, Check *c, json_object *result)
             json_add_string(result, "node", c->source) < 0 || json_add_string(result, "target", c->target) < 0 ||
             json_add_text(result, "reason", why.text) < 0)
                 return -ENOMEM;
-        GUEST_EACH_NEED (disk, c->guest) {
+        GUEST_EACH_DISK_REF (disk, c->guest) {
                 const char *code;
                 json_object *row;
 
-                if (!need_is_drive(disk))
+                if (!disk_ref_is_drive(disk))
                         continue;
                 code = check_disk(j, c, disk, &why);
                 row = json_push_object(rows);
@@ -346,7 +346,7 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         c->source = c->guest ? c->guest->node : NULL;
         if (!c->source)
                 return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", c->name);
-        r = namesake_check(&guests, c->guest, c->name, err);
+        r = name_conflict_check(&guests, c->guest, c->name, err);
         if (r < 0)
                 return r;
         if (count_running(&guests, c->name) > 1)
@@ -446,7 +446,7 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(listing_deinit) Listing listing = { 0 };
         AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? job_aside(j, read_tickets, &listing, err) : error_oom(err);
+        int r = rows ? job_in_io_thread(j, read_tickets, &listing, err) : error_oom(err);
 
         (void) data;
         if (r >= 0 && listing.n > 0)

@@ -15,14 +15,14 @@ void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, 
 int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
                             struct storaged_error *err);
 /* Pure. Fails unless the disk's lease can be handed to `target`. */
-int migrate_check_lease(const Guest *g, const Need *disk, const VolumeRecords *v, const char *target,
+int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords *v, const char *target,
                         struct storaged_error *err);
 
 /* The open tickets. Reply: [{"volume", "state", "source", "target", "created", "expires", "vmid"?, "guest"?}]. */
 void migrate_list(Core *c, reply_fn fn, void *userdata);
 /* Whether the drive is a read-only file of this node, such as an ISO image, of which another node may have a copy. */
-bool guest_is_local_medium(const Core *c, const Need *drive);
+bool guest_is_local_medium(const Core *c, const DiskRef *drive);
 /* Whether `n` is a file below a drive on a shared storage, which another node may lack, or have with other data. */
-bool guest_is_local_layer(const Core *c, const Need *drive, const Need *n);
+bool guest_is_local_layer(const Core *c, const DiskRef *drive, const DiskRef *n);
 /* The first of those. Borrowed, or NULL. */
-const Need *guest_find_local_layer(const Core *c, const Guest *g, const Need *drive);
+const DiskRef *guest_find_local_layer(const Core *c, const Guest *g, const DiskRef *drive);

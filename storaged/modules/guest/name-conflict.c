@@ -10,7 +10,7 @@ static bool is_same_guest(const Guest *a, const Guest *b)
         return a->vmid > 0 && a->vmid == b->vmid;
 }
 
-int namesake_check(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err)
+int name_conflict_check(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err)
 {
         INVENTORY_EACH (other, guests) {
                 if (!guest_has_name(other, name) || str_eq(other->node, found->node))
@@ -24,7 +24,7 @@ int namesake_check(const Inventory *guests, const Guest *found, const char *name
         return 0;
 }
 
-int namesake_check_uuid(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err)
+int name_conflict_check_uuid(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err)
 {
         INVENTORY_EACH (other, guests)
                 if (guest_has_name(other, name) && other->uuid && !is_same_guest(found, other))

@@ -7,6 +7,6 @@
  * -ENOTUNIQ if another node has another guest with that name, whether the two run or not. `found` is the guest that
  * inventory_find_named() has chosen. Pure.
  */
-int namesake_check(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);
+int name_conflict_check(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);
 /* The same for libvirt's guests, where a command has no --node to choose one. The message offers both UUIDs. */
-int namesake_check_uuid(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);
+int name_conflict_check_uuid(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);

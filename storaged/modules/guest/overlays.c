@@ -17,23 +17,24 @@
 #define OWN_TIMEOUT_USEC (80 * USEC_PER_SEC)
 #define OTHER_TIMEOUT_USEC (10 * USEC_PER_SEC)
 
-const Need *overlays_get(const Inventory *v, const char *volid)
+const DiskRef *overlays_get(const Inventory *v, const char *volid)
 {
         for (size_t i = 0; i < v->overlays.n; i++)
-                if (need_is_on(&v->overlays.items[i], volid) || need_is_on_snapshot_of(&v->overlays.items[i], volid))
+                if (disk_ref_is_on(&v->overlays.items[i], volid) ||
+                    disk_ref_is_on_snapshot_of(&v->overlays.items[i], volid))
                         return &v->overlays.items[i];
         return NULL;
 }
 
 /* Adds what an image needs. Takes the texts of `location`. */
-static int add_overlay(Inventory *v, json_object *row, Need *location)
+static int add_overlay(Inventory *v, json_object *row, DiskRef *location)
 {
-        Need *n;
+        DiskRef *n;
 
-        if (VEC_PUSH(&v->overlays, (Need) { 0 }) < 0)
+        if (VEC_PUSH(&v->overlays, (DiskRef) { 0 }) < 0)
                 return -ENOMEM;
         n = &v->overlays.items[v->overlays.n - 1];
-        if (need_from_json(row, n) < 0)
+        if (disk_ref_from_json(row, n) < 0)
                 return -ENOMEM;
         n->volid = TAKE(location->volid);
         n->aliases = location->aliases;
@@ -58,8 +59,8 @@ static int read_directory(Job *j, const Places *places, const char *storage, con
         if (r >= 0)
                 r = job_guest_locate_all(j, &(LocateQuery) { places, &paths, .subject = storage }, &indirect, err);
         for (size_t i = 0; i < direct.n && r != -ENOMEM; i++) {
-                Need *other = i < indirect.n ? &indirect.items[i] : NULL;
-                bool is_new = other && other->volid && !need_has_id(&direct.items[i], other->volid);
+                DiskRef *other = i < indirect.n ? &indirect.items[i] : NULL;
+                bool is_new = other && other->volid && !disk_ref_has_id(&direct.items[i], other->volid);
 
                 if (add_overlay(v, json_get_row(rows, i), &direct.items[i]) < 0 ||
                     (is_new && add_overlay(v, json_get_row(rows, i), other) < 0))

@@ -9,4 +9,4 @@ int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged
 /* Only those in the directory of that volume, where libvirt puts them. */
 int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct storaged_error *err);
 /* Pure. Borrowed, or NULL. */
-const Need *overlays_get(const Inventory *v, const char *volid);
+const DiskRef *overlays_get(const Inventory *v, const char *volid);

@@ -61,7 +61,7 @@ int pauses_keep(Core *c, const Inventory *guests)
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
 {
         Pause *p = find(c, g) ?: add(guest_module_state(c)->pauses, g);
-        const Need *disk = guest_find_failed_disk(g);
+        const DiskRef *disk = guest_find_failed_disk(g);
         /* A thin disk is about to grow, and a migration brings a pause without a cause. */
         bool may_pass =
                 !why || !disk || (MODULE_CALL(grows_thin_disks, false, c) && str_eq(disk->io_status, "nospace"));

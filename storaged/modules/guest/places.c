@@ -237,7 +237,7 @@ int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct st
 void locations_deinit(Locations *l)
 {
         for (size_t i = 0; i < l->n; i++)
-                need_deinit(&l->items[i]);
+                disk_ref_deinit(&l->items[i]);
         VEC_DEINIT(l);
 }
 
@@ -255,7 +255,8 @@ static int locate_batch(Job *j, const LocateQuery *q, size_t *next, Locations *r
         if (r >= 0)
                 r = job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err);
         for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++)
-                r = VEC_PUSH(ret, (Need) { 0 }) ?: need_from_json(json_get_row(found, i), &ret->items[ret->n - 1]);
+                r = VEC_PUSH(ret, (DiskRef) { 0 })
+                            ?: disk_ref_from_json(json_get_row(found, i), &ret->items[ret->n - 1]);
         return r;
 }
 
@@ -268,7 +269,7 @@ int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct st
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
-int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err)
+int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_error *err)
 {
         AUTO(places_deinit) Places places = { .with_watchers = true };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -293,7 +294,7 @@ static const StorageConfig *storage_of(Job *j, const char *volid)
                                                                    : config_find(job_get_core(j)->config, storage);
 }
 
-int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err)
+int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err)
 {
         const char *leased = n->aliases.n > 0 && storage_has_whole_luns(storage_of(j, n->aliases.items[0]))
                                      ? job_held_pick(j, &n->aliases)
@@ -320,7 +321,7 @@ int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err)
 {
         int r = 0;
 
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (r >= 0)
                         r = job_guest_choose_volume(j, n, err);
         return r;
@@ -366,7 +367,7 @@ int job_is_link(Job *j, const char *volid, struct storaged_error *err)
         return r < 0 ? r : json_count_rows(json_get_row(chains, 0)) > 0;
 }
 
-static int drop_watchers_without_lease(Job *j, Need *n)
+static int drop_watchers_without_lease(Job *j, DiskRef *n)
 {
         AUTO(strlist_deinit) StrList all = n->aliases;
         AUTO(freep) char *first = TAKE(n->volid);
@@ -386,7 +387,7 @@ static int drop_watchers_without_lease(Job *j, Need *n)
 
 int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (drop_watchers_without_lease(j, n) < 0)
                         return error_oom(err);
         return 0;
@@ -397,7 +398,7 @@ static int locate_run(Job *j, void *name, json_object **ret, struct storaged_err
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *info = NULL;
-        AUTO(need_deinit) Need n = { 0 };
+        AUTO(disk_ref_deinit) DiskRef n = { 0 };
         Core *c = job_get_core(j);
         int r = name ? job_guest_locate(j, name, &n, err) : -ENOMEM;
 

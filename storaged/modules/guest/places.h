@@ -39,7 +39,7 @@ json_object *places_to_args(const Places *p);
 json_object *places_make_args(const Core *c);
 
 /* Only their `volid` and `aliases` matter. */
-typedef VEC(Need) Locations;
+typedef VEC(DiskRef) Locations;
 void locations_deinit(Locations *l);
 
 typedef struct LocateQuery {
@@ -52,12 +52,12 @@ typedef struct LocateQuery {
 /* Appends one location for each name. */
 int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err);
 /* The location of one file name of QEMU. *ret is zeroed before. */
-int job_guest_locate(Job *j, const char *name, Need *ret, struct storaged_error *err);
+int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_error *err);
 /*
  * Of its aliases, picks the one that exists: storages of two types may share a volume group. For a whole LUN, the one
  * that has a lease comes first, as no other can be activated.
  */
-int job_guest_choose_volume(Job *j, Need *n, struct storaged_error *err);
+int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err);
 /* The same for each need of the guest. */
 int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
 /* For needs that were located `with_watchers`: keeps the id on such a storage only if it has a lease. */

@@ -135,13 +135,13 @@ static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error
 void publish_running_soon(Core *c)
 {
         if (membership_is_cluster(c->members))
-                duty_want(c, &publish_running_duty, START_USEC);
+                background_task_schedule(c, &publish_running_background_task, START_USEC);
 }
 
 static int on_opened(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source, (void) event;
-        duty_want(core, &publish_running_duty, START_USEC);
+        background_task_schedule(core, &publish_running_background_task, START_USEC);
         return 0;
 }
 
@@ -160,7 +160,7 @@ static void watch_qemu(Core *c)
 
 /* --- the record */
 
-static bool is_shared(const Core *c, const Need *n)
+static bool is_shared(const Core *c, const DiskRef *n)
 {
         for (size_t i = 0; n->volid && i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
@@ -172,7 +172,7 @@ static bool is_shared(const Core *c, const Need *n)
 }
 
 /* 1 if this node has the lease. Then `leased` notes that for the next time. */
-static int has_lease(Job *j, const Guest *g, const Need *n, StrList *leased, struct storaged_error *err)
+static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(freep) char *key = NULL;
@@ -192,26 +192,27 @@ static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, s
         AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid, "owner",
                                g->owner == GUEST_NONE ? guest_owners[GUEST_NONE].name : NULL);
 
-        GUEST_EACH_NEED (n, g) {
-                const Need kept = { n->role,
-                                    n->slot,
-                                    NULL,
-                                    n->volid,
-                                    n->aliases,
-                                    .is_drive = n->is_drive,
-                                    .is_configured = true,
-                                    .is_written = n->is_written,
-                                    .is_readonly = n->is_readonly,
-                                    .is_cdrom = n->is_cdrom,
-                                    .is_shareable = n->is_shareable };
+        GUEST_EACH_DISK_REF (n, g) {
+                const DiskRef kept = { n->role,
+                                       n->slot,
+                                       NULL,
+                                       n->volid,
+                                       n->aliases,
+                                       .is_drive = n->is_drive,
+                                       .is_configured = true,
+                                       .is_written = n->is_written,
+                                       .is_readonly = n->is_readonly,
+                                       .is_cdrom = n->is_cdrom,
+                                       .is_shareable = n->is_shareable };
                 int r;
 
-                if ((g->owner != GUEST_NONE && !need_is_in_use(g, n)) || !is_shared(job_get_core(j), n))
+                if ((g->owner != GUEST_NONE && !disk_ref_is_in_use(g, n)) || !is_shared(job_get_core(j), n))
                         continue;
                 r = has_lease(j, g, n, leased, err);
                 if (r < 0)
                         return r;
-                if (r == 0 && json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept)) < 0)
+                if (r == 0 &&
+                    json_push(json_ensure(row, "needs", json_object_new_array), disk_ref_to_json(g, &kept)) < 0)
                         return error_oom(err);
         }
         return json_get(row, "needs") && json_push(rows, TAKE(row)) < 0 ? error_oom(err) : 0;
@@ -320,31 +321,33 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (r >= 0 &&
             (!str_eq(p->published, s.text.data ?: "") || (p->follow_usec > 0 && now_usec() >= p->follow_usec))) {
                 r = write_record(j, s.text.len > 0, err);
-                duty_want(c, &definitions_duty, BUSY_USEC); /* an image may have been made or rebased for this start */
+                background_task_schedule(c, &definitions_background_task,
+                                         BUSY_USEC); /* an image may have been made or rebased for this start */
         }
         free(p->published);
         p->published = r < 0 ? NULL : strdup(s.text.data ?: "");
         if (r >= 0)
-                duty_want(c, &publish_running_duty, s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);
+                background_task_schedule(c, &publish_running_background_task,
+                                         s.text.len > strlen(p->others) ? BUSY_USEC : IDLE_USEC);
         else if (r != -ECANCELED) /* an outdated record must not answer for this node */
                 (void) job_record_remove(j, &running_record_kind, c->node, NULL, &ignored);
         return r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (c->is_stopping || !membership_is_cluster(c->members))
                 return;
         if (guest_module_state(c)->running_publisher)
                 guest_module_state(c)->running_publisher->doubts_all = true;
-        duty_want(c, &publish_running_duty, 0);
+        background_task_schedule(c, &publish_running_background_task, 0);
 }
 
-const Duty publish_running_duty = {
+const BackgroundTask publish_running_background_task = {
         .name = "publish",
         .id = "running guests",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
         .on_event = on_event,
         .run = publish,
         .retry_first_usec = 2 * USEC_PER_SEC,

@@ -3,7 +3,7 @@
 /* Each node publishes which shared volumes its running guests use without a lease; core/nodes/running.h reads that. */
 #include "core/job/background-task.h"
 
-extern const Duty publish_running_duty;
+extern const BackgroundTask publish_running_background_task;
 void publish_running_end(Core *c);
 
 /* A guest may have opened or closed something. */

@@ -88,7 +88,7 @@ static int add_guests(const Inventory *guests, const char *storage, json_object 
                 const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0))
                                          ?: inventory_find_named(guests, json_get_string(row, "guest"));
 
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && volid_is_on(n->volid, storage))
                                 r = volumes ? json_push_unique(volumes, n->volid) : -ENOMEM;
         }

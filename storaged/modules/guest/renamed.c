@@ -151,15 +151,16 @@ static int settle(Job *j, void *volid, struct storaged_error *err)
         return r ?: job_rename_forget(j, volid, err);
 }
 
-void rename_settle_later(Core *c, const char *volid)
+void rename_reconcile_later(Core *c, const char *volid)
 {
-        char *copy = volid && !c->is_stopping && !duty_has(c, &rename_duty, volid) ? strdup(volid) : NULL;
+        char *copy = volid && !c->is_stopping && !background_task_has(c, &rename_background_task, volid) ? strdup(volid)
+                                                                                                         : NULL;
 
         if (copy)
-                (void) duty_add(c, &rename_duty, volid, copy); /* or the next storaged does */
+                (void) background_task_add(c, &rename_background_task, volid, copy); /* or the next storaged does */
 }
 
-static void on_start(Core *c, const DutyEvent *e)
+static void on_start(Core *c, const BackgroundEvent *e)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList records = { 0 };
@@ -168,12 +169,12 @@ static void on_start(Core *c, const DutyEvent *e)
         if (record_list(&c->paths, &rename_record_kind, &records, &err) < 0)
                 log_warning("%s", err.text);
         VEC_EACH (record, &records)
-                rename_settle_later(c, json_get_string(record->data, "volid"));
+                rename_reconcile_later(c, json_get_string(record->data, "volid"));
 }
 
-const Duty rename_duty = {
+const BackgroundTask rename_background_task = {
         .name = "finish-rename",
-        .wake_on = DUTY_ON_START,
+        .wake_on = WAKE_ON_START,
         .on_event = on_start,
         .run = settle,
         .free_data = free,

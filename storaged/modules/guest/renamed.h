@@ -8,6 +8,6 @@ int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guest
 /* All guests have followed. */
 int job_rename_forget(Job *j, const char *volid, struct storaged_error *err);
 /* After any other end. */
-void rename_settle_later(Core *c, const char *volid);
+void rename_reconcile_later(Core *c, const char *volid);
 
-extern const Duty rename_duty;
+extern const BackgroundTask rename_background_task;

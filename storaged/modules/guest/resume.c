@@ -63,7 +63,7 @@ static void round_deinit(Round *round)
 
 /* --- may it run? */
 
-int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err)
+int resume_check_storage(const ResumeStorage *s, const DiskRef *disk, struct storaged_error *err)
 {
         if (s->state != STORAGE_ACTIVE)
                 return error_set(err, -EAGAIN, "storage '%s' is %s", s->id, storage_state_to_string(s->state));
@@ -79,7 +79,7 @@ static void on_refreshed(void *call)
 }
 
 /* Each storage is asked once a round: if it came back in the middle, later guests would overtake earlier ones. */
-static int check_storage(Job *j, Round *round, const char *id, const Need *disk, struct storaged_error *err)
+static int check_storage(Job *j, Round *round, const char *id, const DiskRef *disk, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         const StorageStatus *status;
@@ -111,10 +111,10 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
         const char *volname;
         int r = 0;
 
-        GUEST_EACH_NEED (need, g)
-                if (r >= 0 && need->volid && need_is_current(need))
-                        r = volid_split(need->volid, storage, &volname, err)
-                                    ?: check_storage(j, &round, storage, need, err);
+        GUEST_EACH_DISK_REF (disk_ref, g)
+                if (r >= 0 && disk_ref->volid && disk_ref_is_current(disk_ref))
+                        r = volid_split(disk_ref->volid, storage, &volname, err)
+                                    ?: check_storage(j, &round, storage, disk_ref, err);
         return r;
 }
 
@@ -141,7 +141,7 @@ static int check_owner(Job *j, const Guest *g, const char *volid, struct storage
                                   v, &(VolumeAccess) { TO_RESUME, c->node, .needs_lease = g->owner != GUEST_PVE }, err);
 }
 
-static int check_grown(const Round *round, const Need *disk, struct storaged_error *err)
+static int check_grown(const Round *round, const DiskRef *disk, struct storaged_error *err)
 {
         if (str_eq(disk->io_status, "nospace") && strlist_has(round->grown, volid_get_file_name(disk->volid)))
                 return 0;
@@ -152,7 +152,7 @@ static int check_grown(const Round *round, const Need *disk, struct storaged_err
  * The flush before a resume fails silently while a thin disk is still too small. If the disk grew just after that, the
  * guest would continue without one. The watcher of thin disks makes the same comparison before it calls us.
  */
-static int check_device_size(Job *j, const Guest *g, const Need *disk, struct storaged_error *err)
+static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct storaged_error *err)
 {
         AUTO_JSON *question = json_object_new_object(), *answer = NULL;
         AUTO(freep) char *sectors = NULL;
@@ -184,7 +184,7 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
         int r = job_guest_volumes(j, g, &volumes, err);
 
         VEC_EACH (v, &volumes)
-                if (r >= 0 && v->lease == NEED_LEASE_TAKE)
+                if (r >= 0 && v->lease == DISK_REF_LEASE_TAKE)
                         r = check_owner(j, g, v->volid, err);
         if (r < 0)
                 return r;
@@ -192,13 +192,13 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
         if (guest_state_is_after_save(g->state) && g->lock && !str_eq(g->lock, "snapshot"))
                 return error_set(err, -EBUSY, "it is locked (%s): wait for that task, or clean up and run `qm unlock`",
                                  g->lock);
-        GUEST_EACH_NEED (disk, g) {
+        GUEST_EACH_DISK_REF (disk, g) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
-                if (need_is_drive(disk) && !disk->volid && disk->io_status)
+                if (disk_ref_is_drive(disk) && !disk->volid && disk->io_status)
                         return error_set(err, -ENOENT, "its failed disk %s is on none of the storages", disk->slot);
-                if (!need_is_drive(disk) || !disk->volid || !disk->is_attached)
+                if (!disk_ref_is_drive(disk) || !disk->volid || !disk->is_attached)
                         continue;
                 has_cause |= disk->io_status != NULL;
                 r = volid_split(disk->volid, storage, &volname, err);
@@ -323,7 +323,7 @@ static int request_run(Job *j, void *mode, json_object **ret, struct storaged_er
         if (r < 0)
                 return r;
         if (round.mode == RESUME_NOW && round.paused.n > 0) /* to see whether they keep running */
-                duty_want(job_get_core(j), &resume_duty, SPACING_USEC);
+                background_task_schedule(job_get_core(j), &resume_background_task, SPACING_USEC);
         VEC_EACH (p, &round.paused) {
                 json_object *row = json_push_object(rows);
 
@@ -379,8 +379,8 @@ static int look(Job *j, void *data, struct storaged_error *err)
         if (r <= 0)
                 return r;
         if (round.paused.n > 0)
-                return DUTY_E_AGAIN;
-        duty_want(c, &resume_duty, INTERVAL_USEC);
+                return BACKGROUND_E_AGAIN;
+        background_task_schedule(c, &resume_background_task, INTERVAL_USEC);
         return 0;
 }
 
@@ -394,7 +394,7 @@ void problems_of_paused_guests(Problems *list)
         if (list->use == PROBLEMS_EXAMINED)
                 (void) examine(list->job, &round, &ignored);
         if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_looked_usec > FRESH_USEC)
-                duty_want(c, &resume_duty, 0);
+                background_task_schedule(c, &resume_background_task, 0);
         pauses_report(list);
 }
 
@@ -405,25 +405,25 @@ static bool has_changed(Core *c, const char *storage)
         return s && storage_get_status(c, s)->since + 1 >= (uint64_t) time(NULL);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         uint64_t ago = guest_module_state(c)->resume_looked_usec > 0
                                ? now_usec() - guest_module_state(c)->resume_looked_usec
                                : UINT64_MAX;
 
-        if (e->trigger == DUTY_ON_VOLUME) {
+        if (e->trigger == WAKE_ON_VOLUME) {
                 if (str_skip(e->action, "activate")) /* a guest may be about to start */
-                        duty_want(c, &resume_duty, INTERVAL_USEC);
-        } else if (e->trigger == DUTY_ON_LUNS ? !e->inventory : has_changed(c, e->storage) || ago > 2 * INTERVAL_USEC) {
-                duty_reset_pause(c, &resume_duty);
-                duty_want(c, &resume_duty, SPACING_USEC - MIN(ago, SPACING_USEC));
+                        background_task_schedule(c, &resume_background_task, INTERVAL_USEC);
+        } else if (e->trigger == WAKE_ON_LUNS ? !e->inventory : has_changed(c, e->storage) || ago > 2 * INTERVAL_USEC) {
+                background_task_reset_pause(c, &resume_background_task);
+                background_task_schedule(c, &resume_background_task, SPACING_USEC - MIN(ago, SPACING_USEC));
         }
 }
 
-const Duty resume_duty = {
+const BackgroundTask resume_background_task = {
         .name = "resume",
         .id = "guests",
-        .wake_on = DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
+        .wake_on = WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_LUNS,
         .on_event = on_event,
         .run = look,
         .retry_first_usec = 2 * SPACING_USEC,

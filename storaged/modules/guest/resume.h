@@ -12,7 +12,7 @@ enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 /* Replies with those guests in their order: [{"guest", "state": "resumed", "ready" or "waiting", "reason"?}]. */
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
 /* Does the same whenever a guest may be able to continue, unless the policy forbids it. */
-extern const Duty resume_duty;
+extern const BackgroundTask resume_background_task;
 /* A check of problem/problem.h: the guests that stay paused. */
 void problems_of_paused_guests(Problems *list);
 
@@ -30,6 +30,6 @@ typedef struct ResumeStorage {
 } ResumeStorage;
 
 /* Pure. Fails if the storage would fail that disk again. */
-int resume_check_storage(const ResumeStorage *s, const Need *disk, struct storaged_error *err);
+int resume_check_storage(const ResumeStorage *s, const DiskRef *disk, struct storaged_error *err);
 /* -EAGAIN unless all storages of the guest are active. It asks each of them. */
 int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err);

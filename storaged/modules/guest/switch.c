@@ -171,10 +171,10 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
 
 static bool is_defined_with(const Guest *domain, const char *volid)
 {
-        const Need *drive = guest_find_drive(domain, volid);
+        const DiskRef *drive = guest_find_drive(domain, volid);
 
-        GUEST_EACH_NEED (n, domain)
-                if (n->role == NEED_NVRAM && n->is_configured && !n->is_in_snapshot && need_has_id(n, volid))
+        GUEST_EACH_DISK_REF (n, domain)
+                if (n->role == DISK_REF_NVRAM && n->is_configured && !n->is_in_snapshot && disk_ref_has_id(n, volid))
                         return true;
         return drive && drive->is_configured;
 }
@@ -203,7 +203,7 @@ int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, si
 
         if (!guest_has_config(g))
                 return 0;
-        return e.vmid == 0 ? switch_domain(j, g, pairs, n, err) : job_aside(j, rewrite, &e, err);
+        return e.vmid == 0 ? switch_domain(j, g, pairs, n, err) : job_in_io_thread(j, rewrite, &e, err);
 }
 
 int job_guest_switch(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
@@ -222,7 +222,7 @@ int job_guest_which(Job *j, const Guest *g, const char *from, const char *to, en
 
         if (e.vmid == 0 && guest_has_config(g))
                 return which_in_domain(j, g, from, to, ret, err);
-        r = guest_has_config(g) ? job_aside(j, read_conf, &e, err) : -ENOENT;
+        r = guest_has_config(g) ? job_in_io_thread(j, read_conf, &e, err) : -ENOENT;
         if (r < 0 && r != -ENOENT)
                 return r;
         *ret = r < 0 ? GUEST_NAMES_NEITHER : names_of(&e, from, to);

@@ -68,8 +68,8 @@ static int index_guests(const Index *x)
         int r = 0;
 
         INVENTORY_EACH (g, &x->guests) {
-                GUEST_EACH_NEED (n, g) {
-                        if (r >= 0 && n->volid && n->role != NEED_BACKING)
+                GUEST_EACH_DISK_REF (n, g) {
+                        if (r >= 0 && n->volid && n->role != DISK_REF_BACKING)
                                 r = json_add_uint(x->owners, n->volid, (uint64_t) (g - x->guests.guests.items));
                         if (r >= 0)
                                 r = index_words(x, n->volid ?: n->path ?: "");
@@ -158,7 +158,7 @@ int job_add_volume_details(Job *j, const char *storage, unsigned details, json_o
 
 /* --- uses */
 
-static const char *find_id_on(const Need *n, const char *storage)
+static const char *find_id_on(const DiskRef *n, const char *storage)
 {
         for (size_t i = 0; i < n->aliases.n; i++)
                 if (volid_is_on(n->aliases.items[i], storage))
@@ -166,7 +166,7 @@ static const char *find_id_on(const Need *n, const char *storage)
         return volid_is_on(n->volid, storage) ? n->volid : NULL;
 }
 
-static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const Need *n)
+static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const DiskRef *n)
 {
         const char *state = g->is_unasked ? "unknown" : g->is_running ? "running" : "stopped";
         json_object *row = json_push_object(rows);
@@ -176,9 +176,10 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
             json_add_string(row, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0 ||
             json_add_string(row, "slot", n->slot) < 0 ||
             json_add_string(row, "owner", guest_owners[g->owner].name) < 0 ||
-            json_add_string(row, "role", need_role_to_string(n->role)) < 0 ||
-            json_add_text(row, "section", n->section) < 0 || json_add_bool01(row, "current", need_is_current(n)) < 0 ||
-            json_add_bool01(row, "open", need_is_in_use(g, n)) < 0 ||
+            json_add_string(row, "role", disk_ref_role_to_string(n->role)) < 0 ||
+            json_add_text(row, "section", n->section) < 0 ||
+            json_add_bool01(row, "current", disk_ref_is_current(n)) < 0 ||
+            json_add_bool01(row, "open", disk_ref_is_in_use(g, n)) < 0 ||
             (volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
             (guest_is_stalled(g) && json_add_bool01(row, "io-error", true) < 0))
                 return -ENOMEM;
@@ -195,7 +196,7 @@ int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct 
         if (r < 0)
                 return r;
         INVENTORY_EACH (g, &v)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         const char *volid = find_id_on(n, storage);
 
                         if (volid && add_use(job_get_core(j), rows, volid, g, n) < 0)

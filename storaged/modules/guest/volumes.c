@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* helpers/guest/place.c has given each file an id, and need_get_lease() is the rule. This adds what only the daemon
+/* helpers/guest/place.c has given each file an id, and disk_ref_get_lease() is the rule. This adds what only the daemon
  * knows. */
 #include "modules/guest/volumes.h"
 
@@ -36,16 +36,16 @@ GuestVolume *guest_volumes_find(const GuestVolumes *v, const char *volid)
 }
 
 /* The overlay of a device may have any name, and QEMU can't open it until the device is active. */
-static bool is_inactive_base(const Guest *g, const Need *n)
+static bool is_inactive_base(const Guest *g, const DiskRef *n)
 {
-        const Need *drive = guest_find_slot(g, n);
+        const DiskRef *drive = guest_find_slot(g, n);
 
-        return n->role == NEED_BACKING && drive && need_may_be_overlay(drive) && path_is_device(n->path ?: "") &&
-               access(n->path, F_OK) < 0;
+        return n->role == DISK_REF_BACKING && drive && disk_ref_may_be_overlay(drive) &&
+               path_is_device(n->path ?: "") && access(n->path, F_OK) < 0;
 }
 
 /* Clones only read such a device, on any number of nodes. A guest on its own snapshot will merge into it. */
-static bool is_golden_image(Job *j, const Guest *g, const Need *n)
+static bool is_golden_image(Job *j, const Guest *g, const DiskRef *n)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -58,7 +58,7 @@ static bool is_golden_image(Job *j, const Guest *g, const Need *n)
 }
 
 /* Any file may lie in a storage's directory. An overlay needs a lease only where another node could write to it. */
-bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease)
+bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease)
 {
         struct storaged_volname name;
         char storage[STORAGE_ID_MAX];
@@ -67,13 +67,14 @@ bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease)
                 volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
         int r = s && s->type ? volume_parse_leased(s, volname, &name, NULL) : -ENOENT;
 
-        return r == 0 || (r == VOLNAME_E_LEASE_ONLY && lease != NEED_LEASE_READ && s->is_shared &&
+        return r == 0 || (r == VOLNAME_E_LEASE_ONLY && lease != DISK_REF_LEASE_READ && s->is_shared &&
                           core_find_usable(c, storage, NULL));
 }
 
-static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes *all, struct storaged_error *err)
+static int add_volume(Job *j, const DiskRef *n, enum disk_ref_lease lease, GuestVolumes *all,
+                      struct storaged_error *err)
 {
-        AUTO(freep) char *volid = lease == NEED_LEASE_READ ? strdup(n->volid) : volid_without_snapshot(n->volid);
+        AUTO(freep) char *volid = lease == DISK_REF_LEASE_READ ? strdup(n->volid) : volid_without_snapshot(n->volid);
         GuestVolume *v;
 
         if (!volid)
@@ -91,7 +92,7 @@ static int add_volume(Job *j, const Need *n, enum need_lease lease, GuestVolumes
         /* The name alone does not prove that it is ours: another Ceph cluster may have a pool of the same name. */
         v->is_optional |= !volid_is_overlay(volid) && volume_is_lease_only(job_get_core(j), volid);
         v->volid = TAKE(volid);
-        v->is_backing = n->role == NEED_BACKING;
+        v->is_backing = n->role == DISK_REF_BACKING;
         return str_set(&v->path, n->path) < 0 ? error_oom(err) : 0;
 }
 
@@ -99,12 +100,12 @@ int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged
 {
         int r = 0;
 
-        GUEST_EACH_NEED (n, g) {
-                enum need_lease lease = need_get_lease(g, n);
+        GUEST_EACH_DISK_REF (n, g) {
+                enum disk_ref_lease lease = disk_ref_get_lease(g, n);
 
-                if (lease == NEED_LEASE_KEEP && is_inactive_base(g, n))
-                        lease = is_golden_image(j, g, n) ? NEED_LEASE_READ : NEED_LEASE_TAKE;
-                if (r >= 0 && lease != NEED_LEASE_NONE)
+                if (lease == DISK_REF_LEASE_KEEP && is_inactive_base(g, n))
+                        lease = is_golden_image(j, g, n) ? DISK_REF_LEASE_READ : DISK_REF_LEASE_TAKE;
+                if (r >= 0 && lease != DISK_REF_LEASE_NONE)
                         r = add_volume(j, n, lease, ret, err);
         }
         return r;
@@ -125,29 +126,30 @@ int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, str
         return r;
 }
 
-static bool lacks_layers(const Guest *g, const Need *drive)
+static bool lacks_layers(const Guest *g, const DiskRef *drive)
 {
-        GUEST_EACH_NEED (n, g)
-                if (n->role == NEED_BACKING && guest_find_slot(g, n) == drive)
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->role == DISK_REF_BACKING && guest_find_slot(g, n) == drive)
                         return false;
-        return need_is_drive(drive) && !drive->is_unresolved && need_may_be_overlay(drive) &&
+        return disk_ref_is_drive(drive) && !drive->is_unresolved && disk_ref_may_be_overlay(drive) &&
                str_eq(drive->format, "qcow2");
 }
 
 static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
 {
         AUTO_JSON *args = places_make_args(job_get_core(j)), *chains = NULL;
-        int r = json_push(json_ensure(args, "disks", json_object_new_array), need_to_json(g, &g->needs.items[drive]));
+        int r = json_push(json_ensure(args, "disks", json_object_new_array),
+                          disk_ref_to_json(g, &g->disk_refs.items[drive]));
 
         r = r < 0 ? error_oom(err) : job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
-        g->needs.items[drive].is_unresolved |= r == -ETIMEDOUT;
+        g->disk_refs.items[drive].is_unresolved |= r == -ETIMEDOUT;
         JSON_EACH (row, json_get_row(chains, 0)) {
-                AUTO(need_deinit) Need n = { 0 };
+                AUTO(disk_ref_deinit) DiskRef n = { 0 };
 
-                if (need_from_json(row, &n) < 0 || str_set(&n.slot, g->needs.items[drive].slot) < 0)
+                if (disk_ref_from_json(row, &n) < 0 || str_set(&n.slot, g->disk_refs.items[drive].slot) < 0)
                         return error_oom(err);
                 n.is_configured = true;
-                if (n.role == NEED_BACKING && guest_add_need(g, &n) < 0)
+                if (n.role == DISK_REF_BACKING && guest_add_disk_ref(g, &n) < 0)
                         return error_oom(err);
         }
         return r;
@@ -157,8 +159,8 @@ int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err)
 {
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && !g->is_running && i < g->needs.n; i++)
-                if (lacks_layers(g, &g->needs.items[i]))
+        for (size_t i = 0; r >= 0 && !g->is_running && i < g->disk_refs.n; i++)
+                if (lacks_layers(g, &g->disk_refs.items[i]))
                         r = add_bases(j, g, i, err);
         return r;
 }

@@ -8,7 +8,7 @@
 typedef struct GuestVolume {
         char *volid;
         char *path; /* by which the guest has it; or NULL */
-        enum need_lease lease;
+        enum disk_ref_lease lease;
         bool is_optional, is_backing;
 } GuestVolume;
 
@@ -32,4 +32,4 @@ typedef struct GuestVolumeState {
 /* Read without a lock, so it only tells whether a call of core/volume is needed. */
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err);
 /* Whether its name and its storage allow such a lease. */
-bool volume_can_have_lease(Core *c, const char *volid, enum need_lease lease);
+bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease);

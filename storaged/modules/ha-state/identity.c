@@ -138,7 +138,7 @@ static int load_profile(Core *c, void *data, struct storaged_error *err)
 int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
-        int r = job_aside(j, load_profile, &(ProfileQuery) { id, &profile }, err);
+        int r = job_in_io_thread(j, load_profile, &(ProfileQuery) { id, &profile }, err);
 
         for (size_t i = 0; r >= 0 && i < profile.storages.n; i++) {
                 const StorageConfig *s = config_find(job_get_core(j)->config, profile.storages.items[i]);
@@ -177,5 +177,5 @@ int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *ow
         r = ha_domains_share_disk(local, published, &volumes);
         if (r < 0)
                 return error_oom(err);
-        return r > 0 ? HA_IDENTITY_COPY : HA_IDENTITY_NAMESAKE;
+        return r > 0 ? HA_IDENTITY_COPY : HA_IDENTITY_NAME_CONFLICT;
 }

@@ -12,7 +12,7 @@ enum ha_identity {
         HA_IDENTITY_UNKNOWN, /* this node or the cluster has no definition */
         HA_IDENTITY_SAME,
         HA_IDENTITY_COPY, /* it has another UUID, but writes to a disk of the guest */
-        HA_IDENTITY_NAMESAKE,
+        HA_IDENTITY_NAME_CONFLICT,
 };
 
 /* That of the domain with this name that is defined or runs here. */

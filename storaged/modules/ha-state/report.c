@@ -20,7 +20,7 @@ static const JsonField row_fields[] = {
         JSON_BOOL(HaReportRow, is_running, "running"),
         JSON_BOOL(HaReportRow, is_defined, "defined"),
         JSON_BOOL(HaReportRow, is_held_elsewhere, "held-elsewhere"),
-        JSON_BOOL(HaReportRow, has_namesake, "namesake"),
+        JSON_BOOL(HaReportRow, has_name_conflict, "namesake"),
         JSON_BOOL(HaReportRow, is_unfit, "unfit"),
         JSON_STRING(HaReportRow, why_unfit, "why-unfit"),
         JSON_ENUM(HaReportRow, reach, "reach", reach_names),
@@ -128,7 +128,7 @@ static int load_profile(Core *c, void *data, struct storaged_error *err)
 
 int job_ha_profile_read(Job *j, const char *id, HaProfile *ret, struct storaged_error *err)
 {
-        return job_aside(j, load_profile, &(Loading) { id, ret }, err);
+        return job_in_io_thread(j, load_profile, &(Loading) { id, ret }, err);
 }
 
 static int write_changed(Job *j, const RecordKind *kind, const char *name, const JsonField *fields, const void *data,

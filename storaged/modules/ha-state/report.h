@@ -4,7 +4,7 @@
 #include "core/job/job.h"
 #include "modules/ha-state/rules/cluster.h"
 
-/* For DUTY_FILES(). */
+/* For WATCHED_FILES(). */
 #define HA_REPORT_FILES "priv/storaged/ha/reports*", "priv/storaged/ha/profiles*"
 
 /* Nodes of 0.3.0 don't report this "storage", so no manager of any release gives them a guest whose profile has it. */
@@ -19,7 +19,7 @@ typedef struct HaReportRow {
         char *error;       /* why it has failed, or is blocked; or NULL */
         bool is_running, is_defined;
         bool is_held_elsewhere; /* another node holds one of its volumes. Matters only until its record is guarded */
-        bool has_namesake;      /* another domain has its name there */
+        bool has_name_conflict; /* another domain has its name there */
         bool is_unfit;          /* it would not start there */
         char *why_unfit;        /* or NULL */
         enum ha_reach reach;

@@ -75,7 +75,7 @@ static const JsonField record_fields[] = {
         JSON_UINT(StoredRecord, r.relocations, "relocations"),
         JSON_UINT(StoredRecord, r.failed_moves, "failed-moves"),
         JSON_INT(StoredRecord, r.stop_timeout_s, "stop-timeout", JSON_REQUIRED),
-        JSON_BOOL(StoredRecord, r.is_wish_live, "wish-live"),
+        JSON_BOOL(StoredRecord, r.is_requested_target_live, "wish-live"),
         JSON_BOOL(StoredRecord, r.is_commanded, "commanded"),
         JSON_BOOL(StoredRecord, r.is_evacuating, "evacuating"),
         JSON_BOOL(StoredRecord, r.is_queued, "queued"),
@@ -346,7 +346,7 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
                     (!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0))
                         return error_oom(err);
         strlist_sort(&s->names);
-        r = job_aside(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);
+        r = job_in_io_thread(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);
         s->self = r < 0 ? HA_NONE : find_node(s, c->node);
         if (r >= 0 && s->self == HA_NONE && s->policy.n_resources > 0)
                 return error_set(err, -EAGAIN, "node '%s' is not among the members of the cluster", c->node);
@@ -374,7 +374,7 @@ int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resou
                 r = job_ha_identify(j, id, name, ret->records[i].owner == ret->self ? &ret->records[i] : NULL, err);
         if (r < 0)
                 return r;
-        *ret_resource = r == HA_IDENTITY_NAMESAKE ? HA_NONE : i;
+        *ret_resource = r == HA_IDENTITY_NAME_CONFLICT ? HA_NONE : i;
         return 0;
 }
 
@@ -451,7 +451,7 @@ int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storage
         return record_name(id, &name) < 0 ? error_oom(err) : forget(j, s, name, err);
 }
 
-int job_ha_store_settle_orphans(Job *j, const HaStore *s, struct storaged_error *err)
+int job_ha_store_reconcile_orphans(Job *j, const HaStore *s, struct storaged_error *err)
 {
         VEC_EACH (o, &s->orphans) {
                 HaRecord released = HA_RECORD_INIT;
@@ -545,21 +545,22 @@ static int settle_orphans(Job *j, struct storaged_error *err)
 
         if (r < 0 || seen.orphans.n == 0)
                 return r;
-        return job_ha_store_lock(j, &s, err) ?: job_ha_store_settle_orphans(j, &s, err);
+        return job_ha_store_lock(j, &s, err) ?: job_ha_store_reconcile_orphans(j, &s, err);
 }
 
 static int read_use(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         Core *c = job_get_core(j);
-        int r = schema_is_beside_pve(c->schema) ? 0 : job_aside(j, load_resources, &s, err);
+        int r = schema_is_beside_pve(c->schema) ? 0 : job_in_io_thread(j, load_resources, &s, err);
 
         (void) data;
         if (r < 0)
                 return r;
         if (ha_state_module_state(c)->is_ha_used != (s.config.files[HA_FILE_RESOURCES].n > 0)) {
                 ha_state_module_state(c)->is_ha_used = !ha_state_module_state(c)->is_ha_used;
-                duties_notify(c, &(DutyEvent) { DUTY_ON_FILE, .path = ha_file_names[HA_FILE_RESOURCES] });
+                background_tasks_notify(c,
+                                        &(BackgroundEvent) { WAKE_ON_FILE, .path = ha_file_names[HA_FILE_RESOURCES] });
         }
         return MODULE_CALL(has_ha_agent, false, c) ||
                                (!ha_state_module_state(c)->is_ha_used && s.texts[HA_FILE_RESOURCES])
@@ -567,11 +568,11 @@ static int read_use(Job *j, void *data, struct storaged_error *err)
                        : 0;
 }
 
-const Duty ha_use_duty = {
+const BackgroundTask ha_use_background_task = {
         .name = "ha",
         .id = "use",
-        .wake_on = DUTY_ON_READY,
-        .files = DUTY_FILES("ha", "ha/resources.cfg"),
+        .wake_on = WAKE_ON_READY,
+        .files = WATCHED_FILES("ha", "ha/resources.cfg"),
         .run = read_use,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 8 * USEC_PER_SEC,

@@ -12,7 +12,7 @@
 #define HA_LOCK "storaged-ha"
 #define HA_LOCK_WAIT_USEC (20 * USEC_PER_SEC)
 
-/* For DUTY_FILES(): all that a store is read from. */
+/* For WATCHED_FILES(): all that a store is read from. */
 #define HA_STORE_FILES "ha", "ha/*", "priv/storaged/ha/guests*", "priv/storaged/ha/nodes*", "priv/storaged/ha/mode.json"
 
 typedef struct HaOrphan {
@@ -61,7 +61,7 @@ int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct 
 /* Removes the record, profile and definition of a resource: after its removal, and before it is added. */
 int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err);
 /* Releases or forgets the orphans. */
-int job_ha_store_settle_orphans(Job *j, const HaStore *s, struct storaged_error *err);
+int job_ha_store_reconcile_orphans(Job *j, const HaStore *s, struct storaged_error *err);
 
 /* One node's record, zeroed if it has none. Blocks. *ret_can_fence is the caller's, even after a failure. */
 int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrList *ret_can_fence,
@@ -83,7 +83,7 @@ int ha_store_list_owned(const HaStore *s, const char *node, StrList *ret);
 /* Whether two readings have the same members and configuration, so that their indexes agree. */
 bool ha_store_has_same_policy(const HaStore *a, const HaStore *b);
 
-/* Whether the cluster has HA resources, as last read by ha_use_duty. If not, no part of HA does anything. */
+/* Whether the cluster has HA resources, as last read by ha_use_background_task. If not, no part of HA does anything. */
 bool ha_is_used(const Core *c);
-/* When that changes, every duty gets a DUTY_ON_FILE event for ha/resources.cfg. */
-extern const Duty ha_use_duty;
+/* When that changes, every background task gets a WAKE_ON_FILE event for ha/resources.cfg. */
+extern const BackgroundTask ha_use_background_task;

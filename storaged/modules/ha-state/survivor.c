@@ -84,5 +84,5 @@ int job_check_gone_from(Job *j, const char *node, const char *volid, struct stor
 
         if (r != NODE_E_GONE || !membership_find(job_get_core(j)->members, node))
                 return r;
-        return volid_split(volid, q.storage, &volname, err) ?: job_aside(j, ask, &q, err) ?: NODE_E_GONE;
+        return volid_split(volid, q.storage, &volname, err) ?: job_in_io_thread(j, ask, &q, err) ?: NODE_E_GONE;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each action on a node is a duty of its own, so a storage that hangs does not delay a power agent. It is repeated with
- * growing pauses for as long as a new decision would ask for it.
+ * Each action on a node is a background task of its own, so a storage that hangs does not delay a power agent. It is
+ * repeated with growing pauses for as long as a new decision would ask for it.
  */
 #include "modules/ha/actions.h"
 
@@ -91,7 +91,7 @@ static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_er
 }
 
 typedef struct Kind {
-        Duty duty; /* its name is also the type of its task */
+        BackgroundTask background_task; /* its name is also the type of its task */
         int (*run)(Job *j, void *action, json_object **ret, struct storaged_error *err);
 } Kind;
 
@@ -106,12 +106,12 @@ static int run_task(Job *j, const Action *a, struct storaged_error *err)
 
         if (!copy)
                 return error_oom(err);
-        call = job_call_new(j, err, "waiting for the task %s", k->duty.name);
+        call = job_call_new(j, err, "waiting for the task %s", k->background_task.name);
         if (!call)
                 return err->code;
         *copy = *a;
         job_begin(job_get_core(j),
-                  &(JobSpec) { .name = k->duty.name,
+                  &(JobSpec) { .name = k->background_task.name,
                                .id = a->node,
                                .has_task = true,
                                .is_sync = true,
@@ -130,11 +130,11 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
         if (r > 0)
                 r = run_task(j, a, err) ?: is_wanted(j, a->node, a, err);
-        duty_want(job_get_core(j), &ha_manager_duty, 0);
-        return r > 0 ? DUTY_E_AGAIN : r;
+        background_task_schedule(job_get_core(j), &ha_manager_background_task, 0);
+        return r > 0 ? BACKGROUND_E_AGAIN : r;
 }
 
-#define ACTION_DUTY(type, text)                 \
+#define ACTION_BACKGROUND_TASK(type, text)      \
         { .name = (type),                       \
           .failure = (text),                    \
           .run = run,                           \
@@ -143,22 +143,24 @@ static int run(Job *j, void *data, struct storaged_error *err)
           .retry_max_usec = 60 * USEC_PER_SEC }
 
 static const Kind kinds[HA_ACTION_UNFENCE + 1] = {
-        [HA_ACTION_FENCE] = { ACTION_DUTY("fence", "HA: can't fence node %s"), change_fence },
-        [HA_ACTION_POWER_OFF] = { ACTION_DUTY("powercycle", "HA: can't switch node %s off and on"), cycle_power },
-        [HA_ACTION_BREAK_LOCKS] = { ACTION_DUTY("breaklocks", "HA: can't break the locks of node %s"), break_locks },
-        [HA_ACTION_UNFENCE] = { ACTION_DUTY("unfence", "HA: can't unfence node %s"), change_fence },
+        [HA_ACTION_FENCE] = { ACTION_BACKGROUND_TASK("fence", "HA: can't fence node %s"), change_fence },
+        [HA_ACTION_POWER_OFF] = { ACTION_BACKGROUND_TASK("powercycle", "HA: can't switch node %s off and on"),
+                                  cycle_power },
+        [HA_ACTION_BREAK_LOCKS] = { ACTION_BACKGROUND_TASK("breaklocks", "HA: can't break the locks of node %s"),
+                                    break_locks },
+        [HA_ACTION_UNFENCE] = { ACTION_BACKGROUND_TASK("unfence", "HA: can't unfence node %s"), change_fence },
 };
 
 /* After a failure here, it comes again with the next decision. */
 static void begin(Core *c, enum ha_action_kind kind, const char *node)
 {
-        Action *a = duty_has(c, &kinds[kind].duty, node) ? NULL : calloc(1, sizeof(*a));
+        Action *a = background_task_has(c, &kinds[kind].background_task, node) ? NULL : calloc(1, sizeof(*a));
 
         if (!a)
                 return;
         a->kind = kind;
         (void) snprintf(a->node, sizeof(a->node), "%s", node);
-        (void) duty_add(c, &kinds[kind].duty, node, a);
+        (void) background_task_add(c, &kinds[kind].background_task, node, a);
 }
 
 void ha_action_begin(Core *c, const HaView *v, const HaAction *a)

@@ -44,7 +44,7 @@ static int make_directory(Core *c, void *data, struct storaged_error *err)
 
 static int write_texts(Job *j, const HaStore *s, const Texts *t, struct storaged_error *err)
 {
-        int r = job_aside(j, make_directory, NULL, err);
+        int r = job_in_io_thread(j, make_directory, NULL, err);
 
         for (size_t i = 0; r >= 0 && i < HA_FILE_MAX; i++)
                 if (!str_eq(t->of[i].data, s->texts[i] ?: ""))
@@ -135,7 +135,7 @@ static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
         if (r != -ETIMEDOUT)
                 return r < 0 ? r : job_ha_store_load(j, s, err);
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
-        r = membership_is_majority(job_get_core(j)->members) ? job_aside(j, break_lock, NULL, err) : 0;
+        r = membership_is_majority(job_get_core(j)->members) ? job_in_io_thread(j, break_lock, NULL, err) : 0;
         return r ?: job_ha_store_lock(j, s, err);
 }
 

@@ -59,8 +59,8 @@ void ha_agent_end(Core *c)
 
         if (!a)
                 return;
-        while (!LIST_EMPTY(&a->residents))
-                resident_free(a, LIST_FIRST(&a->residents));
+        while (!LIST_EMPTY(&a->local_resources))
+                local_resource_free(a, LIST_FIRST(&a->local_resources));
         strmap_deinit(&a->by_id);
         (void) sd_event_source_disable_unref(a->definitions);
         (void) sd_event_source_disable_unref(a->statuses);
@@ -75,8 +75,8 @@ static int on_definition(sd_event_source *source, const struct inotify_event *ev
 {
         (void) source, (void) event;
         if (!ha_is_used(core)) /* the record of a lost node's guest may be left */
-                duty_want(core, &ha_use_duty, 0);
-        duty_want(core, &ha_agent_duty, 0);
+                background_task_schedule(core, &ha_use_background_task, 0);
+        background_task_schedule(core, &ha_agent_background_task, 0);
         return 0;
 }
 
@@ -114,7 +114,7 @@ static bool is_same_guest(const HaGuest *g, const HaSection *resource)
         return is_same;
 }
 
-static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
+static int update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
 {
         const HaSection *section = s->policy.resources[i].section;
         const HaRecord *record = &s->records[i];
@@ -135,18 +135,19 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
         r->is_managed = is_managed;
         r->is_wanted = section->request == HA_REQUEST_STARTED;
         r->is_stale |= record->order != r->record.order && (r->is_owner || r->pid > 0 || !record->is_guarded);
-        if (resident_has_namesake(r)) {
+        if (local_resource_has_name_conflict(r)) {
                 const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
 
                 r->is_stale |= record->order != r->record.order || !str_eq(uuid.text, r->uuid.text);
         }
         if (!r->is_known ||
-            (resident_is_domain(r) && record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE))
+            (local_resource_is_domain(r) && record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE))
                 ha_fitness_doubt(r);
         r->record = *record;
         /* A unit exists on all nodes. A stopped one begins where its volumes are held, or else on the first node. */
-        if (resident_is_domain(r))
-                r->is_defined = !resident_has_namesake(r) && ha_domain_look(r->core, r->guest.name).inode != 0;
+        if (local_resource_is_domain(r))
+                r->is_defined =
+                        !local_resource_has_name_conflict(r) && ha_domain_query(r->core, r->guest.name).inode != 0;
         else
                 r->is_defined =
                         r->is_owner || (record->owner == HA_NONE && (r->is_held_here || is_first_online(r->core, s)));
@@ -158,28 +159,28 @@ static int update(HaAgent *a, Resident *r, const HaStore *s, int i)
 
 static int update_all(Core *c, HaAgent *a, const HaStore *s)
 {
-        Resident *r, *next;
+        LocalResource *r, *next;
         int n = 0;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 r->is_removed = true;
         for (int i = 0; n >= 0 && i < s->policy.n_resources; i++) {
                 const HaSection *section = s->policy.resources[i].section;
 
-                r = resident_find(c, section->id) ?: resident_new(a, c, section);
+                r = local_resource_find(c, section->id) ?: local_resource_new(a, c, section);
                 if (!r)
                         return -ENOMEM;
                 r->is_removed = false;
                 n = r->is_busy ? 0 : update(a, r, s, i);
         }
-        for (r = LIST_FIRST(&a->residents); n >= 0 && r; r = next) {
+        for (r = LIST_FIRST(&a->local_resources); n >= 0 && r; r = next) {
                 next = LIST_NEXT(r, entry);
                 if (!r->is_removed || r->is_busy || r->n_at_gate > 0)
                         continue;
-                if (resident_is_domain(r) && r->is_owner && r->is_defined && r->is_wanted)
+                if (local_resource_is_domain(r) && r->is_owner && r->is_defined && r->is_wanted)
                         ha_give_back(c, r->guest.id, r->guest.name);
                 definition_forget(c, r->guest.id);
-                resident_free(a, r);
+                local_resource_free(a, r);
         }
         return n;
 }
@@ -193,10 +194,10 @@ static int load_report(Core *c, void *report, struct storaged_error *err)
 static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
 {
         AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
-        int n = a->has_answers ? 0 : job_aside(j, load_report, &report, err);
+        int n = a->has_answers ? 0 : job_in_io_thread(j, load_report, &report, err);
 
         VEC_EACH (row, &report.rows) {
-                Resident *r = resident_find(job_get_core(j), row->id);
+                LocalResource *r = local_resource_find(job_get_core(j), row->id);
 
                 if (!r || !str_eq(report.boot_id, a->boot_id))
                         continue;
@@ -210,9 +211,9 @@ static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
 }
 
 /* A source whose copy is gone gives the target some time to resume its own. */
-static HaLocal describe(Resident *r)
+static HaLocal describe(LocalResource *r)
 {
-        bool may_migrate = resident_is_domain(r) && !resident_has_namesake(r);
+        bool may_migrate = local_resource_is_domain(r) && !local_resource_has_name_conflict(r);
         enum migration_role role = may_migrate ? migration_get_role(r->core, r->guest.name) : MIGRATION_NONE;
         HaLocal local = { r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE, r->is_defined, r->is_starting, r->answered };
 
@@ -230,7 +231,7 @@ static HaLocal describe(Resident *r)
 }
 
 /* `s` is NULL if the records can't be used. Returns the time until it needs another round; 0: none. */
-static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned *n_starts)
+static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsigned *n_starts)
 {
         enum ha_step step = HA_STEP_WAIT;
         HaLocal local;
@@ -242,19 +243,19 @@ static uint64_t drive(const HaAgent *a, Resident *r, const HaStore *s, unsigned 
         local = describe(r);
         r->is_stale |= manual_start_was_resumed(r);
         if (a->is_stopping && r->is_managed && r->pid > 0 && !r->is_migrating) {
-                resident_begin(r, HA_STEP_STOP);
+                local_resource_begin(r, HA_STEP_STOP);
         } else if (r->is_stale || r->is_starting) {
-                resident_begin(r, HA_STEP_WAIT);
+                local_resource_begin(r, HA_STEP_WAIT);
         } else if (s && !a->is_stopping) {
                 step = ha_agent_next(&r->record, &s->nodes[s->self], s->self, &local);
                 if (step == HA_STEP_START && ++*n_starts > STARTS_AT_ONCE)
                         return 0;
                 if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
-                        resident_begin(r, step);
-                else if (r->sync_retry_usec > now_usec() && !resident_has_new_firmware(r))
+                        local_resource_begin(r, step);
+                else if (r->sync_retry_usec > now_usec() && !local_resource_has_new_firmware(r))
                         return MAX(r->sync_retry_usec - now_usec(), 1);
-                else if (resident_needs_sync(r) || resident_has_new_firmware(r))
-                        resident_begin(r, HA_STEP_WAIT);
+                else if (local_resource_needs_sync(r) || local_resource_has_new_firmware(r))
+                        local_resource_begin(r, HA_STEP_WAIT);
         }
         return r->is_migrating ? MIGRATION_POLL_USEC : 0;
 }
@@ -263,37 +264,37 @@ static void drive_all(Core *c, HaAgent *a, const HaStore *s)
 {
         uint64_t next = PERIOD_USEC;
         unsigned n_starts = 0;
-        Resident *r;
+        LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 n_starts += r->is_busy && r->step == HA_STEP_START && now_usec() < r->begun_usec + START_TURN_USEC;
-        LIST_FOREACH (r, &a->residents, entry) {
+        LIST_FOREACH (r, &a->local_resources, entry) {
                 uint64_t usec = drive(a, r, s, &n_starts);
 
                 next = usec > 0 ? MIN(next, usec) : next;
         }
-        duty_want(c, &ha_agent_duty, next);
+        background_task_schedule(c, &ha_agent_background_task, next);
 }
 
 /* --- the report */
 
 bool ha_agent_is_behind(const Core *c)
 {
-        const Resident *r;
+        const LocalResource *r;
 
         if (!ha_module_state(c)->agent || !ha_module_state(c)->agent->has_answers)
                 return true;
-        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
-                if ((r->is_owner && !r->is_known) || resident_is_unpublished(r))
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
+                if ((r->is_owner && !r->is_known) || local_resource_is_unpublished(r))
                         return true;
         return false;
 }
 
 static bool is_ha_guest(const HaAgent *a, pid_t pid)
 {
-        const Resident *r;
+        const LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (r->pid == pid && r->is_managed)
                         return true;
         return false;
@@ -322,15 +323,15 @@ static uint64_t measure_memory(const HaAgent *a)
 
 static bool is_libvirt_stuck(const HaAgent *a)
 {
-        const Resident *r;
+        const LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (r->moved_usec > 0 && now_usec() > r->moved_usec + REMOVAL_PATIENCE_USEC)
                         return true;
         return false;
 }
 
-static int add_row(HaNodeReport *report, const Resident *r)
+static int add_row(HaNodeReport *report, const LocalResource *r)
 {
         const char *obstacle = ha_fitness_get_obstacle(r);
         /* Until a storaged that has restarted has looked, its last word stands. */
@@ -340,15 +341,17 @@ static int add_row(HaNodeReport *report, const Resident *r)
                             r->answered,
                             r->outcome,
                             r->ran_usec,
-                            .is_running = (resident_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
+                            .is_running =
+                                    (local_resource_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
                             r->is_defined,
                             r->is_held_elsewhere,
-                            resident_has_namesake(r),
+                            local_resource_has_name_conflict(r),
                             .is_unfit = obstacle != NULL,
                             .reach = r->reach };
 
         if (r->is_removed || (!r->is_known && r->answered == 0) ||
-            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_namesake && !obstacle))
+            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_name_conflict &&
+             !obstacle))
                 return 0;
         if (str_set(&row.id, r->guest.id) >= 0 && str_set(&row.error, r->error) >= 0 &&
             str_set(&row.why_unfit, report->rows.n < EXPLAINED_ROWS_MAX ? obstacle : NULL) >= 0 &&
@@ -364,7 +367,7 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
 {
         AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
         Core *c = job_get_core(j);
-        const Resident *r;
+        const LocalResource *r;
         int n = 0;
 
         if (!a->has_reported && (c->is_config_unknown || storage_table_count_unknown(c->storages) > 0))
@@ -384,7 +387,7 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
         }
         if (n >= 0)
                 n = strlist_adds(&report.storages, HA_FIRMWARE_STORAGE);
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 n = n < 0 ? n : add_row(&report, r);
         a->has_reported = true;
         return n < 0 ? error_oom(err) : job_ha_report_write(j, &report, err);
@@ -393,20 +396,20 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
 /* --- a round */
 
 /* HA may have been in use until a moment ago, or until this storaged was started. */
-static bool has_guard_duties(const Core *c)
+static bool has_guard_background_tasks(const Core *c)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
 
-        return (ha_module_state(c)->agent && !LIST_EMPTY(&ha_module_state(c)->agent->residents)) ||
+        return (ha_module_state(c)->agent && !LIST_EMPTY(&ha_module_state(c)->agent->local_resources)) ||
                (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.is_in_charge);
 }
 
 /* The round that finds an order only looks for the guest. The next one starts it. */
 static bool is_about_to_recover(const HaAgent *a)
 {
-        const Resident *r;
+        const LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (r->is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
                     r->answered != r->record.order && !r->record.is_queued && r->is_busy && r->step == HA_STEP_WAIT)
                         return true;
@@ -422,7 +425,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (!ha_is_used(c) && !has_guard_duties(c))
+        if (!ha_is_used(c) && !has_guard_background_tasks(c))
                 return 0;
         a = ha_agent_get(c);
         if (!a)
@@ -430,7 +433,8 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         watch_domains(c, "etc", &a->definitions);
         watch_domains(c, "run", &a->statuses);
         if (!a->guard)
-                (void) guard_watch(c, &ha_agent_duty, &a->guard, err); /* a join fails without it, and says why */
+                (void) guard_watch(c, &ha_agent_background_task, &a->guard,
+                                   err); /* a join fails without it, and says why */
         r = membership_is_quorate(c->members) ? 0 : job_ha_own_node_check_stranded(j, err);
         r = r ?: membership_check_quorum(c->members, err) ?: job_ha_store_load(j, &s, err);
         if (r >= 0)
@@ -440,13 +444,13 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         if (r != -ECANCELED && a->has_answers)
                 drive_all(c, a, r > 0 ? &s : NULL);
         is_urgent = is_about_to_recover(a);
-        duty_want(c, &ha_reach_duty, PERIOD_USEC);
+        background_task_schedule(c, &ha_reach_background_task, PERIOD_USEC);
         if (r > 0)
                 r = job_ha_own_node_prune(j, &s, err);
         if (r >= 0 && a->has_joined)
                 r = write_report(j, a, err);
         if (is_urgent)
-                duty_hurry(c, &ha_agent_duty);
+                background_task_hurry(c, &ha_agent_background_task);
         return r;
 }
 
@@ -454,34 +458,34 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
 static bool doubt_unguarded(HaAgent *a)
 {
         bool has_any = false;
-        Resident *r;
+        LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (!r->record.is_guarded)
                         r->is_stale = has_any = true;
         return has_any;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
-        const StorageConfig *s = e->trigger == DUTY_ON_STATUS && c->config ? config_find(c->config, e->storage) : NULL;
+        const StorageConfig *s = e->trigger == WAKE_ON_STATUS && c->config ? config_find(c->config, e->storage) : NULL;
 
-        if (!ha_is_used(c) && !ha_module_state(c)->agent && e->trigger != DUTY_ON_READY)
+        if (!ha_is_used(c) && !ha_module_state(c)->agent && e->trigger != WAKE_ON_READY)
                 return;
         /* Most refreshes of a status change nothing. */
         if (s && ha_module_state(c)->agent && ha_module_state(c)->agent->has_reported &&
             storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
                 return;
-        if (e->trigger == DUTY_ON_VOLUME && ha_module_state(c)->agent && !doubt_unguarded(ha_module_state(c)->agent))
+        if (e->trigger == WAKE_ON_VOLUME && ha_module_state(c)->agent && !doubt_unguarded(ha_module_state(c)->agent))
                 return;
-        duty_want(c, &ha_agent_duty, 0);
+        background_task_schedule(c, &ha_agent_background_task, 0);
 }
 
-const Duty ha_agent_duty = {
+const BackgroundTask ha_agent_background_task = {
         .name = "ha",
         .id = "agent",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_CONFIG,
-        .files = DUTY_FILES(HA_STORE_FILES, "cluster.cfg"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_CONFIG,
+        .files = WATCHED_FILES(HA_STORE_FILES, "cluster.cfg"),
         .on_event = on_event,
         .run = run_round,
         .retry_first_usec = USEC_PER_SEC / 2,

@@ -4,7 +4,7 @@
 #include "core/job/background-task.h"
 #include "wire/config/ha-config.h"
 
-extern const Duty ha_agent_duty;
+extern const BackgroundTask ha_agent_background_task;
 
 /* Tells migrations which guests HA has, and the signs of life whether they are published. */
 void ha_agent_open(void);

@@ -16,7 +16,8 @@
 #define ASK_USEC (300 * USEC_PER_SEC) /* nothing announces a new export hook */
 #define DELAY_USEC USEC_PER_SEC
 
-/* A storage that is not active, or does not answer, stays as it is in `before`; then the result is DUTY_E_AGAIN. */
+/* A storage that is not active, or does not answer, stays as it is in `before`; then the result is BACKGROUND_E_AGAIN.
+ */
 static int ask_storages(Job *j, const StrList *before, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList active = STRLIST_INIT, silent = STRLIST_INIT;
@@ -31,7 +32,7 @@ static int ask_storages(Job *j, const StrList *before, StrList *ret, struct stor
                         continue;
                 is_active = storage_get_status(c, s)->state == STORAGE_ACTIVE;
                 if (!is_active)
-                        result = DUTY_E_AGAIN;
+                        result = BACKGROUND_E_AGAIN;
                 if ((is_active || strlist_has(before, s->id)) && strlist_adds(is_active ? &active : ret, s->id) < 0)
                         return error_oom(err);
         }
@@ -40,7 +41,7 @@ static int ask_storages(Job *j, const StrList *before, StrList *ret, struct stor
                 log_info("storage '%s' has not said whether it can fence this node, and will be asked again", *id);
                 if (strlist_has(before, *id) && strlist_adds(ret, *id) < 0)
                         return error_oom(err);
-                result = DUTY_E_AGAIN;
+                result = BACKGROUND_E_AGAIN;
         }
         return r ?: result;
 }
@@ -124,27 +125,27 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 if (r != 0)
                         a->ask_storages_usec = 0;
         }
-        duty_want(c, &ha_can_fence_duty, ASK_USEC);
+        background_task_schedule(c, &ha_can_fence_background_task, ASK_USEC);
         return r < 0 ? r : keep_flag(j, err) ?: r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         if (!ha_module_state(c)->agent || !ha_is_used(c))
                 return;
         /* An activation shows that its storage is back, and the next retry may be minutes away. */
-        if (e->trigger == DUTY_ON_VOLUME && !str_eq(e->action, "deactivate_volume") &&
+        if (e->trigger == WAKE_ON_VOLUME && !str_eq(e->action, "deactivate_volume") &&
             !(str_eq(e->action, "activate_volume") && ha_module_state(c)->agent->ask_storages_usec == 0))
                 return;
-        if (e->trigger == DUTY_ON_CONFIG)
+        if (e->trigger == WAKE_ON_CONFIG)
                 ha_module_state(c)->agent->ask_storages_usec = 0;
-        duty_want(c, &ha_can_fence_duty, DELAY_USEC);
+        background_task_schedule(c, &ha_can_fence_background_task, DELAY_USEC);
 }
 
-const Duty ha_can_fence_duty = {
+const BackgroundTask ha_can_fence_background_task = {
         .name = "ha",
         .id = "can-fence",
-        .wake_on = DUTY_ON_CONFIG | DUTY_ON_VOLUME,
+        .wake_on = WAKE_ON_CONFIG | WAKE_ON_VOLUME,
         .on_event = on_event,
         .run = run,
         .retry_first_usec = 2 * USEC_PER_SEC,

@@ -4,4 +4,4 @@
 #include "core/job/background-task.h"
 
 /* The agent also wants it after each join. */
-extern const Duty ha_can_fence_duty;
+extern const BackgroundTask ha_can_fence_background_task;

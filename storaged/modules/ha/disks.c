@@ -120,7 +120,7 @@ static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
                 return 0;
         r = job_ha_store_load_one(j, "", &s, &none, err);
         node = r < 0 ? HA_NONE : ha_policy_find_node(&s.policy, other);
-        if (node == HA_NONE || roster_is_online(job_get_core(j), other) ||
+        if (node == HA_NONE || fencing_state_is_online(job_get_core(j), other) ||
             ha_judge_holder(&s.nodes[node], true) == HA_HOLDER_ASK)
                 return r;
         return take(j, &s, v, &active, err);
@@ -130,7 +130,7 @@ static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
 static int end_tickets(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
-        int r = job_aside(j, list_tickets, &volumes, err);
+        int r = job_in_io_thread(j, list_tickets, &volumes, err);
 
         (void) data;
         for (size_t i = 0; r != -ECANCELED && i < volumes.n; i++) {
@@ -142,7 +142,7 @@ static int end_tickets(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
@@ -152,14 +152,14 @@ static void on_event(Core *c, const DutyEvent *e)
         for (size_t i = 0; i < n; i++)
                 is_any_away |= !members[i].is_online;
         if (is_any_away && ha_is_used(c))
-                duty_want(c, &ha_tickets_duty, 0);
+                background_task_schedule(c, &ha_tickets_background_task, 0);
 }
 
-const Duty ha_tickets_duty = {
+const BackgroundTask ha_tickets_background_task = {
         .name = "ha",
         .id = "tickets",
-        .wake_on = DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"), /* the latter also when we join */
+        .wake_on = WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"), /* the latter also when we join */
         .on_event = on_event,
         .run = end_tickets,
         .retry_first_usec = USEC_PER_SEC,
@@ -204,9 +204,9 @@ int job_ha_disks_check_not_moving(Job *j, const StrList *volumes, struct storage
                 AUTO(freep) VolumeRecords *v = NULL;
                 int r = job_read_records(j, volumes->items[i], &v, err);
 
-                if (r >= 0 && v->is_moving && volume_is_held_by(v, v->mark.node) &&
-                    roster_is_online(job_get_core(j), v->mark.node))
-                        r = volume_access_next(v, &(VolumeAccess) { TO_RUN, v->mark.node }, err);
+                if (r >= 0 && v->is_moving && volume_is_held_by(v, v->move_state.node) &&
+                    fencing_state_is_online(job_get_core(j), v->move_state.node))
+                        r = volume_access_next(v, &(VolumeAccess) { TO_RUN, v->move_state.node }, err);
                 if (r < 0)
                         return r;
         }

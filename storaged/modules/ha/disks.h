@@ -33,4 +33,4 @@ enum ha_disks_place {
 int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret, struct storaged_error *err);
 
 /* Takes over the volumes whose migration only waits for a dead node to leave. No other node could get them. */
-extern const Duty ha_tickets_duty;
+extern const BackgroundTask ha_tickets_background_task;

@@ -40,24 +40,24 @@ static void report_failure(Doctor *d, json_object *failure)
         doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
                    "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
                    json_get_string(first, "reason") ?: "no node can take it");
-        if (str_eq(json_get_string(first, "reason"), HA_OUTLOOK_NO_QUORUM)) /* a missing vote is its cause */
+        if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM)) /* a missing vote is its cause */
                 (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
                                        find_offline_node(d->core));
 }
 
-static int report_outlook(Doctor *d, struct storaged_error *err)
+static int report_failure_plan(Doctor *d, struct storaged_error *err)
 {
-        AUTO_JSON *outlook = NULL, *options = NULL;
-        int r = job_ha_outlook(d->job, NULL, &outlook, err) ?: job_read_options(d->job, &options, err);
+        AUTO_JSON *failure_plan = NULL, *options = NULL;
+        int r = job_ha_failure_plan(d->job, NULL, &failure_plan, err) ?: job_read_options(d->job, &options, err);
         json_object *row;
 
-        for (size_t i = 0; (row = json_get_row(json_get(outlook, "problems"), i)); i++)
+        for (size_t i = 0; (row = json_get_row(json_get(failure_plan, "problems"), i)); i++)
                 doctor_row(d, "error", json_get_string(row, "code"), json_get_string(row, "object"),
                            json_get_string(row, "action"), "%s", json_get_string(row, "summary"));
-        for (size_t i = 0; (row = json_get_row(json_get(outlook, "failures"), i)); i++)
+        for (size_t i = 0; (row = json_get_row(json_get(failure_plan, "failures"), i)); i++)
                 report_failure(d, row);
-        if (json_get_int(outlook, "ready", 0))
-                doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(outlook, "summary"));
+        if (json_get_int(failure_plan, "ready", 0))
+                doctor_row(d, "ok", "HA_READY", NULL, NULL, "%s", json_get_string(failure_plan, "summary"));
         if (json_get(options, "crs"))
                 doctor_row(d, "info", "HA_CRS_UNUSED", "datacenter.cfg", NULL,
                            "'crs' is not used: guests are placed by their rules, storages, memory and number");
@@ -84,6 +84,6 @@ void check_ha(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (ha_is_used(d->core) && (report_outlook(d, &err) < 0 || report_softdog(d, &err) < 0))
+        if (ha_is_used(d->core) && (report_failure_plan(d, &err) < 0 || report_softdog(d, &err) < 0))
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", err.text);
 }

@@ -86,7 +86,7 @@ static void finish(Story *s, const struct storaged_error *err)
         json_struct_deinit(story_fields, s);
 }
 
-void ha_stories_end(const char *why)
+void ha_failover_tasks_end(const char *why)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
 
@@ -252,7 +252,7 @@ static bool follow(Story *s, const HaView *v, const HaDecision *d)
         return true;
 }
 
-void ha_stories_follow(Core *c, const HaView *v, const HaDecision *d)
+void ha_failover_tasks_follow(Core *c, const HaView *v, const HaDecision *d)
 {
         const HaPolicy *p = &v->store.policy;
 

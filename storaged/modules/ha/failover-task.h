@@ -5,6 +5,6 @@
 #include "modules/ha/view.h"
 
 /* Takes the news of a decision that is in force. Without memory, a failover goes on without its task. */
-void ha_stories_follow(Core *c, const HaView *v, const HaDecision *d);
+void ha_failover_tasks_follow(Core *c, const HaView *v, const HaDecision *d);
 /* Ends all tasks, with that error. NULL: there are no resources any more. */
-void ha_stories_end(const char *why);
+void ha_failover_tasks_end(const char *why);

@@ -12,29 +12,29 @@
 
 #define START_S 3u /* an estimate, for activating the volumes and starting the guest */
 
-typedef struct Outlook {
+typedef struct FailurePlan {
         const HaView *view;
         const Core *core;
         StrBuf json;
         unsigned detect_s, restart_s;
         char obstacle[640]; /* the first one */
-} Outlook;
+} FailurePlan;
 
-static bool is_local(const Outlook *o, size_t storage)
+static bool is_local(const FailurePlan *o, size_t storage)
 {
         const StorageConfig *s = config_find(o->core->config, o->view->storages[storage].id);
 
         return s && !s->is_shared;
 }
 
-static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool has_quorum)
+static void write_fate(FailurePlan *o, const HaFate *fate, const char *nodes, bool has_quorum)
 {
         const HaPolicy *p = &o->view->store.policy;
         const char *id = p->resources[fate->resource].section->id;
         const char *detail = fate->status.reason == HA_REASON_UNFIT
                                      ? ha_view_get_error(o->view, fate->resource, fate->status)
                                      : NULL;
-        char why[384] = HA_OUTLOOK_NO_QUORUM;
+        char why[384] = HA_FAILURE_PLAN_NO_QUORUM;
 
         if (fate->status.reason == HA_REASON_STORAGE && is_local(o, (size_t) fate->status.subject))
                 (void) snprintf(why, sizeof(why), "its storage '%s' is not shared",
@@ -55,7 +55,7 @@ static void write_fate(Outlook *o, const HaFate *fate, const char *nodes, bool h
                                 why);
 }
 
-static int write_failure(Outlook *o, HaNodeSet failing, const char *nodes)
+static int write_failure(FailurePlan *o, HaNodeSet failing, const char *nodes)
 {
         AUTO(ha_plan_deinit) HaPlan plan = { 0 };
         unsigned restart_s;
@@ -78,7 +78,7 @@ static int write_failure(Outlook *o, HaNodeSet failing, const char *nodes)
         return 0;
 }
 
-static int write_failures(Outlook *o, const char *failing, struct storaged_error *err)
+static int write_failures(FailurePlan *o, const char *failing, struct storaged_error *err)
 {
         const HaPolicy *p = &o->view->store.policy;
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -103,7 +103,7 @@ static int write_failures(Outlook *o, const char *failing, struct storaged_error
         return r < 0 ? error_oom(err) : 0;
 }
 
-static void write_hazards(Outlook *o, const HaHazards *hazards)
+static void write_hazards(FailurePlan *o, const HaHazards *hazards)
 {
         jsonw_key(&o->json, "problems");
         jsonw_array_begin(&o->json);
@@ -130,12 +130,12 @@ static const char *find_standstill(const Core *c, const HaStore *s)
         return s->mode == HA_ARMED ? "" : "HA is disarmed: no guest restarts.";
 }
 
-int job_ha_outlook(Job *j, const char *failing, json_object **ret, struct storaged_error *err)
+int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
-        Outlook o = { .view = &v, .core = c };
+        FailurePlan o = { .view = &v, .core = c };
         int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
 
         if (r < 0)

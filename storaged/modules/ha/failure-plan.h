@@ -4,6 +4,6 @@
 #include "core/job/job.h"
 
 /* *ret is an HaOutlook of modules/ha/ha.answers. `failing`: nodes that fail together; NULL: each node in turn. */
-int job_ha_outlook(Job *j, const char *failing, json_object **ret, struct storaged_error *err);
+int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct storaged_error *err);
 
-#define HA_OUTLOOK_NO_QUORUM "the other nodes would have no quorum" /* a "reason" of a resource */
+#define HA_FAILURE_PLAN_NO_QUORUM "the other nodes would have no quorum" /* a "reason" of a resource */

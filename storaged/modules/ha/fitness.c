@@ -17,29 +17,29 @@
 #define UNFIT_USEC (10 * USEC_PER_SEC)
 #define DOUBLINGS_MAX 3u
 
-const char *ha_fitness_get_obstacle(const Resident *r)
+const char *ha_fitness_get_obstacle(const LocalResource *r)
 {
         const HaAgent *a = ha_module_state(r->core)->agent;
 
         if (a->watchdog.code < 0)
                 return a->watchdog.text;
-        return resident_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
+        return local_resource_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
 }
 
-void ha_fitness_doubt(Resident *r)
+void ha_fitness_doubt(LocalResource *r)
 {
         r->fit_due_usec = 0;
-        duty_want(r->core, &ha_fitness_duty, 0);
+        background_task_schedule(r->core, &ha_fitness_background_task, 0);
 }
 
-void ha_fitness_note_failure(Resident *r, const char *why)
+void ha_fitness_note_failure(LocalResource *r, const char *why)
 {
         if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has seen it */
                 return;
         (void) str_set(&r->unfit, why);
         r->fit_due_usec = r->unfit_until_usec = now_usec() + (UNFIT_USEC << MIN(r->n_unfit_starts, DOUBLINGS_MAX));
         r->n_unfit_starts++;
-        duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
+        background_task_schedule(r->core, &ha_fitness_background_task, UNFIT_USEC);
 }
 
 /* Those of guests and containers come and go. */
@@ -62,7 +62,7 @@ static void follow_node(Core *c)
         static const char *const places[] = { "/run/libvirt/storage", "/etc/libvirt/secrets", "/etc/libvirt/nwfilter",
                                               "/etc/libvirt/qemu/networks", "/var/log/dpkg.log" };
         uint64_t sum = look_at_interfaces();
-        Resident *r;
+        LocalResource *r;
 
         for (size_t i = 0; i < ELEMENTSOF(places); i++) {
                 AUTO(freep) char *path = NULL;
@@ -72,19 +72,19 @@ static void follow_node(Core *c)
                         sum += seen.mtime_ns;
         }
         if (sum != ha_module_state(c)->agent->node_seen)
-                LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
+                LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
                         ha_fitness_doubt(r);
         ha_module_state(c)->agent->node_seen = sum;
 }
 
-static void take_answer(Resident *r, int code, const struct storaged_error *why)
+static void take_answer(LocalResource *r, int code, const struct storaged_error *why)
 {
         HaAgent *a = ha_module_state(r->core)->agent;
-        bool is_down = resident_is_domain(r) && (code == -ECONNREFUSED || code == -ENOPKG || code == -ETIMEDOUT);
+        bool is_down = local_resource_is_domain(r) && (code == -ECONNREFUSED || code == -ENOPKG || code == -ETIMEDOUT);
 
         if (!str_eq(ha_fitness_get_obstacle(r), code < 0 ? why->text : NULL))
-                duty_want(r->core, &ha_agent_duty, 0);
-        if (resident_is_domain(r))
+                background_task_schedule(r->core, &ha_agent_background_task, 0);
+        if (local_resource_is_domain(r))
                 a->libvirt = is_down ? *why : (struct storaged_error) STORAGED_ERROR_INIT;
         if (code == 0 && now_usec() < r->unfit_until_usec)
                 r->fit_due_usec = r->unfit_until_usec;
@@ -92,7 +92,7 @@ static void take_answer(Resident *r, int code, const struct storaged_error *why)
                 (void) str_set(&r->unfit, code < 0 ? why->text : NULL); /* else the next check notes it */
 }
 
-void job_ha_fitness_check(Job *j, Resident *r)
+void job_ha_fitness_check(Job *j, LocalResource *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *id = strdup(r->guest.id), *name = strdup(r->guest.name);
@@ -102,12 +102,12 @@ void job_ha_fitness_check(Job *j, Resident *r)
         if (!id || !name)
                 return;
         code = r->guest.runner->check_fit(j, id, name, &why);
-        r = resident_find(job_get_core(j), id);
+        r = local_resource_find(job_get_core(j), id);
         if (r && code != -ENODATA && code != -ECANCELED)
                 take_answer(r, code, &why);
         if (r && code < 0) {
                 r->fit_due_usec = MIN(r->fit_due_usec, now_usec() + UNFIT_USEC);
-                duty_want(r->core, &ha_fitness_duty, UNFIT_USEC);
+                background_task_schedule(r->core, &ha_fitness_background_task, UNFIT_USEC);
         }
 }
 
@@ -115,38 +115,39 @@ void job_ha_fitness_check(Job *j, Resident *r)
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        Resident *r, *next = NULL;
+        LocalResource *r, *next = NULL;
         uint64_t now = now_usec();
 
         (void) data, (void) err;
         follow_node(c);
-        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
                 if (!next || r->fit_due_usec < next->fit_due_usec)
                         next = r;
         if (next && MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) > now) {
-                duty_want(c, &ha_fitness_duty,
-                          MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) - now);
+                background_task_schedule(c, &ha_fitness_background_task,
+                                         MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) - now);
         } else if (next) {
                 ha_module_state(c)->agent->spot_check_usec = now + SPOT_CHECK_USEC;
                 job_ha_fitness_check(j, next);
-                duty_want(c, &ha_fitness_duty, ha_module_state(c)->agent->libvirt.code < 0 ? UNFIT_USEC : 0);
+                background_task_schedule(c, &ha_fitness_background_task,
+                                         ha_module_state(c)->agent->libvirt.code < 0 ? UNFIT_USEC : 0);
         }
         return 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         const char *file = e->path && str_ends_with(e->path, ".xml") ? strrchr(e->path, '/') : NULL;
-        Resident *r;
+        LocalResource *r;
 
         if (ha_module_state(c)->agent &&
-            e->trigger == DUTY_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
+            e->trigger == WAKE_ON_MEMBERS) { /* a hung libvirtd must be known when the failover begins */
                 ha_module_state(c)->agent->spot_check_usec = 0;
-                duty_want(c, &ha_fitness_duty, 0);
+                background_task_schedule(c, &ha_fitness_background_task, 0);
         }
         if (!ha_module_state(c)->agent || !file)
                 return;
-        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry) {
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry) {
                 AUTO(freep) char *name = NULL;
 
                 if (record_name(r->guest.id, &name) >= 0 && str_eq(str_skip(file + 1, name), ".xml"))
@@ -154,11 +155,11 @@ static void on_event(Core *c, const DutyEvent *e)
         }
 }
 
-const Duty ha_fitness_duty = {
+const BackgroundTask ha_fitness_background_task = {
         .name = "ha",
         .id = "fitness",
-        .wake_on = DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/ha/guests*"),
+        .wake_on = WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/ha/guests*"),
         .on_event = on_event,
         .run = run,
         .is_paced = true,

@@ -19,7 +19,7 @@ static void gate(Request *r)
         const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
 
         if (domain) /* for the hook of an earlier release */
-                duty_want(r->core, &follow_duty, 0);
+                background_task_schedule(r->core, &follow_background_task, 0);
         if (!domain == !unit)
                 request_fail_status(r, 400, "domain", "give either domain or unit");
         else

@@ -150,7 +150,7 @@ static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *
                 return n;
         switch (op) {
         case PLAN:
-                return job_ha_outlook(j, request_get(r, "fail"), ret, err);
+                return job_ha_failure_plan(j, request_get(r, "fail"), ret, err);
         case MIGRATE:
         case RELOCATE:
                 return job_ha_move(j, id, request_get(r, "node"), op == MIGRATE, ret, err);

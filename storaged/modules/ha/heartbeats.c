@@ -27,7 +27,7 @@ static int receive(int fd, json_object *heard)
         }
 }
 
-bool job_beats_exchange(Job *j, int *fd, json_object *beat, json_object *heard)
+bool job_heartbeats_exchange(Job *j, int *fd, json_object *beat, json_object *heard)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);

@@ -9,4 +9,4 @@
  * last call, by name. True if ours came back: then no earlier beat is still under way. *fd is the connection, or
  * -EBADF.
  */
-bool job_beats_exchange(Job *j, int *fd, json_object *beat, json_object *heard);
+bool job_heartbeats_exchange(Job *j, int *fd, json_object *beat, json_object *heard);

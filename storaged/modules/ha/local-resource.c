@@ -36,18 +36,18 @@
 #define RESTORE_USEC (3600 * USEC_PER_SEC) /* a script may copy its disks meanwhile */
 #define KILL_WAIT_USEC (20 * USEC_PER_SEC)
 
-Resident *resident_find(const Core *c, const char *id)
+LocalResource *local_resource_find(const Core *c, const char *id)
 {
         return ha_module_state(c)->agent ? strmap_get(&ha_module_state(c)->agent->by_id, id) : NULL;
 }
 
-const char *resident_find_other_id(const Core *c, const char *guest)
+const char *local_resource_find_other_id(const Core *c, const char *guest)
 {
-        const Resident *r;
+        const LocalResource *r;
 
         if (!ha_module_state(c)->agent || !guest)
                 return NULL;
-        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry) {
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry) {
                 const char *id = str_skip(r->guest.id, "vm:");
 
                 if (str_eq(id, guest))
@@ -58,9 +58,9 @@ const char *resident_find_other_id(const Core *c, const char *guest)
         return NULL;
 }
 
-Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource)
+LocalResource *local_resource_new(HaAgent *a, Core *c, const HaSection *resource)
 {
-        Resident *r = calloc(1, sizeof(*r));
+        LocalResource *r = calloc(1, sizeof(*r));
 
         if (!r || ha_guest_set(&r->guest, resource) < 0) {
                 free(r);
@@ -68,12 +68,12 @@ Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource)
         }
         r->core = c;
         r->is_stale = true;
-        LIST_INSERT_HEAD(&a->residents, r, entry);
+        LIST_INSERT_HEAD(&a->local_resources, r, entry);
         strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
         return r;
 }
 
-void resident_free(HaAgent *a, Resident *r)
+void local_resource_free(HaAgent *a, LocalResource *r)
 {
         LIST_REMOVE(r, entry);
         strmap_remove(&a->by_id, &r->by_id);
@@ -90,19 +90,19 @@ void resident_free(HaAgent *a, Resident *r)
         free(r);
 }
 
-bool resident_is_domain(const Resident *r)
+bool local_resource_is_domain(const LocalResource *r)
 {
         return r->guest.runner == &ha_domain_runner;
 }
 
-bool resident_has_namesake(const Resident *r)
+bool local_resource_has_name_conflict(const LocalResource *r)
 {
-        return r->identity == HA_IDENTITY_NAMESAKE;
+        return r->identity == HA_IDENTITY_NAME_CONFLICT;
 }
 
-static bool is_libvirt_silent(const Resident *r)
+static bool is_libvirt_silent(const LocalResource *r)
 {
-        return resident_is_domain(r) && ha_module_state(r->core)->agent->libvirt.code == -ETIMEDOUT;
+        return local_resource_is_domain(r) && ha_module_state(r->core)->agent->libvirt.code == -ETIMEDOUT;
 }
 
 static bool differs(FsSeen now, const FsSeen *before)
@@ -110,40 +110,40 @@ static bool differs(FsSeen now, const FsSeen *before)
         return now.inode != 0 && memcmp(&now, before, sizeof(now)) != 0;
 }
 
-static bool has_changed(const Resident *r)
+static bool has_changed(const LocalResource *r)
 {
-        return differs(ha_domain_look(r->core, r->guest.name), &r->synced);
+        return differs(ha_domain_query(r->core, r->guest.name), &r->synced);
 }
 
 /* As after libvirtd was down when the guest was given to this node. */
-static bool lacks_definition(const Resident *r)
+static bool lacks_definition(const LocalResource *r)
 {
         return !r->is_defined && r->pid == 0 && r->record.state == HA_STATE_STOPPED &&
                now_usec() > r->sync_usec + DEFINE_AGAIN_USEC;
 }
 
-bool resident_needs_sync(const Resident *r)
+bool local_resource_needs_sync(const LocalResource *r)
 {
-        if (resident_has_namesake(r) || is_libvirt_silent(r))
+        if (local_resource_has_name_conflict(r) || is_libvirt_silent(r))
                 return false;
-        if (!resident_is_domain(r))
+        if (!local_resource_is_domain(r))
                 return r->is_owner && r->is_managed && r->has_new_config;
         return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
                r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
                (has_changed(r) || lacks_definition(r) ||
-                (r->pid > 0 && differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled))) &&
+                (r->pid > 0 && differs(ha_domain_query_live(r->core, r->guest.name), &r->profiled))) &&
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
 }
 
-bool resident_is_unpublished(const Resident *r)
+bool local_resource_is_unpublished(const LocalResource *r)
 {
-        return resident_is_domain(r) && r->is_owner && r->is_managed && r->pid > 0 && !r->is_migrating &&
-               differs(ha_domain_look_live(r->core, r->guest.name), &r->profiled);
+        return local_resource_is_domain(r) && r->is_owner && r->is_managed && r->pid > 0 && !r->is_migrating &&
+               differs(ha_domain_query_live(r->core, r->guest.name), &r->profiled);
 }
 
 /* --- its UEFI variables and TPM state */
 
-static uint64_t look_at_firmware(const Resident *r)
+static uint64_t look_at_firmware(const LocalResource *r)
 {
         uint64_t sum = r->firmware.n; /* so that missing files differ from unknown ones */
 
@@ -156,32 +156,32 @@ static uint64_t look_at_firmware(const Resident *r)
 }
 
 /* While it migrates, the record may pass to the target at any time. */
-static bool may_save_firmware(const Resident *r)
+static bool may_save_firmware(const LocalResource *r)
 {
-        return resident_is_domain(r) && r->is_owner && r->is_managed && r->record.state != HA_STATE_MIGRATE &&
+        return local_resource_is_domain(r) && r->is_owner && r->is_managed && r->record.state != HA_STATE_MIGRATE &&
                r->record.state != HA_STATE_FENCE;
 }
 
-bool resident_has_new_firmware(const Resident *r)
+bool local_resource_has_new_firmware(const LocalResource *r)
 {
         return may_save_firmware(r) && (r->is_firmware_due || look_at_firmware(r) != r->firmware_seen) &&
                now_usec() >= r->firmware_retry_usec;
 }
 
-static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *resident)
+static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *local_resource)
 {
-        Resident *r = resident;
+        LocalResource *r = local_resource;
 
         (void) timer, (void) usec;
-        if (!r->is_busy && resident_has_new_firmware(r))
-                duty_want(r->core, &ha_agent_duty, 0);
+        if (!r->is_busy && local_resource_has_new_firmware(r))
+                background_task_schedule(r->core, &ha_agent_background_task, 0);
         if (r->is_owner && (r->firmware.n > 0 || r->is_firmware_due))
                 timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
         return 0;
 }
 
 /* A failure is logged, and is no reason to keep the guest down on this node. */
-static int save_firmware(Job *j, Resident *r, struct storaged_error *err)
+static int save_firmware(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
@@ -210,26 +210,26 @@ static int save_firmware(Job *j, Resident *r, struct storaged_error *err)
 
 static int on_end(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
-        Resident *r = userdata;
+        LocalResource *r = userdata;
 
         (void) fd, (void) events;
         r->is_stale = true;
-        duty_want(r->core, &ha_agent_duty, 0);
+        background_task_schedule(r->core, &ha_agent_background_task, 0);
         return sd_event_source_set_enabled(source, SD_EVENT_OFF);
 }
 
-bool resident_is_alive(const Resident *r)
+bool local_resource_is_alive(const LocalResource *r)
 {
         return r->end && poll(&(struct pollfd) { sd_event_source_get_io_fd(r->end), POLLIN }, 1, 0) == 0;
 }
 
-void resident_kill(const Resident *r)
+void local_resource_kill(const LocalResource *r)
 {
         if (r->end)
                 (void) syscall(SYS_pidfd_send_signal, sd_event_source_get_io_fd(r->end), SIGKILL, NULL, 0);
 }
 
-static int track(Resident *r, pid_t pid, struct storaged_error *err)
+static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
 {
         AUTO(closep) int fd = pid > 0 ? (int) syscall(SYS_pidfd_open, pid, 0) : -EBADF;
         int n = fd >= 0 || pid <= 0 || errno == ESRCH ? 0 : -errno;
@@ -254,7 +254,7 @@ static int track(Resident *r, pid_t pid, struct storaged_error *err)
 }
 
 /* A start that has passed the gate since the search began must stay known to the guard. */
-static int tell_guard(Job *j, const Resident *r, const HaSighting *seen, struct storaged_error *err)
+static int tell_guard(Job *j, const LocalResource *r, const HaSighting *seen, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         const char *cgroup = seen->cgroup[0] ? seen->cgroup : NULL;
@@ -276,7 +276,7 @@ static int tell_guard(Job *j, const Resident *r, const HaSighting *seen, struct 
 }
 
 /* It may reach the disk through a link or a pool. Only libvirt can tell, which the gate can't ask from its hook. */
-static bool writes_to_guest(Job *j, const Resident *r)
+static bool writes_to_guest(Job *j, const LocalResource *r)
 {
         AUTO(strlist_deinit) StrList shared = STRLIST_INIT, written = STRLIST_INIT;
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order asks again */
@@ -291,7 +291,7 @@ static bool writes_to_guest(Job *j, const Resident *r)
 }
 
 /* A guest that is known must be found even while the cluster directory is down, so that it can be stopped. */
-static int identify(Job *j, Resident *r, struct storaged_error *err)
+static int identify(Job *j, LocalResource *r, struct storaged_error *err)
 {
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -299,17 +299,17 @@ static int identify(Job *j, Resident *r, struct storaged_error *err)
 
         if (n < 0)
                 return str_eq(uuid.text, r->uuid.text) ? 0 : error_set(err, n, "%s", why.text);
-        if (n == HA_IDENTITY_NAMESAKE && writes_to_guest(j, r))
+        if (n == HA_IDENTITY_NAME_CONFLICT && writes_to_guest(j, r))
                 n = HA_IDENTITY_COPY;
         r->uuid = uuid;
         r->identity = (enum ha_identity) n;
-        if (resident_has_namesake(r))
+        if (local_resource_has_name_conflict(r))
                 definition_forget(r->core, r->guest.id);
         return 0;
 }
 
 /* A guarded guest can't be starting unless the gate has named it to the guard. */
-static bool may_be_starting(const Resident *r)
+static bool may_be_starting(const LocalResource *r)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
 
@@ -322,49 +322,49 @@ static bool may_be_starting(const Resident *r)
 }
 
 /* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
-static int find(Job *j, Resident *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
+static int find(Job *j, LocalResource *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
 {
-        int n = job_resident_follow_rename(j, r, err);
+        int n = job_local_resource_follow_rename(j, r, err);
 
         if (n < 0)
                 return n;
         is_thorough &= !is_libvirt_silent(r) || may_be_starting(r);
         n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
-        if (n >= 0 && resident_is_domain(r))
+        if (n >= 0 && local_resource_is_domain(r))
                 n = identify(j, r, err);
-        if (n >= 0 && resident_has_namesake(r)) {
+        if (n >= 0 && local_resource_has_name_conflict(r)) {
                 *seen = (HaSighting) { 0 };
                 r->is_starting = r->is_defined = false;
                 return track(r, 0, err) ?: tell_guard(j, r, seen, err);
         }
-        if (n >= 0 && (!resident_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
+        if (n >= 0 && (!local_resource_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
                 n = track(r, seen->pid, err);
         if (n < 0)
                 return n;
         r->guest.memory = seen->memory;
         r->is_starting = r->pid == 0 && (seen->is_starting || seen->pid > 0);
-        if (resident_is_domain(r))
-                r->is_defined = ha_domain_look(r->core, r->guest.name).inode != 0;
+        if (local_resource_is_domain(r))
+                r->is_defined = ha_domain_query(r->core, r->guest.name).inode != 0;
         return is_thorough || r->pid > 0 ? tell_guard(j, r, seen, err) : 0;
 }
 
-static int refresh(Job *j, Resident *r, struct storaged_error *err)
+static int refresh(Job *j, LocalResource *r, struct storaged_error *err)
 {
         return find(j, r, true, &(HaSighting) { 0 }, err);
 }
 
-static int wait_for_end(Job *j, const Resident *r, uint64_t deadline, struct storaged_error *err)
+static int wait_for_end(Job *j, const LocalResource *r, uint64_t deadline, struct storaged_error *err)
 {
         int n = 0;
 
-        while (n >= 0 && resident_is_alive(r) && now_usec() < deadline)
+        while (n >= 0 && local_resource_is_alive(r) && now_usec() < deadline)
                 n = job_sleep(j, POLL_USEC, err);
         return n;
 }
 
 /* --- steps */
 
-static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_error *why)
+static int answer(LocalResource *r, enum ha_outcome outcome, const struct storaged_error *why)
 {
         r->answered = r->record.order;
         r->outcome = outcome;
@@ -378,14 +378,14 @@ static int answer(Resident *r, enum ha_outcome outcome, const struct storaged_er
         return 0;
 }
 
-static int synchronize(Job *j, Resident *r, struct storaged_error *err)
+static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        FsSeen before = ha_domain_look(r->core, r->guest.name), live = ha_domain_look_live(r->core, r->guest.name);
-        int n = job_resident_follow_rename(j, r, err);
+        FsSeen before = ha_domain_query(r->core, r->guest.name), live = ha_domain_query_live(r->core, r->guest.name);
+        int n = job_local_resource_follow_rename(j, r, err);
 
         if (n < 0)
                 return n;
-        if (resident_has_namesake(r))
+        if (local_resource_has_name_conflict(r))
                 return error_set(err, -EEXIST,
                                  "node '%s' has another domain named '%s': rename it with virsh domrename",
                                  r->core->node, r->guest.name);
@@ -406,12 +406,12 @@ static int synchronize(Job *j, Resident *r, struct storaged_error *err)
         r->synced = before;
         r->profiled = live;
         r->has_new_config = false;
-        r->lacks_history = resident_is_domain(r) && job_domain_lacks_history(j, r->guest.name, r->uuid.text);
+        r->lacks_history = local_resource_is_domain(r) && job_domain_lacks_history(j, r->guest.name, r->uuid.text);
         n = save_firmware(j, r, err);
         return r->record.is_guarded || n == -EFBIG || n == -ENOSPC ? job_check_stop(j, err) : n;
 }
 
-static int clean_up(Job *j, Resident *r, struct storaged_error *err)
+static int clean_up(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -423,7 +423,7 @@ static int clean_up(Job *j, Resident *r, struct storaged_error *err)
 }
 
 /* A guest that can't run here leaves all the same. */
-static int check_history(const Resident *r, struct storaged_error *err)
+static int check_history(const LocalResource *r, struct storaged_error *err)
 {
         if (r->lacks_history && (r->record.is_commanded || r->record.is_evacuating) && r->reach == HA_REACH_OK)
                 return error_set(err, -EFBIG,
@@ -433,16 +433,16 @@ static int check_history(const Resident *r, struct storaged_error *err)
 }
 
 /* The next node must get the last state of the guest, which may have changed while it shut down. */
-static int hand_over(Job *j, Resident *r, struct storaged_error *err)
+static int hand_over(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        if (!resident_is_domain(r))
+        if (!local_resource_is_domain(r))
                 return 0;
         if (domain_has_managed_save(r->core, r->guest.name))
                 return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
         return (r->step == HA_STEP_STOP && has_changed(r) ? synchronize(j, r, err) : 0) ?: save_firmware(j, r, err) ?: check_history(r, err);
 }
 
-static int answer_stopped(Job *j, Resident *r)
+static int answer_stopped(Job *j, LocalResource *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -451,14 +451,14 @@ static int answer_stopped(Job *j, Resident *r)
         return answer(r, HA_OUTCOME_STOPPED, NULL);
 }
 
-static int report(Job *j, Resident *r, struct storaged_error *err)
+static int report(Job *j, LocalResource *r, struct storaged_error *err)
 {
         bool is_moving = r->record.state == HA_STATE_MIGRATE || r->record.state == HA_STATE_RELOCATE;
         bool is_optional = r->record.is_guarded;
         int n = 0;
 
         /* Once the cluster has the definition, a libvirtd that is down must not keep the guest here. */
-        if (!is_moving || resident_needs_sync(r))
+        if (!is_moving || local_resource_needs_sync(r))
                 n = synchronize(j, r, err);
         if (n < 0 && (!is_optional || n == -ECANCELED))
                 return n;
@@ -473,7 +473,7 @@ static int report(Job *j, Resident *r, struct storaged_error *err)
 }
 
 /* The leases alone would miss it: one follows a pivot even if the definition can't. */
-static int check_recovery(Job *j, Resident *r, const StrList *volumes, struct storaged_error *err)
+static int check_recovery(Job *j, LocalResource *r, const StrList *volumes, struct storaged_error *err)
 {
         enum ha_disks_place place = HA_DISKS_ELSEWHERE;
         int n = 0;
@@ -489,7 +489,7 @@ static int check_recovery(Job *j, Resident *r, const StrList *volumes, struct st
         return n;
 }
 
-static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why)
+static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error *why)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
         const HaRunner *runner = r->guest.runner;
@@ -519,7 +519,7 @@ static enum ha_outcome try_start(Job *j, Resident *r, struct storaged_error *why
 }
 
 /* A disk that is locked or busy holds up every node alike, and so does an image that may be newer. */
-static bool has_waited_too_long(Resident *r, const struct storaged_error *why)
+static bool has_waited_too_long(LocalResource *r, const struct storaged_error *why)
 {
         const bool is_general = why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY ||
                                 r->refusal == -EBUSY || r->refusal == -ENOTUNIQ;
@@ -528,7 +528,7 @@ static bool has_waited_too_long(Resident *r, const struct storaged_error *why)
         return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
 }
 
-static int start(Job *j, Resident *r, struct storaged_error *err)
+static int start(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum ha_outcome failure = try_start(j, r, &why);
@@ -551,18 +551,18 @@ static int start(Job *j, Resident *r, struct storaged_error *err)
 }
 
 /* libvirt takes many seconds to end a process that is stopped, so the signal comes first. */
-static int kill_copy(Job *j, Resident *r, struct storaged_error *err)
+static int kill_copy(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        resident_kill(r);
+        local_resource_kill(r);
         if (r->guest.runner->kill(j, &r->guest, &why) < 0)
                 job_log(j, "warning: %s", why.text);
         return wait_for_end(j, r, now_usec() + KILL_WAIT_USEC, err);
 }
 
 /* A stop may take an hour. Meanwhile a command may give it another timeout, or take the guest out of HA. */
-static bool is_stop_wanted(Job *j, const Resident *r, unsigned *timeout_s)
+static bool is_stop_wanted(Job *j, const LocalResource *r, unsigned *timeout_s)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE;
@@ -575,14 +575,14 @@ static bool is_stop_wanted(Job *j, const Resident *r, unsigned *timeout_s)
 }
 
 /* 1: it runs on, because the stop is no longer wanted, or is for a move and the guest could not be asked. */
-static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_error *err)
+static int end_copy(Job *j, LocalResource *r, unsigned timeout_s, struct storaged_error *err)
 {
         const uint64_t begun_usec = now_usec();
         bool was_asked = false;
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n = 0;
 
-        while (n >= 0 && resident_is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
+        while (n >= 0 && local_resource_is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
                 const uint64_t next_usec = MIN(begun_usec + timeout_s * USEC_PER_SEC, now_usec() + ASK_AGAIN_USEC);
 
                 if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0)
@@ -590,22 +590,22 @@ static int end_copy(Job *j, Resident *r, unsigned timeout_s, struct storaged_err
                 else
                         was_asked = true;
                 n = wait_for_end(j, r, next_usec, err);
-                if (n >= 0 && resident_is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
+                if (n >= 0 && local_resource_is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
                         return 1;
-                if (n >= 0 && resident_needs_sync(r))
+                if (n >= 0 && local_resource_needs_sync(r))
                         (void) synchronize(j, r, &why); /* the next turn tries again */
         }
-        if (n >= 0 && resident_is_alive(r) && !was_asked && timeout_s > 0 && r->record.state == HA_STATE_RELOCATE &&
-            !ha_module_state(r->core)->agent->is_stopping)
+        if (n >= 0 && local_resource_is_alive(r) && !was_asked && timeout_s > 0 &&
+            r->record.state == HA_STATE_RELOCATE && !ha_module_state(r->core)->agent->is_stopping)
                 return answer(r, HA_OUTCOME_FAILED, &why) ?: 1;
-        if (n >= 0 && resident_is_alive(r)) {
+        if (n >= 0 && local_resource_is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
                 n = kill_copy(j, r, err);
         }
         return n < 0 ? n : refresh(j, r, err) ?: clean_up(j, r, err);
 }
 
-static unsigned choose_stop_timeout(Job *j, const Resident *r)
+static unsigned choose_stop_timeout(Job *j, const LocalResource *r)
 {
         unsigned own_s;
 
@@ -616,7 +616,7 @@ static unsigned choose_stop_timeout(Job *j, const Resident *r)
         return MIN(own_s, HA_STOP_TIMEOUT_MAX_S);
 }
 
-static int stop(Job *j, Resident *r, struct storaged_error *err)
+static int stop(Job *j, LocalResource *r, struct storaged_error *err)
 {
         unsigned timeout_s = choose_stop_timeout(j, r);
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -646,16 +646,16 @@ static int stop(Job *j, Resident *r, struct storaged_error *err)
 }
 
 /* Until the manager knows the new owner, it would not recover the guest from there. */
-static void on_taken(void *resident)
+static void on_taken(void *local_resource)
 {
-        Resident *r = resident;
+        LocalResource *r = local_resource;
 
         r->moved_usec = r->moved_usec ?: now_usec();
         (void) answer(r, HA_OUTCOME_MOVED, NULL);
-        duty_want(r->core, &ha_agent_duty, 0);
+        background_task_schedule(r->core, &ha_agent_background_task, 0);
 }
 
-static int send_guest(Job *j, Resident *r, enum migration_outcome *ret, struct storaged_error *err)
+static int send_guest(Job *j, LocalResource *r, enum migration_outcome *ret, struct storaged_error *err)
 {
         const MigrationRequest request = { .guest = r->guest.name,
                                            .target = r->target,
@@ -669,7 +669,7 @@ static int send_guest(Job *j, Resident *r, enum migration_outcome *ret, struct s
         return n;
 }
 
-static int migrate(Job *j, Resident *r, struct storaged_error *err)
+static int migrate(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum migration_outcome outcome = MIGRATION_STAYED;
@@ -677,7 +677,7 @@ static int migrate(Job *j, Resident *r, struct storaged_error *err)
 
         if (result >= 0)
                 result = send_guest(j, r, &outcome, &why);
-        while (n >= 0 && resident_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
+        while (n >= 0 && local_resource_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
                 n = job_sleep(j, POLL_USEC, err);
         if (n >= 0)
                 n = refresh(j, r, err);
@@ -689,31 +689,31 @@ static int migrate(Job *j, Resident *r, struct storaged_error *err)
         return answer(r, r->pid > 0 ? HA_OUTCOME_FAILED : HA_OUTCOME_STOPPED, &why);
 }
 
-static int discard(Job *j, Resident *r, struct storaged_error *err)
+static int discard(Job *j, LocalResource *r, struct storaged_error *err)
 {
         return job_migration_abandon(j, r->guest.name, err) ?: refresh(j, r, err);
 }
 
-static int evict(Job *j, Resident *r, struct storaged_error *err)
+static int evict(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        int n = resident_is_domain(r) ? find(j, r, false, &(HaSighting) { 0 }, err) : 0;
+        int n = local_resource_is_domain(r) ? find(j, r, false, &(HaSighting) { 0 }, err) : 0;
 
-        if (n < 0 || resident_has_namesake(r))
+        if (n < 0 || local_resource_has_name_conflict(r))
                 return n;
-        if (resident_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && (r->pid > 0 || r->is_defined))
+        if (local_resource_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && (r->pid > 0 || r->is_defined))
                 return error_set(err, -ENODATA,
                                  "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
                                  "remove or rename that",
                                  r->guest.name);
         n = r->pid > 0 ? kill_copy(j, r, err) : 0;
         log_info("%s belongs to another node: removing it here", r->guest.id);
-        if (n >= 0 && resident_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
+        if (n >= 0 && local_resource_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
                 n = job_migration_abandon(j, r->guest.name, err);
         if (n >= 0 && r->guest.runner->undefine)
                 n = r->guest.runner->undefine(j, &r->guest, err);
         if (n >= 0)
                 n = refresh(j, r, err) ?: clean_up(j, r, err);
-        if (n >= 0 && (r->pid > 0 || (resident_is_domain(r) && r->is_defined)))
+        if (n >= 0 && (r->pid > 0 || (local_resource_is_domain(r) && r->is_defined)))
                 return error_set(err, -EBUSY, "it belongs to another node, but can't be removed here");
         return n;
 }
@@ -731,7 +731,7 @@ static int request_stopped(Job *j, const char *id, struct storaged_error *err)
         return job_ha_configure(j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, id, .pairs = &pair, .n_pairs = 1 }, err);
 }
 
-static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
+static int take_end(Job *j, LocalResource *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
 {
         bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
         int n = clean_up(j, r, err);
@@ -753,13 +753,13 @@ static int take_end(Job *j, Resident *r, const HaSighting *seen, uint64_t starte
         return 0;
 }
 
-static int check_leases(Job *j, Resident *r, struct storaged_error *err)
+static int check_leases(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         enum ha_disks_place place = HA_DISKS_FREE;
         int n = 0;
 
-        if (!r->record.is_guarded && r->pid == 0 && (r->is_defined || !resident_is_domain(r)))
+        if (!r->record.is_guarded && r->pid == 0 && (r->is_defined || !local_resource_is_domain(r)))
                 n = r->guest.runner->list_volumes(j, &r->guest, &volumes, NULL, err)
                             ?: job_ha_disks_locate(j, &volumes, &place, err);
         r->is_held_here = place == HA_DISKS_HERE;
@@ -768,7 +768,7 @@ static int check_leases(Job *j, Resident *r, struct storaged_error *err)
 }
 
 /* A failure must not hold up the orders for the guest. */
-static void catch_up(Job *j, Resident *r)
+static void catch_up(Job *j, LocalResource *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -781,15 +781,15 @@ static void catch_up(Job *j, Resident *r)
 }
 
 /* The guest has a process, although it was reported as stopped. */
-static void take_unknown_start(Resident *r)
+static void take_unknown_start(LocalResource *r)
 {
-        if (!r->is_known && r->record.is_guarded && resident_is_domain(r))
+        if (!r->is_known && r->record.is_guarded && local_resource_is_domain(r))
                 r->manual_start = MANUAL_START_ADMITTED; /* an earlier storaged has admitted it, or this one early */
         else if (r->record.state == HA_STATE_STOPPED)
                 r->answered = 0; /* its start had passed the gate before it became a resource */
 }
 
-static int look(Job *j, Resident *r, struct storaged_error *err)
+static int look(Job *j, LocalResource *r, struct storaged_error *err)
 {
         bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
         uint64_t started_usec = r->started_usec;
@@ -809,9 +809,9 @@ static int look(Job *j, Resident *r, struct storaged_error *err)
                 return n;
         }
         r->is_known = true;
-        if (resident_has_new_firmware(r))
+        if (local_resource_has_new_firmware(r))
                 (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
-        if (resident_needs_sync(r))
+        if (local_resource_needs_sync(r))
                 catch_up(j, r);
         n = job_check_stop(j, err);
         return n < 0 ? n : job_manual_start_follow(j, r, err);
@@ -821,7 +821,7 @@ static int look(Job *j, Resident *r, struct storaged_error *err)
 
 static const struct {
         const char *name;
-        int (*run)(Job *j, Resident *r, struct storaged_error *err);
+        int (*run)(Job *j, LocalResource *r, struct storaged_error *err);
         bool has_task;
 } steps[] = {
         [HA_STEP_WAIT] = { "halook", look },
@@ -834,28 +834,28 @@ static const struct {
 };
 
 /* It always fails, so that it ends the other part. -EISCONN: it has succeeded. */
-static int run_step(Job *j, void *resident, struct storaged_error *err)
+static int run_step(Job *j, void *local_resource, struct storaged_error *err)
 {
-        Resident *r = resident;
+        LocalResource *r = local_resource;
 
         return steps[r->step].run(j, r, err) ?: error_set(err, -EISCONN, "%s", "");
 }
 
 /* A guest that has ended must not wait until a call to libvirtd times out. The next job does without it. */
-static int watch_libvirt(Job *j, void *resident, struct storaged_error *err)
+static int watch_libvirt(Job *j, void *local_resource, struct storaged_error *err)
 {
-        Resident *r = resident;
+        LocalResource *r = local_resource;
         int n = 0;
 
-        while (n >= 0 && (resident_is_alive(r) || !is_libvirt_silent(r))) {
+        while (n >= 0 && (local_resource_is_alive(r) || !is_libvirt_silent(r))) {
                 n = job_sleep(j, WATCH_USEC, err);
-                if (n >= 0 && !resident_is_alive(r))
+                if (n >= 0 && !local_resource_is_alive(r))
                         ha_fitness_doubt(r);
         }
         return n < 0 ? n : error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
 }
 
-static int run_watched(Job *j, Resident *r, struct storaged_error *err)
+static int run_watched(Job *j, LocalResource *r, struct storaged_error *err)
 {
         int n = job_both(j, run_step, watch_libvirt, r, err);
 
@@ -864,9 +864,9 @@ static int run_watched(Job *j, Resident *r, struct storaged_error *err)
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        Resident *r = data;
+        LocalResource *r = data;
         const bool only_looks = r->step == HA_STEP_WAIT || r->step == HA_STEP_REPORT;
-        const bool is_watched = only_looks && r->pid > 0 && resident_is_domain(r) && !is_libvirt_silent(r);
+        const bool is_watched = only_looks && r->pid > 0 && local_resource_is_domain(r) && !is_libvirt_silent(r);
         int n = is_watched ? run_watched(j, r, err) : steps[r->step].run(j, r, err);
 
         (void) ret;
@@ -877,7 +877,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 
 static void on_done(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
-        Resident *r = userdata;
+        LocalResource *r = userdata;
         bool has_failed = err && err->code != -ECHILD;
 
         (void) reply;
@@ -890,10 +890,10 @@ static void on_done(void *userdata, const Reply *reply, const struct storaged_er
                 log_warning("%s: %s", r->guest.id, err->text);
         if (r->step != HA_STEP_WAIT || has_failed)
                 (void) str_set(&r->logged, has_failed ? err->text : NULL);
-        duty_want(r->core, &ha_agent_duty, 0);
+        background_task_schedule(r->core, &ha_agent_background_task, 0);
 }
 
-void resident_begin(Resident *r, enum ha_step step)
+void local_resource_begin(LocalResource *r, enum ha_step step)
 {
         r->is_busy = true;
         r->step = step;

@@ -14,9 +14,9 @@ enum manual_start {
         MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
 };
 
-typedef struct Resident {
+typedef struct LocalResource {
         Core *core;
-        LIST_ENTRY(Resident) entry;
+        LIST_ENTRY(LocalResource) entry;
         StrMapEntry by_id;
 
         /* From the store. They stay as they are while it is busy. */
@@ -77,10 +77,10 @@ typedef struct Resident {
         uint64_t orphan_usec;    /* since when an unfinished migration has had no process here */
         uint64_t moved_usec;     /* when a migration took it away, until libvirt here has removed it */
         char *logged;            /* the last warning */
-} Resident;
+} LocalResource;
 
 typedef struct HaAgent {
-        LIST_HEAD(, Resident) residents;
+        LIST_HEAD(, LocalResource) local_resources;
         StrMap by_id;
         char boot_id[40];
         bool has_answers; /* those of an earlier storaged were read */
@@ -104,43 +104,43 @@ typedef struct HaAgent {
 /* Creates it if need be; NULL: out of memory. */
 HaAgent *ha_agent_get(Core *c);
 /* Borrowed, or NULL. */
-Resident *resident_find(const Core *c, const char *id);
+LocalResource *local_resource_find(const Core *c, const char *id);
 /* The resource vm:100 with the domain web gives its guest two ids. Returns the other one: borrowed, or NULL. */
-const char *resident_find_other_id(const Core *c, const char *guest);
-Resident *resident_new(HaAgent *a, Core *c, const HaSection *resource);
-void resident_free(HaAgent *a, Resident *r);
-/* Begins the job that looks at it, or takes a step. The agent's duty runs when that has ended. */
-void resident_begin(Resident *r, enum ha_step step);
+const char *local_resource_find_other_id(const Core *c, const char *guest);
+LocalResource *local_resource_new(HaAgent *a, Core *c, const HaSection *resource);
+void local_resource_free(HaAgent *a, LocalResource *r);
+/* Begins the job that looks at it, or takes a step. The agent's background task runs when that has ended. */
+void local_resource_begin(LocalResource *r, enum ha_step step);
 /* Unlike `pid`, this does not wait for its job to notice an end. */
-bool resident_is_alive(const Resident *r);
+bool local_resource_is_alive(const LocalResource *r);
 /* Sends SIGKILL to its process, if it has one. */
-void resident_kill(const Resident *r);
-bool resident_is_domain(const Resident *r);
-bool resident_has_namesake(const Resident *r);
+void local_resource_kill(const LocalResource *r);
+bool local_resource_is_domain(const LocalResource *r);
+bool local_resource_has_name_conflict(const LocalResource *r);
 /* Whether its definition has changed here, and the cluster's copy has to follow. */
-bool resident_needs_sync(const Resident *r);
+bool local_resource_needs_sync(const LocalResource *r);
 /* Whether it runs here, and may have changed its disks since the last copy. */
-bool resident_is_unpublished(const Resident *r);
-bool resident_has_new_firmware(const Resident *r);
+bool local_resource_is_unpublished(const LocalResource *r);
+bool local_resource_has_new_firmware(const LocalResource *r);
 
 /* --- manual-start.c: a domain that somebody else than HA starts here, by `virsh start`, a revert or a backup */
 
 /* The gate has admitted a start that is not the agent's own. */
-void manual_start_note(Resident *r);
+void manual_start_note(LocalResource *r);
 /* Whether a guest that was started paused has been resumed since, so that the agent has to look at it again. */
-bool manual_start_was_resumed(const Resident *r);
+bool manual_start_was_resumed(const LocalResource *r);
 /* Whether the guest has a process that HA has not taken over yet. It is then still reported as stopped. */
-bool manual_start_is_pending(const Resident *r);
+bool manual_start_is_pending(const LocalResource *r);
 /* Whether HA has followed such a start and keeps the guest here, even if the manager has not taken note of it yet. */
-bool manual_start_is_wanted(const Resident *r);
+bool manual_start_is_wanted(const LocalResource *r);
 /* After each look at the guest: requests the state `started` once it runs. */
-int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err);
+int job_manual_start_follow(Job *j, LocalResource *r, struct storaged_error *err);
 /* Whether the order to stop the guest was meant for its previous process. */
-bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r);
+bool job_manual_start_is_newer_than_stop(Job *j, const LocalResource *r);
 
 /* --- rename.c */
 
 /* The name that `virsh domrename` has given to its domain, unless HA has followed; or NULL. The caller frees it. */
-char *resident_find_new_name(const Resident *r);
+char *local_resource_find_new_name(const LocalResource *r);
 /* Gives the resource and the cluster's definition that name. */
-int job_resident_follow_rename(Job *j, Resident *r, struct storaged_error *err);
+int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_error *err);

@@ -37,7 +37,7 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
         VEC_EACH (a, &d->actions)
                 if (r >= 0 && a->kind == HA_ACTION_FENCE)
                         ha_action_begin(job_get_core(j), read, a);
-        return r ?: job_ha_view_write_resources(j, &now, d, err) ?: job_ha_store_settle_orphans(j, &now.store, err) ?: 1;
+        return r ?: job_ha_view_write_resources(j, &now, d, err) ?: job_ha_store_reconcile_orphans(j, &now.store, err) ?: 1;
 }
 
 static int manage(Job *j, void *data, struct storaged_error *err)
@@ -51,12 +51,13 @@ static int manage(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (!ha_is_used(c) || ha_presence_get_manager_usec(c) == 0) {
-                ha_stories_end(ha_is_used(c) ? "this node is no longer the manager, and the next one continues" : NULL);
+                ha_failover_tasks_end(ha_is_used(c) ? "this node is no longer the manager, and the next one continues"
+                                                    : NULL);
                 return 0;
         }
         membership_request_pulse(c->members, true);
-        if (membership_get_pulse_usec(c->members) + HA_PULSE_AGE_MAX_USEC < now_usec()) {
-                duty_want(c, &ha_manager_duty, HA_PULSE_INTERVAL_USEC);
+        if (membership_get_pulse_usec(c->members) + HA_QUORUM_CHECK_AGE_MAX_USEC < now_usec()) {
+                background_task_schedule(c, &ha_manager_background_task, HA_QUORUM_CHECK_INTERVAL_USEC);
                 return 0;
         }
         r = job_ha_view_load(j, &v, err);
@@ -68,38 +69,38 @@ static int manage(Job *j, void *data, struct storaged_error *err)
         if (has_changes(&v.store, &d)) {
                 r = commit(j, &v, &d, err);
                 if (r >= 0)
-                        duty_want(c, &ha_manager_duty, 0);
+                        background_task_schedule(c, &ha_manager_background_task, 0);
                 if (r <= 0)
                         return r;
         }
         VEC_EACH (a, &d.actions)
                 ha_action_begin(c, &v, a);
         if (!is_blind)
-                ha_stories_follow(c, &v, &d);
+                ha_failover_tasks_follow(c, &v, &d);
         now = now_usec();
         if (d.wake_usec > 0)
-                duty_want(c, &ha_manager_duty, d.wake_usec > now ? d.wake_usec - now : 0);
+                background_task_schedule(c, &ha_manager_background_task, d.wake_usec > now ? d.wake_usec - now : 0);
         return 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (ha_presence_get_manager_usec(c) > 0)
-                duty_want(c, &ha_manager_duty, 0);
+                background_task_schedule(c, &ha_manager_background_task, 0);
 }
 
 void ha_manager_close(Core *c)
 {
-        ha_stories_end("storaged has stopped, and the next manager continues");
+        ha_failover_tasks_end("storaged has stopped, and the next manager continues");
         ha_presence_close(c);
 }
 
-const Duty ha_manager_duty = {
+const BackgroundTask ha_manager_background_task = {
         .name = "ha",
         .id = "manager",
-        .wake_on = DUTY_ON_MEMBERS,
-        .files = DUTY_FILES(HA_STORE_FILES, HA_REPORT_FILES, "cluster.cfg", "datacenter.cfg", "priv/storaged/fenc*"),
+        .wake_on = WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES(HA_STORE_FILES, HA_REPORT_FILES, "cluster.cfg", "datacenter.cfg", "priv/storaged/fenc*"),
         .on_event = on_event,
         .run = manage,
         .retry_first_usec = USEC_PER_SEC / 2,

@@ -3,7 +3,7 @@
 /* The manager: decides after each event and at the times that the decision names, writes, and acts. */
 #include "core/job/background-task.h"
 
-extern const Duty ha_manager_duty;
+extern const BackgroundTask ha_manager_background_task;
 
 /* After the jobs have ended, and before the tasks are freed. */
 void ha_manager_close(Core *c);

@@ -15,30 +15,30 @@
 #include "modules/guest/domain/domain.h"
 #include "modules/ha/admin.h"
 
-static bool is_executing(const Resident *r)
+static bool is_executing(const LocalResource *r)
 {
         AUTO(freep) char *status = domain_read_file(r->core, "run", r->guest.name);
 
         return status && strstr(status, "<domstatus state='running'");
 }
 
-void manual_start_note(Resident *r)
+void manual_start_note(LocalResource *r)
 {
-        if (!resident_is_alive(r))
+        if (!local_resource_is_alive(r))
                 r->manual_start = MANUAL_START_ADMITTED;
 }
 
-bool manual_start_was_resumed(const Resident *r)
+bool manual_start_was_resumed(const LocalResource *r)
 {
         return r->manual_start == MANUAL_START_PAUSED && is_executing(r);
 }
 
-bool manual_start_is_pending(const Resident *r)
+bool manual_start_is_pending(const LocalResource *r)
 {
         return r->manual_start == MANUAL_START_ADMITTED || r->manual_start == MANUAL_START_PAUSED;
 }
 
-bool manual_start_is_wanted(const Resident *r)
+bool manual_start_is_wanted(const LocalResource *r)
 {
         const enum ha_state state = r->record.state;
 
@@ -46,7 +46,7 @@ bool manual_start_is_wanted(const Resident *r)
                (state == HA_STATE_STARTED || state == HA_STATE_STOPPED || state == HA_STATE_REQUEST_STOP);
 }
 
-static int request_state(Job *j, const Resident *r, const char *state, struct storaged_error *err)
+static int request_state(Job *j, const LocalResource *r, const char *state, struct storaged_error *err)
 {
         const struct storaged_pair pair = { "state", state };
 
@@ -55,7 +55,7 @@ static int request_state(Job *j, const Resident *r, const char *state, struct st
                 j, &(HaEdit) { HA_EDIT_SET, HA_FILE_RESOURCES, r->guest.id, .pairs = &pair, .n_pairs = 1 }, err);
 }
 
-static int follow(Job *j, Resident *r, struct storaged_error *err)
+static int follow(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE, n = job_ha_store_load_one(j, r->guest.id, &s, &i, err);
@@ -89,7 +89,7 @@ static int follow(Job *j, Resident *r, struct storaged_error *err)
         return 0;
 }
 
-int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err)
+int job_manual_start_follow(Job *j, LocalResource *r, struct storaged_error *err)
 {
         if (r->is_starting || r->is_admitted || r->n_at_gate > 0)
                 return 0; /* another look follows */
@@ -98,7 +98,7 @@ int job_manual_start_follow(Job *j, Resident *r, struct storaged_error *err)
         return manual_start_is_pending(r) ? follow(j, r, err) : 0;
 }
 
-bool job_manual_start_is_newer_than_stop(Job *j, const Resident *r)
+bool job_manual_start_is_newer_than_stop(Job *j, const LocalResource *r)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(ha_store_deinit) HaStore s = { 0 };

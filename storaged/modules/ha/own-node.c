@@ -40,12 +40,12 @@ static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, stru
 static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        Resident *r;
+        LocalResource *r;
         int n;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (r->is_managed)
-                        resident_kill(r);
+                        local_resource_kill(r);
         if (a->is_rebooting)
                 return 0;
         log_error("%s: killing its HA guests, and rebooting", reason);
@@ -74,23 +74,23 @@ int job_ha_node_join(Job *j, const char *node, const char *boot_id, unsigned wat
 static int join_by_proxy(Job *j, const HaAgent *a, unsigned watchdog_s, int failure)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const Core *c = job_get_core(j);
         char timeout[16];
 
-        if (job_roster_load(j, &roster, &ignored) < 0)
+        if (job_fencing_state_load(j, &fencing_state, &ignored) < 0)
                 return failure;
         (void) snprintf(timeout, sizeof(timeout), "%u", watchdog_s);
-        for (size_t i = 0; i < roster.nodes.n; i++) {
+        for (size_t i = 0; i < fencing_state.nodes.n; i++) {
                 const NodeCall call = {
-                        roster.nodes.items[i],
+                        fencing_state.nodes.items[i],
                         "POST",
                         { "ha-join" },
                         .form = { { "member", c->node }, { "boot", a->boot_id }, { "watchdog", timeout } }
                 };
                 AUTO_JSON *answer = NULL;
 
-                if (!str_eq(call.node, c->node) && roster_is_online(c, call.node) &&
+                if (!str_eq(call.node, c->node) && fencing_state_is_online(c, call.node) &&
                     job_node_call(j, &call, &answer, &ignored) >= 0)
                         return json_get_bool(answer, "up", false) ? HA_JOIN_RESUME : HA_JOIN_WAIT;
         }
@@ -206,7 +206,7 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
         const bool is_armed = !s->nodes[s->self].is_on_standby;
 
         for (int i = 0; i < s->policy.n_resources; i++) {
-                const Resident *r = resident_find(c, s->policy.resources[i].section->id);
+                const LocalResource *r = local_resource_find(c, s->policy.resources[i].section->id);
                 const HaLocal local = { r && r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE,
                                         .is_busy = is_armed && (!r || !r->is_known || r->is_starting ||
                                                                 r->is_migrating || r->n_at_gate > 0) };
@@ -214,8 +214,8 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
                 if (ha_needs_watchdog(&s->records[i], s->self, &local))
                         return true;
                 /* A manual start waits at the gate until the watchdog is armed. */
-                if (r && r->n_at_gate > 0 && resident_is_domain(r) && !resident_has_namesake(r) && r->is_owner &&
-                    r->is_managed)
+                if (r && r->n_at_gate > 0 && local_resource_is_domain(r) && !local_resource_has_name_conflict(r) &&
+                    r->is_owner && r->is_managed)
                         return true;
         }
         /* A manager that is too old does not know the standby, and would take this node for reset. */
@@ -243,7 +243,7 @@ static void consider_standby(Job *j, HaAgent *a, const HaStore *s)
                 return;
         a->standby_usec = now_usec() + STANDBY_CHECK_USEC;
         (void) enter_standby(j, &(struct storaged_error) STORAGED_ERROR_INIT);
-        duty_want(job_get_core(j), &ha_agent_duty, STANDBY_CHECK_USEC);
+        background_task_schedule(job_get_core(j), &ha_agent_background_task, STANDBY_CHECK_USEC);
 }
 
 /* No reset would reveal a guard that has died, so it is asked. */
@@ -252,7 +252,7 @@ static int keep_standby(Job *j, HaAgent *a, const GuardState *guard)
         unsigned timeout_s;
 
         if (!a->has_joined)
-                duty_want(job_get_core(j), &ha_can_fence_duty, 0);
+                background_task_schedule(job_get_core(j), &ha_can_fence_background_task, 0);
         a->has_joined = true;
         if (guard->timeout_s > 0)
                 (void) job_guard_arm(j, NULL, 0, &timeout_s, &a->watchdog);
@@ -276,18 +276,18 @@ static int arm_after_standby(Job *j, HaAgent *a, const FencingOptions *o, unsign
 int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         Core *c = job_get_core(j);
         HaAgent *a = ha_module_state(c)->agent;
         const HaNodeRecord *n = &s->nodes[s->self];
         bool is_this_boot = str_eq(n->boot_id, a->boot_id) && n->state != HA_NODE_LEFT;
         enum ha_join result = HA_JOIN_WAIT;
         unsigned wanted_s;
-        int r = job_roster_load_as(j, true, &roster, err) ?: guard_state_read(c->paths.root, &guard, err);
+        int r = job_fencing_state_load_as(j, true, &fencing_state, err) ?: guard_state_read(c->paths.root, &guard, err);
 
         if (r < 0)
                 return r;
-        wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &roster.options) : 0;
+        wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &fencing_state.options) : 0;
         a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
         if (a->has_left || (is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT))
                 return 0;
@@ -295,14 +295,14 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         if (a->is_on_standby && wanted_s > 0 && !guard.is_paused) {
                 if (a->watchdog.code == 0 && !needs_watchdog(c, s))
                         return keep_standby(j, a, &guard);
-                if (arm_after_standby(j, a, &roster.options, wanted_s) < 0)
+                if (arm_after_standby(j, a, &fencing_state.options, wanted_s) < 0)
                         return 1;
         } else if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused &&
                    a->armed_for_s == wanted_s && n->watchdog_s == guard.timeout_s && !n->is_on_standby) {
                 consider_standby(j, a, s);
                 return 1;
         }
-        r = join(j, n, &roster.options, wanted_s, &result, err);
+        r = join(j, n, &fencing_state.options, wanted_s, &result, err);
         if (r < 0)
                 return r;
         a->has_joined = true;
@@ -310,9 +310,9 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         if (result == HA_JOIN_RESUME) {
                 if (!a->is_on_standby) /* the storages have enough to do in a failover */
                         a->ask_storages_usec = 0;
-                duty_want(c, &ha_can_fence_duty, 0);
-                duty_want(c, &ha_suspend_duty, 0);
-                duty_want(c, &ha_agent_duty, 0);
+                background_task_schedule(c, &ha_can_fence_background_task, 0);
+                background_task_schedule(c, &ha_suspend_background_task, 0);
+                background_task_schedule(c, &ha_agent_background_task, 0);
         }
         return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
 }
@@ -359,7 +359,7 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
         int r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
 
         if (s->orphans.n > 0) { /* their records still promise that they are guarded */
-                duty_want(job_get_core(j), &ha_use_duty, 0);
+                background_task_schedule(job_get_core(j), &ha_use_background_task, 0);
                 return r;
         }
         VEC_EACH (g, &guard.guests) {
@@ -412,11 +412,11 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
         return r < 0 ? r : write_if_raised(j, &s, &n, err);
 }
 
-static const Resident *find_active(const HaAgent *a)
+static const LocalResource *find_active(const HaAgent *a)
 {
-        const Resident *r;
+        const LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (r->is_managed && (r->pid > 0 || r->is_starting || (r->is_busy && r->step != HA_STEP_WAIT)))
                         return r;
         return NULL;
@@ -432,11 +432,11 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
                 log_warning("can't announce this node's shutdown: %s", why.text);
                 a->is_stopping = true;
         }
-        duty_want(c, &ha_agent_duty, 0);
+        background_task_schedule(c, &ha_agent_background_task, 0);
         while (r >= 0 && (!a->is_stopping || find_active(a))) {
                 if (!a->is_stopping && (!membership_is_quorate(c->members) || !ha_is_used(c) || a->is_rebooting)) {
                         a->is_stopping = true;
-                        duty_want(c, &ha_agent_duty, 0);
+                        background_task_schedule(c, &ha_agent_background_task, 0);
                 }
                 r = job_sleep(j, POLL_USEC, err);
         }
@@ -447,14 +447,14 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
 static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        const Resident *resident;
+        const LocalResource *local_resource;
 
         if (find_active(a))
                 return 1;
         if (!guest_process_any_qemu(c->paths.root))
                 return 0;
-        LIST_FOREACH (resident, &a->residents, entry)
-                if (resident->pid > 0)
+        LIST_FOREACH (local_resource, &a->local_resources, entry)
+                if (local_resource->pid > 0)
                         return 1;
         return holds_ha_volume(j, err);
 }

@@ -17,14 +17,14 @@
 #include "modules/ha/module-state.h"
 #include "modules/ha/record-kinds.h"
 
-#define BEAT_USEC (3 * USEC_PER_SEC)
+#define HEARTBEAT_USEC (3 * USEC_PER_SEC)
 #define SILENCE_USEC (10 * USEC_PER_SEC)
 
 typedef struct HaPresence {
-        json_object *beats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
-        json_object *times; /* {NODE: {"published", "member"}}: when it last was either, by our wall clock */
-        json_object *files; /* {NODE: its last stored beat} */
-        int fd;             /* for heartbeats.h */
+        json_object *heartbeats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
+        json_object *times;      /* {NODE: {"published", "member"}}: when it last was either, by our wall clock */
+        json_object *files;      /* {NODE: its last stored beat} */
+        int fd;                  /* for heartbeats.h */
         bool is_hearing;
         bool was_out;         /* of the majority, since the last reading: the others may have a new manager */
         bool may_have_missed; /* some that were sent */
@@ -46,7 +46,7 @@ void ha_presence_close(Core *c)
         HaPresence *p = TAKE(ha_module_state(c)->presence);
 
         if (p) {
-                json_object_put(p->beats);
+                json_object_put(p->heartbeats);
                 json_object_put(p->times);
                 json_object_put(p->files);
                 closep(&p->fd);
@@ -56,17 +56,17 @@ void ha_presence_close(Core *c)
         free(p);
 }
 
-static json_object *get_beat(const Core *c, const char *node)
+static json_object *get_heartbeat(const Core *c, const char *node)
 {
-        return ha_module_state(c)->presence ? json_get(ha_module_state(c)->presence->beats, node) : NULL;
+        return ha_module_state(c)->presence ? json_get(ha_module_state(c)->presence->heartbeats, node) : NULL;
 }
 
 /* Nobody can write while the members change, and silence counts only up to this node's last reading. */
 bool ha_presence_is_alive(const Core *c, const char *node)
 {
-        uint64_t heard = json_get_uint(get_beat(c, node), "heard", 0);
+        uint64_t heard = json_get_uint(get_heartbeat(c, node), "heard", 0);
 
-        if (heard == 0 || !roster_is_online(c, node))
+        if (heard == 0 || !fencing_state_is_online(c, node))
                 return false;
         return (heard > ha_module_state(c)->presence->members_usec ? heard
                                                                    : ha_module_state(c)->presence->members_usec) +
@@ -74,9 +74,9 @@ bool ha_presence_is_alive(const Core *c, const char *node)
                ha_module_state(c)->presence->read_usec;
 }
 
-uint64_t ha_presence_get_beat(const Core *c, const char *node)
+uint64_t ha_presence_get_heartbeat(const Core *c, const char *node)
 {
-        return json_get_uint(get_beat(c, node), "usec", 0) / USEC_PER_SEC;
+        return json_get_uint(get_heartbeat(c, node), "usec", 0) / USEC_PER_SEC;
 }
 
 void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_published_s, uint64_t *ret_member_s)
@@ -106,7 +106,7 @@ const char *ha_presence_get_manager(const Core *c)
                 alive |= ha_presence_is_alive(c, node) ? ha_node_bit(i) : 0;
                 fenced |= fenced_has(ha_module_state(c)->presence->fenced, node) ? ha_node_bit(i) : 0;
                 if (members[i].is_local ? ha_module_state(c)->presence->manager_usec > 0
-                                        : json_get_bool(get_beat(c, node), "manager", false))
+                                        : json_get_bool(get_heartbeat(c, node), "manager", false))
                         claiming |= ha_node_bit(i);
         }
         chosen = ha_elect(alive, fenced, claiming);
@@ -148,15 +148,15 @@ static void elect(Core *c)
         for (size_t i = 0; i < n; i++) {
                 alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
                 /* A node that has left the majority has lost the office, whatever its last sign of life says. */
-                if (membership_is_majority(c->members) && !members[i].is_online && get_beat(c, members[i].name))
-                        json_object_object_del(get_beat(c, members[i].name), "manager");
+                if (membership_is_majority(c->members) && !members[i].is_online && get_heartbeat(c, members[i].name))
+                        json_object_object_del(get_heartbeat(c, members[i].name), "manager");
         }
         if (is_manager != was_manager)
                 p->manager_usec = is_manager ? now_usec() : 0;
         if (is_manager != was_manager || (is_manager && alive != p->alive))
-                duty_want(c, &ha_manager_duty, 0);
+                background_task_schedule(c, &ha_manager_background_task, 0);
         if (is_manager != was_manager) /* the others learn it from the sign of life */
-                duty_want(c, &ha_presence_duty, 0);
+                background_task_schedule(c, &ha_presence_background_task, 0);
         p->alive = alive;
 }
 
@@ -170,16 +170,16 @@ static int hear(HaPresence *p, const char *node, json_object *beat)
 {
         if (!json_object_is_type(beat, json_type_object))
                 return 0;
-        if (json_get(p->beats, node) && !json_get_bool(beat, "behind", false) &&
+        if (json_get(p->heartbeats, node) && !json_get_bool(beat, "behind", false) &&
             note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
                 return -ENOMEM;
-        return json_add_uint(beat, "heard", now_usec()) ?: json_add(p->beats, node, json_object_get(beat));
+        return json_add_uint(beat, "heard", now_usec()) ?: json_add(p->heartbeats, node, json_object_get(beat));
 }
 
-static int read_beats(Job *j, HaPresence *p, struct storaged_error *err)
+static int read_heartbeats(Job *j, HaPresence *p, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
-        int r = job_record_list(j, &ha_beat_record_kind, &list, err);
+        int r = job_record_list(j, &ha_heartbeat_record_kind, &list, err);
 
         VEC_EACH (beat, &list) {
                 json_object *last = json_get(p->files, beat->name);
@@ -217,13 +217,13 @@ static bool can_all_hear(const Core *c, const HaPresence *p)
         return true;
 }
 
-static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
+static int give_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
 {
         AUTO_JSON *self = NULL, *beat = json_object_new_object(), *heard = json_object_new_object();
         const bool was_hearing = p->is_hearing;
         const Core *c = job_get_core(j);
-        const char *last_boot = json_get_string(get_beat(c, c->node), "boot");
-        int r = roster_make_record(false, &self);
+        const char *last_boot = json_get_string(get_heartbeat(c, c->node), "boot");
+        int r = fencing_state_make_record(false, &self);
 
         if (r < 0)
                 return error_set(err, r, "can't read this node's boot id: %s", strerror(-r));
@@ -234,7 +234,7 @@ static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
             json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 ||
             ((!is_behind || is_behind(c)) && json_add_bool01(beat, "behind", true) < 0) || !heard)
                 return error_oom(err);
-        p->is_hearing = job_beats_exchange(j, &p->fd, beat, heard);
+        p->is_hearing = job_heartbeats_exchange(j, &p->fd, beat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;
         json_object_object_foreach (heard, node, theirs)
                 if (hear(p, node, theirs) < 0)
@@ -245,7 +245,7 @@ static int give_beat(Job *j, HaPresence *p, struct storaged_error *err)
                 return 0;
         return json_add_bool01(beat, "hears", p->is_hearing) < 0
                        ? error_oom(err)
-                       : job_record_write(j, &ha_beat_record_kind, c->node, beat, NULL, err);
+                       : job_record_write(j, &ha_heartbeat_record_kind, c->node, beat, NULL, err);
 }
 
 static int open_presence(Core *c)
@@ -255,7 +255,7 @@ static int open_presence(Core *c)
         ha_module_state(c)->presence = calloc(1, sizeof(*ha_module_state(c)->presence));
         if (ha_module_state(c)->presence)
                 ha_module_state(c)->presence->fd = -EBADF;
-        if (ha_module_state(c)->presence && (ha_module_state(c)->presence->beats = json_object_new_object()) &&
+        if (ha_module_state(c)->presence && (ha_module_state(c)->presence->heartbeats = json_object_new_object()) &&
             (ha_module_state(c)->presence->files = json_object_new_object()) &&
             (ha_module_state(c)->presence->seen = json_object_new_object()) &&
             (ha_module_state(c)->presence->times = json_object_new_object()))
@@ -274,7 +274,7 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
         int r = 0;
 
         for (const Member *m = members; m < members + n; m++)
-                if (m->is_online && get_beat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
+                if (m->is_online && get_heartbeat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
                     strlist_adds(&silent, m->name) < 0)
                         return error_oom(err);
         for (size_t i = 0; r >= 0 && i < silent.n; i++)
@@ -306,16 +306,16 @@ static int beat(Job *j, void *data, struct storaged_error *err)
                         return 0;
                 ha_presence_close(c);
                 membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
-                duty_want(c, &ha_manager_duty, 0); /* it ends its tasks */
+                background_task_schedule(c, &ha_manager_background_task, 0); /* it ends its tasks */
                 return 0;
         }
         if (open_presence(c) < 0)
                 return error_oom(err);
         if (!membership_is_majority(c->members))
                 return 0;
-        duty_want(c, &ha_presence_duty, BEAT_USEC);
+        background_task_schedule(c, &ha_presence_background_task, HEARTBEAT_USEC);
         began = now_usec();
-        r = (get_beat(c, c->node) ? 0 : read_beats(j, ha_module_state(c)->presence, err)) ?: give_beat(j, ha_module_state(c)->presence, err) ?: read_beats(j, ha_module_state(c)->presence, err);
+        r = (get_heartbeat(c, c->node) ? 0 : read_heartbeats(j, ha_module_state(c)->presence, err)) ?: give_heartbeat(j, ha_module_state(c)->presence, err) ?: read_heartbeats(j, ha_module_state(c)->presence, err);
         if (r < 0)
                 return r;
         ha_module_state(c)->presence->read_usec = began;
@@ -330,27 +330,27 @@ static int beat(Job *j, void *data, struct storaged_error *err)
         return ha_module_state(c)->presence->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         if (c->is_stopping || (!ha_module_state(c)->presence && !ha_is_used(c)))
                 return;
-        if (ha_module_state(c)->presence && e->trigger == DUTY_ON_MEMBERS) {
+        if (ha_module_state(c)->presence && e->trigger == WAKE_ON_MEMBERS) {
                 ha_module_state(c)->presence->was_out |= !membership_is_majority(c->members);
                 ha_module_state(c)->presence->members_usec = now_usec();
                 elect(c);
         }
-        duty_want(c, &ha_presence_duty, 0);
+        background_task_schedule(c, &ha_presence_background_task, 0);
 }
 
-const Duty ha_presence_duty = {
+const BackgroundTask ha_presence_background_task = {
         .name = "ha",
         .id = "presence",
-        .wake_on = DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("ha/resources.cfg"),
+        .wake_on = WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("ha/resources.cfg"),
         .on_event = on_event,
         .run = beat,
         .retry_first_usec = USEC_PER_SEC,
-        .retry_max_usec = BEAT_USEC,
+        .retry_max_usec = HEARTBEAT_USEC,
         .failure = "HA: can't give a sign of life",
         .is_vital = true,
 };

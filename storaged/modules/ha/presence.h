@@ -6,14 +6,14 @@
  */
 #include "core/job/background-task.h"
 
-extern const Duty ha_presence_duty;
+extern const BackgroundTask ha_presence_background_task;
 
 /* `check` tells whether this node has changes of its guests to publish. */
 void ha_presence_open(bool (*check)(const Core *c));
 void ha_presence_close(Core *c);
 bool ha_presence_is_alive(const Core *c, const char *node);
 /* The node's last sign of life, in seconds since 1970; 0: none. */
-uint64_t ha_presence_get_beat(const Core *c, const char *node);
+uint64_t ha_presence_get_heartbeat(const Core *c, const char *node);
 /* HaNodeFacts.published_s and member_s */
 void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_published_s, uint64_t *ret_member_s);
 /* Borrowed until the caller waits; NULL: there is none. */

@@ -54,7 +54,7 @@ static bool needs_help(enum ha_reason reason)
 {
         switch (reason) {
         case HA_REASON_NOT_FOUND:
-        case HA_REASON_NAMESAKE:
+        case HA_REASON_NAME_CONFLICT:
         case HA_REASON_UNFIT:
         case HA_REASON_CUT_OFF:
         case HA_REASON_NODE_NEEDED:
@@ -114,13 +114,13 @@ static void check_resource(Problems *list, const HaView *v, int i, HaStatus stat
                             ha_status_describe(&v->cluster, i, status, why, sizeof(why)));
 }
 
-static void check_namesakes(Problems *list, const HaView *v, int i)
+static void check_name_conflicts(Problems *list, const HaView *v, int i)
 {
         const char *id = v->store.policy.resources[i].section->id;
         const Problem p = { "HA_NAMESAKE", SEVERITY_WARNING, .object = id,
                             .remedy = "rename that guest with `virsh domrename`, or undefine it" };
 
-        HA_EACH_NODE (node, v->facts[i].namesakes)
+        HA_EACH_NODE (node, v->facts[i].name_conflicts)
                 problem_add(list, &p, "%s can't run on node '%s', where another guest has its name", id,
                             v->store.policy.nodes[node]);
 }
@@ -128,7 +128,7 @@ static void check_namesakes(Problems *list, const HaView *v, int i)
 /* Only the owner knows this: a full cluster directory would not take its report either. */
 static void check_copies(Problems *list, const char *id)
 {
-        const Resident *r = resident_find(list->core, id);
+        const LocalResource *r = local_resource_find(list->core, id);
         const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = id, .alarm = { "ha-resource" } };
 
         if (r && r->is_owner && r->is_managed && r->sync_error)
@@ -150,9 +150,9 @@ static void check_halted(Problems *list, const char *id)
                                               "<domstatus state='paused' reason='watchdog'",
                                               "<domstatus state='paused' reason='panicked'" };
         const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .object = id, .alarm = { "ha-resource" } };
-        const Resident *r = resident_find(list->core, id);
+        const LocalResource *r = local_resource_find(list->core, id);
         AUTO(freep)
-        char *status = r && resident_is_domain(r) && r->is_wanted && r->pid > 0
+        char *status = r && local_resource_is_domain(r) && r->is_wanted && r->pid > 0
                                ? domain_read_file(list->core, "run", r->guest.name)
                                : NULL;
 
@@ -177,7 +177,7 @@ static void check_cluster(Problems *list, const HaView *v)
                 check_node(list, v, i);
         for (int i = 0; i < v->store.policy.n_resources; i++) {
                 check_resource(list, v, i, d.statuses[i]);
-                check_namesakes(list, v, i);
+                check_name_conflicts(list, v, i);
                 check_halted(list, v->store.policy.resources[i].section->id);
                 check_copies(list, v->store.policy.resources[i].section->id);
         }

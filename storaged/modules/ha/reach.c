@@ -82,9 +82,9 @@ static int read_disks(Job *j, HaAgent *a, const Loss *loss, struct storaged_erro
         AUTO_JSON *args = json_object_new_object(), *answer = NULL;
         json_object *pids = json_ensure(args, "pids", json_object_new_array);
         int n = a->readings ? json_add(args, "before", json_object_get(a->readings)) : 0;
-        const Resident *r;
+        const LocalResource *r;
 
-        LIST_FOREACH (r, &a->residents, entry)
+        LIST_FOREACH (r, &a->local_resources, entry)
                 if (n >= 0 && r->is_managed && r->pid > 0)
                         n = json_push(pids, json_object_new_int(r->pid));
         n = n < 0 ? error_oom(err) : job_agent(j, AGENT_QEMU, "reach", NULL, args, &answer, err);
@@ -104,7 +104,7 @@ static int examine(Job *j, const char *id, const Loss *all, bool *has_read, stru
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         Core *c = job_get_core(j);
         int n = job_ha_profile_read(j, id, &profile, err);
-        Resident *r = resident_find(c, id);
+        LocalResource *r = local_resource_find(c, id);
         Loss loss = { 0 };
 
         VEC_EACH (storage, &profile.storages)
@@ -113,12 +113,12 @@ static int examine(Job *j, const char *id, const Loss *all, bool *has_read, stru
                 return n;
         n = *has_read ? 0 : read_disks(j, ha_module_state(c)->agent, all, err);
         *has_read = true;
-        r = resident_find(c, id);
+        r = local_resource_find(c, id);
         if (n < 0 || !r)
                 return n;
         r->reach = judge(find_reading(ha_module_state(c)->agent, r->pid), &loss);
         r->has_lost_storage = loss.has_any || r->reach != HA_REACH_OK;
-        duty_want(c, &ha_agent_duty, 0);
+        background_task_schedule(c, &ha_agent_background_task, 0);
         return 0;
 }
 
@@ -128,22 +128,22 @@ static int run(Job *j, void *data, struct storaged_error *err)
         Core *c = job_get_core(j);
         const Loss loss = refresh_storages(c);
         bool has_read = false;
-        Resident *r;
+        LocalResource *r;
         int n = 0;
 
         (void) data;
-        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
                 if (r->pid > 0 && (loss.has_any || r->has_lost_storage) && strlist_adds(&ids, r->guest.id) < 0)
                         return error_oom(err);
         for (size_t i = 0; n >= 0 && i < ids.n; i++)
                 n = examine(j, ids.items[i], &loss, &has_read, err);
         if (n < 0) /* an old finding must not kill a guest */
-                LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
+                LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
                         r->reach = HA_REACH_OK;
         return n;
 }
 
-const Duty ha_reach_duty = {
+const BackgroundTask ha_reach_background_task = {
         .name = "ha",
         .id = "reach",
         .run = run,

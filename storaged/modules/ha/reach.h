@@ -3,4 +3,4 @@
 #include "core/job/background-task.h"
 
 /* Finds out which HA guests have lost their disks together with a storage. The agent wants it with each round. */
-extern const Duty ha_reach_duty;
+extern const BackgroundTask ha_reach_background_task;

@@ -6,7 +6,7 @@
 /* Such a record has one writer, which replaces it if it is damaged. */
 #define HA_NOTE .flags = (RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_HAS_MESSAGES)
 
-const RecordKind ha_beat_record_kind = {
+const RecordKind ha_heartbeat_record_kind = {
         .path = OURS "ha/beats/*.json",
         ABOUT("0.3.0", "A node's heartbeat. Stored only until all nodes get heartbeats from clusterfs."),
         FATE(DROPPED, REPLACED),
@@ -14,6 +14,6 @@ const RecordKind ha_beat_record_kind = {
 };
 
 const RecordKind *const ha_record_kinds[] = {
-        &ha_beat_record_kind,
+        &ha_heartbeat_record_kind,
         NULL,
 };

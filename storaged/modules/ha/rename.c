@@ -20,16 +20,16 @@ static bool has_uuid(const Core *c, const char *name, const char *uuid)
 }
 
 /* The definition that this node and the cluster last agreed on, or NULL. The caller frees it. */
-static char *read_agreed(const Resident *r)
+static char *read_agreed(const LocalResource *r)
 {
         char *xml = NULL;
 
-        if (resident_is_domain(r) && r->is_owner && !resident_is_alive(r))
+        if (local_resource_is_domain(r) && r->is_owner && !local_resource_is_alive(r))
                 (void) record_load_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, &xml, NULL);
         return xml;
 }
 
-char *resident_find_new_name(const Resident *r)
+char *local_resource_find_new_name(const LocalResource *r)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *agreed = read_agreed(r);
@@ -58,7 +58,7 @@ static char *copy_with_name(const char *xml, const char *model)
 }
 
 /* Changes only the name in the cluster's definition: that may have newer disks than this node's. */
-static int rename_definition(Job *j, const Resident *r, const char *name, struct storaged_error *err)
+static int rename_definition(Job *j, const LocalResource *r, const char *name, struct storaged_error *err)
 {
         AUTO(freep) char *local = domain_read_file(r->core, "etc", name), *agreed = read_agreed(r);
         AUTO(freep) char *published = NULL, *renamed = NULL;
@@ -75,9 +75,9 @@ static int rename_definition(Job *j, const Resident *r, const char *name, struct
         return record_store_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, renamed, NULL, err);
 }
 
-int job_resident_follow_rename(Job *j, Resident *r, struct storaged_error *err)
+int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        AUTO(freep) char *name = resident_find_new_name(r);
+        AUTO(freep) char *name = local_resource_find_new_name(r);
         int n;
 
         if (!name)

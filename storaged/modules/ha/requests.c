@@ -16,13 +16,13 @@
 #define POLL_USEC (100 * USEC_PER_MSEC)
 
 /* By the name that job_ha_gate() takes. Borrowed, or NULL. */
-static Resident *find(const Core *c, const char *name)
+static LocalResource *find(const Core *c, const char *name)
 {
-        Resident *r = resident_find(c, name);
+        LocalResource *r = local_resource_find(c, name);
 
         if (!r && ha_module_state(c)->agent)
-                LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry)
-                        if (resident_is_domain(r) && str_eq(r->guest.name, name))
+                LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
+                        if (local_resource_is_domain(r) && str_eq(r->guest.name, name))
                                 break;
         return r;
 }
@@ -30,7 +30,7 @@ static Resident *find(const Core *c, const char *name)
 static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        Resident *r = find(c, name);
+        LocalResource *r = find(c, name);
         int n;
 
         if (!r)
@@ -38,19 +38,19 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
         r->n_at_gate++;
         if (entry == HA_ENTRY_MANUAL &&
             ha_module_state(c)->agent->is_on_standby) /* the agent has to arm the watchdog */
-                duty_want(c, &ha_agent_duty, 0);
+                background_task_schedule(c, &ha_agent_background_task, 0);
         n = job_ha_gate(j, name, entry, err);
         r->n_at_gate--;
         if (n < 0) /* the agent has just passed the gate itself */
                 r->refusal = -EAGAIN;
         r->is_stale = r->is_admitted = true;
         if (!r->is_busy) /* else the end of its job wakes the agent */
-                duty_want(c, &ha_agent_duty, 0);
-        if (n >= 0 && r->is_managed && !resident_has_namesake(r) && ha_module_state(c)->agent->is_stopping)
+                background_task_schedule(c, &ha_agent_background_task, 0);
+        if (n >= 0 && r->is_managed && !local_resource_has_name_conflict(r) && ha_module_state(c)->agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
-        if (n >= 0 && entry != HA_ENTRY_INCOMING && r->is_managed && resident_is_domain(r) &&
-            !resident_has_namesake(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s))
+        if (n >= 0 && entry != HA_ENTRY_INCOMING && r->is_managed && local_resource_is_domain(r) &&
+            !local_resource_has_name_conflict(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s))
                 return error_set(err, -EPERM,
                                  "%s is an HA resource, and its disks may be outdated: see ha-manager status",
                                  r->guest.id);
@@ -61,7 +61,7 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
 
 static enum ha_entry choose_entry(Core *c, const char *name)
 {
-        const Resident *r = find(c, name);
+        const LocalResource *r = find(c, name);
 
         if (migration_get_role(c, name) == MIGRATION_TARGET)
                 return HA_ENTRY_INCOMING;
@@ -82,17 +82,17 @@ static int await_agent(Job *j, struct storaged_error *err)
 }
 
 /* The resource whose domain has just been renamed to `name`, or from it. Borrowed, or NULL. */
-static Resident *find_renamed(const Core *c, const char *name)
+static LocalResource *find_renamed(const Core *c, const char *name)
 {
         const HaUuid uuid = ha_uuid_read_local(c, name);
-        Resident *r;
+        LocalResource *r;
 
         if (!ha_module_state(c)->agent)
                 return NULL;
-        LIST_FOREACH (r, &ha_module_state(c)->agent->residents, entry) {
+        LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry) {
                 const bool has_name = str_eq(r->guest.name, name);
                 const bool is_suspect = has_name || !r->uuid.text[0] || str_eq(r->uuid.text, uuid.text);
-                AUTO(freep) char *new_name = is_suspect ? resident_find_new_name(r) : NULL;
+                AUTO(freep) char *new_name = is_suspect ? local_resource_find_new_name(r) : NULL;
 
                 if (new_name && (has_name || str_eq(new_name, name)))
                         return r;
@@ -104,7 +104,7 @@ static Resident *find_renamed(const Core *c, const char *name)
 static int await_rename(Job *j, const char *name, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
-        Resident *r;
+        LocalResource *r;
         int n = 0;
 
         while (n >= 0 && (r = find_renamed(job_get_core(j), name))) {
@@ -112,7 +112,7 @@ static int await_rename(Job *j, const char *name, struct storaged_error *err)
                         return error_set(err, -EAGAIN, "HA has not followed the new name of %s yet: see `pvesm doctor`",
                                          r->guest.id);
                 r->is_stale = true;
-                duty_want(r->core, &ha_agent_duty, 0);
+                background_task_schedule(r->core, &ha_agent_background_task, 0);
                 n = job_sleep(j, POLL_USEC, err);
         }
         return n;
@@ -144,7 +144,7 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
 
 void ha_agent_note_refusal(const Core *c, const char *name, int code)
 {
-        Resident *r = find(c, name);
+        LocalResource *r = find(c, name);
 
         if (r && r->refusal == 0)
                 r->refusal = code;
@@ -208,8 +208,9 @@ static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* a full disk must not keep the guest paused */
         int n = admit(j, name, HA_ENTRY_INCOMING, err);
-        const Resident *r = find(job_get_core(j), name);
-        AUTO(freep) char *id = n >= 0 && r && r->is_managed && !resident_has_namesake(r) ? strdup(r->guest.id) : NULL;
+        const LocalResource *r = find(job_get_core(j), name);
+        AUTO(freep)
+        char *id = n >= 0 && r && r->is_managed && !local_resource_has_name_conflict(r) ? strdup(r->guest.id) : NULL;
 
         if (id)
                 (void) job_definition_note_arrival(j, id, &ignored);

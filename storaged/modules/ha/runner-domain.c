@@ -23,14 +23,14 @@
 #define LIBVIRT_GUESTS_S 300         /* its default */
 #define SETTINGS_SIZE_MAX 65536
 
-FsSeen ha_domain_look(const Core *c, const char *name)
+FsSeen ha_domain_query(const Core *c, const char *name)
 {
-        return domain_look_all(c, name);
+        return domain_query_all(c, name);
 }
 
-FsSeen ha_domain_look_live(const Core *c, const char *name)
+FsSeen ha_domain_query_live(const Core *c, const char *name)
 {
-        return domain_look(c, "run", name);
+        return domain_query(c, "run", name);
 }
 
 static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
@@ -71,7 +71,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
                                  "node '%s' would start %s unasked: install storaged's hook as "
                                  "/etc/libvirt/hooks/qemu.d/storaged",
                                  c->node, g->id);
-        if (ha_domain_look(c, g->name).inode == 0 && ha_domain_look_live(c, g->name).inode == 0)
+        if (ha_domain_query(c, g->name).inode == 0 && ha_domain_query_live(c, g->name).inode == 0)
                 return 0;
         r = job_portable_read(j, g->name, &p, err);
         if (r == -ESRCH)
@@ -135,7 +135,9 @@ static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kep
         int r = job_portable_read(j, g->name, &p, err) ?: job_guest_volumes(j, &p.guest, &volumes, err);
 
         VEC_EACH (v, &volumes) {
-                StrList *list = v->lease == NEED_LEASE_TAKE ? ret : v->lease == NEED_LEASE_KEEP ? ret_kept : NULL;
+                StrList *list = v->lease == DISK_REF_LEASE_TAKE   ? ret
+                                : v->lease == DISK_REF_LEASE_KEEP ? ret_kept
+                                                                  : NULL;
 
                 if (r >= 0 && list && strlist_adds(list, v->volid) < 0)
                         r = error_oom(err);
@@ -148,7 +150,7 @@ static int make_persistent(Job *j, const HaGuest *g, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
 
-        if (ha_domain_look(job_get_core(j), g->name).inode != 0)
+        if (ha_domain_query(job_get_core(j), g->name).inode != 0)
                 return 0;
         return job_domain_read(j, g->name, &d, err) ?: job_domain_define(j, d.xml, err);
 }

@@ -36,7 +36,7 @@ struct HaRunner {
         /* Fails if it would not start on this node, by the cluster's copy of its definition. Its storages are not
          * checked. -ENODATA: that copy can't be read. */
         int (*check_fit)(Job *j, const char *id, const char *name, struct storaged_error *err);
-        /* Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets those of NEED_LEASE_KEEP. */
+        /* Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets those of DISK_REF_LEASE_KEEP. */
         int (*list_volumes)(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err);
         /* Makes this node and the cluster agree on its definition and profile. `is_guarded` is its record's. */
         int (*sync)(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err);
@@ -62,6 +62,6 @@ extern const HaRunner ha_domain_runner, ha_unit_runner;
 int ha_guest_set(HaGuest *g, const HaSection *resource);
 void ha_guest_deinit(HaGuest *g);
 /* The state of the files in which libvirt keeps the domain; all 0 if there is none. */
-FsSeen ha_domain_look(const Core *c, const char *name);
+FsSeen ha_domain_query(const Core *c, const char *name);
 /* The same of the status file of a running domain, which also has its hot-plugged disks. */
-FsSeen ha_domain_look_live(const Core *c, const char *name);
+FsSeen ha_domain_query_live(const Core *c, const char *name);

@@ -32,15 +32,16 @@ static bool has_pacemaker(const Core *c)
 int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *o = json_object_new_object();
-        int r = job_roster_load(j, &roster, err);
+        int r = job_fencing_state_load(j, &fencing_state, err);
 
         if (r < 0)
                 return r;
         if (json_add_bool01(o, "pve", pve_is_host(c)) < 0 || json_add_bool01(o, "pacemaker", has_pacemaker(c)) < 0 ||
             json_add_bool01(o, "watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))) < 0 ||
-            json_add_bool01(o, "watchdog", roster.options.watchdog[0] == '/' && exists(c, roster.options.watchdog)) < 0)
+            json_add_bool01(o, "watchdog",
+                            fencing_state.options.watchdog[0] == '/' && exists(c, fencing_state.options.watchdog)) < 0)
                 return error_oom(err);
         *ret = TAKE(o);
         return 0;
@@ -82,10 +83,10 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
 {
         const Core *c = job_get_core(j);
         AUTO(answers_deinit) Answers answers = { 0 };
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         HaSetupNode nodes[HA_NODES_MAX];
         HaSetup setup = { nodes, (size_t) v->store.policy.n_nodes };
-        int r = job_roster_load_as(j, true, &roster, err); /* also before the first resource */
+        int r = job_fencing_state_load_as(j, true, &fencing_state, err); /* also before the first resource */
 
         if (r < 0)
                 return r;
@@ -99,8 +100,8 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
                 if (is_too_old(j, nodes[i].name, &answers))
                         nodes[i].answer = HA_SETUP_OLD;
         }
-        setup.is_fencing_automatic = roster.options.is_automatic;
-        setup.fencing_error = roster.options.error;
+        setup.is_fencing_automatic = fencing_state.options.is_automatic;
+        setup.fencing_error = fencing_state.options.error;
         setup.is_cluster = membership_is_cluster(c->members);
         setup.split_option = membership_get_split_option(c->members);
         return ha_hazards_find(&setup, ret) < 0 ? error_oom(err) : 0;
@@ -114,7 +115,7 @@ static int check_returned_nodes(const Core *c, const HaView *v, const char *what
         for (int i = 0; i < v->store.policy.n_nodes; i++) {
                 const char *node = v->store.policy.nodes[i];
 
-                if (fenced_has(v->roster.fenced, node) && roster_is_online(c, node) &&
+                if (fenced_has(v->fencing_state.fenced, node) && fencing_state_is_online(c, node) &&
                     v->store.nodes[i].state != HA_NODE_DOWN)
                         return error_set(
                                 err, -EBUSY,

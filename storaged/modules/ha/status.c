@@ -53,9 +53,9 @@ static void write_head(const Core *c, const HaView *v, StrBuf *b)
         if (manager) {
                 (void) snprintf(text, sizeof(text), "%s (%s, %s)", manager,
                                 v->store.policy.n_resources > 0 ? "active" : "idle",
-                                show_time(v->beat_s[v->manager], time));
+                                show_time(v->heartbeat_s[v->manager], time));
                 begin_row(b, "master", NULL, manager, text);
-                jsonw_add_uint(b, "timestamp", v->beat_s[v->manager]);
+                jsonw_add_uint(b, "timestamp", v->heartbeat_s[v->manager]);
                 jsonw_object_end(b);
         }
         (void) snprintf(text, sizeof(text), "disarmed, resource mode: %s", mode);
@@ -93,9 +93,9 @@ static void write_node(const HaView *v, int i, StrBuf *b)
         char text[TEXT_SIZE], time[32];
 
         (void) snprintf(text, sizeof(text), "%s (%s, watchdog %s, %s)", name, get_agent_state(v, i),
-                        n->watchdog_s > 0 ? "active" : "standby", show_time(v->beat_s[i], time));
+                        n->watchdog_s > 0 ? "active" : "standby", show_time(v->heartbeat_s[i], time));
         begin_row(b, "lrm", name, name, text);
-        jsonw_add_uint(b, "timestamp", v->beat_s[i]);
+        jsonw_add_uint(b, "timestamp", v->heartbeat_s[i]);
         jsonw_add_string(b, "state", get_agent_state(v, i));
         jsonw_add_uint(b, "maintenance", n->is_in_maintenance);
         jsonw_add_uint(b, "watchdog", n->watchdog_s);
@@ -207,7 +207,7 @@ void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b)
         begin_member(b, "manager_status");
         jsonw_add_string(b, "master_node", get_node_name(v, v->manager));
         if (v->manager != HA_NONE)
-                jsonw_add_uint(b, "timestamp", v->beat_s[v->manager]);
+                jsonw_add_uint(b, "timestamp", v->heartbeat_s[v->manager]);
         begin_member(b, "node_status");
         for (int i = 0; i < p->n_nodes; i++)
                 jsonw_add_string(b, p->nodes[i], get_node_status(&v->store.nodes[i], v->node_facts[i].is_member));
@@ -228,7 +228,7 @@ void ha_manager_status_write(const Core *c, const HaView *v, StrBuf *b)
                 begin_member(b, p->nodes[i]);
                 jsonw_add_string(b, "mode", v->store.nodes[i].is_in_maintenance ? "maintenance" : "active");
                 jsonw_add_string(b, "state", get_agent_state(v, i));
-                jsonw_add_uint(b, "timestamp", v->beat_s[i]);
+                jsonw_add_uint(b, "timestamp", v->heartbeat_s[i]);
                 jsonw_object_end(b);
         }
         jsonw_object_end(b);

@@ -54,11 +54,11 @@ static int suspend(Job *j, GuardGuest *g, const char *name, struct storaged_erro
 static int suspend_one(Job *j, size_t i, void *data, struct storaged_error *err)
 {
         GuardGuest *g = &((Round *) data)->guard.guests.items[i];
-        const Resident *r = resident_find(job_get_core(j), g->id);
+        const LocalResource *r = local_resource_find(job_get_core(j), g->id);
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *name = NULL;
 
-        if (!r || !resident_is_domain(r) || r->is_migrating || g->is_starting || g->suspended)
+        if (!r || !local_resource_is_domain(r) || r->is_migrating || g->is_starting || g->suspended)
                 return 0;
         if (str_set(&name, r->guest.name) < 0)
                 return error_oom(err);
@@ -90,13 +90,13 @@ static int resume_one(Job *j, size_t i, void *data, struct storaged_error *err)
 static uint64_t get_due(const Core *c, const GuardState *guard)
 {
         AUTO(freep) char *path = NULL, *bytes = NULL;
-        uint64_t pulse_usec = 0;
+        uint64_t quorum_check_usec = 0;
         size_t len = 0;
 
-        if (str_printf(&path, "%s" GUARD_PULSE, c->paths.root) >= 0 && fs_read_file(path, 64, &bytes, &len) >= 0 &&
-            len == sizeof(pulse_usec))
-                memcpy(&pulse_usec, bytes, len);
-        return pulse_usec + guard->timeout_s * USEC_PER_SEC - (HA_PAUSE_LEAD_S + LEAD_S) * USEC_PER_SEC;
+        if (str_printf(&path, "%s" GUARD_QUORUM_CHECK, c->paths.root) >= 0 &&
+            fs_read_file(path, 64, &bytes, &len) >= 0 && len == sizeof(quorum_check_usec))
+                memcpy(&quorum_check_usec, bytes, len);
+        return quorum_check_usec + guard->timeout_s * USEC_PER_SEC - (HA_PAUSE_LEAD_S + LEAD_S) * USEC_PER_SEC;
 }
 
 static int run(Job *j, void *data, struct storaged_error *err)
@@ -111,26 +111,26 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 return r;
         if (membership_is_majority(c->members))
                 return job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err)
-                               ?: round.is_unfinished ? DUTY_E_AGAIN
+                               ?: round.is_unfinished ? BACKGROUND_E_AGAIN
                                                       : 0;
         /* The guard of an earlier release has no majority, and would not remember the pause. */
         if (guard->timeout_s == 0 || guard->majority == 0)
                 return 0;
-        return now_usec() < get_due(c, guard) ? DUTY_E_AGAIN
+        return now_usec() < get_due(c, guard) ? BACKGROUND_E_AGAIN
                                               : job_each(j, guard->guests.n, AT_ONCE, suspend_one, &round, err);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (ha_module_state(c)->agent)
-                duty_want(c, &ha_suspend_duty, 0);
+                background_task_schedule(c, &ha_suspend_background_task, 0);
 }
 
-const Duty ha_suspend_duty = {
+const BackgroundTask ha_suspend_background_task = {
         .name = "ha",
         .id = "suspend",
-        .wake_on = DUTY_ON_MEMBERS,
+        .wake_on = WAKE_ON_MEMBERS,
         .on_event = on_event,
         .run = run,
         .retry_first_usec = USEC_PER_SEC / 2,

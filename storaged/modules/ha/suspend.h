@@ -5,4 +5,4 @@
 
 #include "core/job/background-task.h"
 
-extern const Duty ha_suspend_duty;
+extern const BackgroundTask ha_suspend_background_task;

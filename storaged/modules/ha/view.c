@@ -27,7 +27,7 @@ void ha_view_deinit(HaView *v)
                 ha_node_report_deinit(&v->reports[i]);
         for (int i = 0; v->profiles && i < v->store.policy.n_resources; i++)
                 ha_profile_deinit(&v->profiles[i]);
-        free(v->beat_s);
+        free(v->heartbeat_s);
         free(v->reports);
         free(v->profiles);
         free(v->node_facts);
@@ -35,7 +35,7 @@ void ha_view_deinit(HaView *v)
         free(v->storages);
         free(v->storage_indexes);
         strlist_deinit(&v->storage_ids);
-        roster_deinit(&v->roster);
+        fencing_state_deinit(&v->fencing_state);
         ha_store_deinit(&v->store);
         *v = (HaView) { 0 };
 }
@@ -48,12 +48,12 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
         size_t n_nodes = (size_t) p->n_nodes + 1, n = (size_t) p->n_resources + 1;
         int r = 0;
 
-        v->beat_s = calloc(n_nodes, sizeof(*v->beat_s));
+        v->heartbeat_s = calloc(n_nodes, sizeof(*v->heartbeat_s));
         v->reports = calloc(n_nodes, sizeof(*v->reports));
         v->node_facts = calloc(n_nodes, sizeof(*v->node_facts));
         v->profiles = calloc(n, sizeof(*v->profiles));
         v->facts = calloc(n, sizeof(*v->facts));
-        if (!v->beat_s || !v->reports || !v->node_facts || !v->profiles || !v->facts)
+        if (!v->heartbeat_s || !v->reports || !v->node_facts || !v->profiles || !v->facts)
                 return error_oom(err);
         for (int i = 0; r >= 0 && i < p->n_nodes; i++)
                 r = ha_node_report_load(&c->paths, p->nodes[i], &v->reports[i], err);
@@ -66,13 +66,13 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
 static bool is_fence_complete(const Core *c, const HaView *v, int node)
 {
         const char *name = v->store.policy.nodes[node];
-        const char *state = json_get_string(json_get(v->roster.fenced, name), "state");
+        const char *state = json_get_string(json_get(v->fencing_state.fenced, name), "state");
         const StrList *able = &v->store.can_fence[node];
 
         for (size_t i = 0; i < able->n; i++)
-                if (!fenced_is_proven(v->roster.fenced, name, able->items[i]))
+                if (!fenced_is_proven(v->fencing_state.fenced, name, able->items[i]))
                         return false;
-        if (fenced_has(v->roster.fenced, name))
+        if (fenced_has(v->fencing_state.fenced, name))
                 return str_eq(state, "fenced") || str_eq(state, "incomplete");
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && fencing_step_is_offered(c->config->storages[i], "fence"))
@@ -83,9 +83,9 @@ static bool is_fence_complete(const Core *c, const HaView *v, int node)
 /* A node joins only while HA is used, so a healthy one may still be `down` from an earlier time when it was. */
 static bool has_rebooted(const Core *c, const HaView *v, int node)
 {
-        const char *name = v->store.policy.nodes[node], *boot = roster_get_text(&v->roster, name, "boot");
+        const char *name = v->store.policy.nodes[node], *boot = fencing_state_get_text(&v->fencing_state, name, "boot");
 
-        return roster_is_online(c, name) && boot[0] && !str_eq(boot, v->store.nodes[node].boot_id);
+        return fencing_state_is_online(c, name) && boot[0] && !str_eq(boot, v->store.nodes[node].boot_id);
 }
 
 static void observe_node(Core *c, HaView *v, int node)
@@ -93,9 +93,9 @@ static void observe_node(Core *c, HaView *v, int node)
         const char *name = v->store.policy.nodes[node];
         const HaNodeRecord *record = &v->store.nodes[node];
         const Member *m = membership_find(c->members, name);
-        bool is_fenced = fenced_has(v->roster.fenced, name);
+        bool is_fenced = fenced_has(v->fencing_state.fenced, name);
 
-        v->beat_s[node] = ha_presence_get_beat(c, name);
+        v->heartbeat_s[node] = ha_presence_get_heartbeat(c, name);
         v->node_facts[node] = (HaNodeFacts) {
                 .is_member = m && m->is_online,
                 .is_answering = ha_presence_is_alive(c, name) && record->boot_id[0] &&
@@ -107,8 +107,8 @@ static void observe_node(Core *c, HaView *v, int node)
                 .is_fenced = is_fenced,
                 .is_fence_complete = has_rebooted(c, v, node) || is_fence_complete(c, v, node),
                 /* A fence from before HA was used also puts a node down. */
-                .is_fenced_by_hand =
-                        is_fenced && (record->state == HA_NODE_UP || !fenced_is_automatic(v->roster.fenced, name)),
+                .is_fenced_by_hand = is_fenced && (record->state == HA_NODE_UP ||
+                                                   !fenced_is_automatic(v->fencing_state.fenced, name)),
                 .has_other_guests = v->reports[node].has_other_guests,
                 .memory = v->reports[node].memory,
                 .votes = m ? m->votes : 0,
@@ -118,7 +118,7 @@ static void observe_node(Core *c, HaView *v, int node)
 
 static int find_guest(const HaView *v, const char *id, const HaRecord *record)
 {
-        HaNodeSet running = 0, defined = 0, held = 0, namesakes = 0, answering = 0, found;
+        HaNodeSet running = 0, defined = 0, held = 0, name_conflicts = 0, answering = 0, found;
         bool have_all_looked = true;
 
         for (int i = 0; i < v->store.policy.n_nodes; i++) {
@@ -130,11 +130,11 @@ static int find_guest(const HaView *v, const char *id, const HaRecord *record)
                 running |= row && row->is_running ? ha_node_bit(i) : 0;
                 defined |= row && row->is_defined ? ha_node_bit(i) : 0;
                 held |= row && row->is_held_elsewhere ? ha_node_bit(i) : 0;
-                namesakes |= row && row->has_namesake ? ha_node_bit(i) : 0;
+                name_conflicts |= row && row->has_name_conflict ? ha_node_bit(i) : 0;
                 answering |= ha_node_bit(i);
         }
         if (!defined && ha_may_be_reinstalled(record, answering, v->store.policy.n_nodes))
-                defined = namesakes;
+                defined = name_conflicts;
         /* While its last node is away, a definition elsewhere may be a leftover. */
         if (record->owner != HA_NONE && !(answering & ha_node_bit(record->owner)) &&
             !ha_node_is_confirmed_off(&v->store.nodes[record->owner]))
@@ -171,7 +171,7 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         for (int node = 0; !v->store.records[i].is_released && node < v->store.policy.n_nodes; node++) {
                 row = ha_node_report_find(&v->reports[node], section->id);
                 f->unfit |= row && row->is_unfit ? ha_node_bit(node) : 0;
-                f->namesakes |= row && row->has_namesake ? ha_node_bit(node) : 0;
+                f->name_conflicts |= row && row->has_name_conflict ? ha_node_bit(node) : 0;
         }
         f->is_tied = profile->tie != NULL;
         f->n_optional = profile->n_optional;
@@ -246,7 +246,7 @@ static int observe_storages(const Core *c, HaView *v)
                 for (int i = 0; i < p->n_nodes; i++) {
                         s->active &= strlist_has(&v->reports[i].storages, s->id) ? UINT64_MAX : ~ha_node_bit(i);
                         s->can_fence |= strlist_has(&v->store.can_fence[i], s->id) ? ha_node_bit(i) : 0;
-                        s->fenced |= fenced_is_proven(v->roster.fenced, p->nodes[i], s->id) ? ha_node_bit(i) : 0;
+                        s->fenced |= fenced_is_proven(v->fencing_state.fenced, p->nodes[i], s->id) ? ha_node_bit(i) : 0;
                 }
         }
         return 0;
@@ -303,7 +303,7 @@ static HaNodeSet find_idle(Job *j, const HaStore *s)
         HaNodeSet idle = 0;
 
         for (int i = 0; i < s->policy.n_nodes; i++) {
-                bool is_idle = s->nodes[i].state == HA_NODE_UP && !roster_is_online(c, s->policy.nodes[i]);
+                bool is_idle = s->nodes[i].state == HA_NODE_UP && !fencing_state_is_online(c, s->policy.nodes[i]);
 
                 for (int k = 0; is_idle && k < s->policy.n_resources; k++)
                         is_idle = !ha_waits_for_node(&s->records[k], &s->nodes[i], i);
@@ -322,7 +322,7 @@ static json_object *read_options(Job *j)
         return options;
 }
 
-static uint64_t get_pulse(const Core *c)
+static uint64_t get_quorum_check(const Core *c)
 {
         return membership_is_majority(c->members) ? membership_get_pulse_usec(c->members) : 0;
 }
@@ -333,12 +333,12 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         AUTO(strlist_deinit) StrList holders = STRLIST_INIT, switched = STRLIST_INIT;
         Core *c = job_get_core(j);
         const HaPolicy *p = &v->store.policy;
-        int r = job_roster_load(j, &v->roster, err) ?: job_aside(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
+        int r = job_fencing_state_load(j, &v->fencing_state, err) ?: job_in_io_thread(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
         unsigned votes = membership_get_device_votes(c->members);
         HaNodeSet idle = r < 0 ? 0 : find_idle(j, &v->store);
         AUTO_JSON *options = r < 0 ? NULL : read_options(j);
         const char *manager;
-        uint64_t pulse_usec;
+        uint64_t quorum_check_usec;
 
         /* A power agent only shortens the wait, so a failover goes on if the devices can't be read. */
         if (r >= 0 && job_power_list_nodes(j, &switched, err) == -ECANCELED)
@@ -349,7 +349,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
          * After the files, which may take longer than a pulse stays fresh. Corosync reports the members on another
          * connection, so the event loop gets a turn for a change from before the pulse.
          */
-        pulse_usec = get_pulse(c);
+        quorum_check_usec = get_quorum_check(c);
         if (r >= 0)
                 r = job_sleep(j, USEC_PER_MSEC, err);
         if (r < 0)
@@ -374,7 +374,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
                               .mode = v->store.mode,
                               .may_overcommit = str_eq(json_get_string(json_get(options, "ha"), "overcommit"), "1"),
                               .max_migrations = (unsigned) json_get_uint(options, "max_workers", MIGRATIONS_AT_ONCE),
-                              .fence_delay_s = v->roster.options.delay_s,
+                              .fence_delay_s = v->fencing_state.options.delay_s,
                               .quorum = votes / 2 + 1,
                               .device_votes = membership_get_device_votes(c->members),
                               .nodes = v->store.nodes,
@@ -384,7 +384,7 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
                               .storages = v->storages,
                               .now_usec = now_usec(),
                               .wall_usec = clock_usec(CLOCK_REALTIME),
-                              .pulse_usec = get_pulse(c) ? pulse_usec : 0,
+                              .quorum_check_usec = get_quorum_check(c) ? quorum_check_usec : 0,
                               .manager_usec = ha_presence_get_manager_usec(c),
                               .cold_start_usec = ha_presence_get_cold_start(c) };
         v->has_quorum = membership_is_majority(c->members);
@@ -438,7 +438,7 @@ int ha_view_explain(const HaView *v, HaDecision *ret)
 {
         HaCluster c = v->cluster;
 
-        c.pulse_usec = v->has_quorum ? c.now_usec : 0;
+        c.quorum_check_usec = v->has_quorum ? c.now_usec : 0;
         return ha_decide(&c, ret);
 }
 

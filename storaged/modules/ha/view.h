@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The cluster as the decisions of modules/ha-state/rules see it: the store, the agents' reports, the fences, and what this node
- * has observed. Any node can make one, for the manager, a status, a plan or a command.
+ * The cluster as the decisions of modules/ha-state/rules see it: the store, the agents' reports, the fences, and what
+ * this node has observed. Any node can make one, for the manager, a status, a plan or a command.
  *
  * A command: job_ha_view_lock(), a function of modules/ha-state/rules/command.h on view.cluster, job_ha_view_write().
  */
@@ -14,10 +14,10 @@
 typedef struct HaView {
         HaCluster cluster; /* it points into this struct, which must not move */
         HaStore store;
-        Roster roster;
+        FencingState fencing_state;
         bool has_quorum;
         int manager;           /* or HA_NONE */
-        uint64_t *beat_s;      /* of each node: its last sign of life, in seconds since 1970; 0: none */
+        uint64_t *heartbeat_s; /* of each node: its last sign of life, in seconds since 1970; 0: none */
         HaNodeReport *reports; /* of each node */
         HaProfile *profiles;   /* of each resource */
 

@@ -238,7 +238,7 @@ static int list_libvirt_ids(Job *j, json_object *numbers, struct storaged_error 
         INVENTORY_EACH (g, &guests) {
                 if (json_add_bool01(numbers, g->id, true) < 0)
                         return error_oom(err);
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         char storage[STORAGE_ID_MAX], text[16];
                         uint32_t content, vmid;
                         const char *volname;
@@ -266,7 +266,7 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
         char text[24];
 
         if (n >= 0)
-                n = job_aside(j, list_configured_ids, used, err);
+                n = job_in_io_thread(j, list_configured_ids, used, err);
         if (n >= 0)
                 n = list_libvirt_ids(j, used, err);
         if (n < 0)

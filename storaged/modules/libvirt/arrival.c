@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One duty for each ticket looks for its guest. The first one to find it starts another duty, which watches it. */
+/* One background task for each ticket looks for its guest. The first one to find it starts another background task,
+ * which watches it. */
 #include "modules/libvirt/arrival.h"
 
 #include <assert.h>
@@ -199,7 +200,7 @@ static int watch_guest(Job *j, void *data, struct storaged_error *err)
         if (is_open(j, a)) {
                 if (!is_ours(job_get_core(j), a))
                         log_result(a, look(j, a, err), err);
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         }
         if (a->facts.is_held && (a->place == HELD_HERE || a->place == HELD_ARRIVING) &&
             take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
@@ -208,7 +209,7 @@ static int watch_guest(Job *j, void *data, struct storaged_error *err)
 }
 
 /* For each guest, by its UUID. */
-static const Duty guest_duty = {
+static const BackgroundTask guest_background_task = {
         .name = "watch",
         .run = watch_guest,
         .free_data = arrival_free,
@@ -218,7 +219,7 @@ static const Duty guest_duty = {
 
 /* --- finding it */
 
-static int add_duty(Core *c, const Duty *duty, const Ticket *t, const Guest *g)
+static int add_background_task(Core *c, const BackgroundTask *background_task, const Ticket *t, const Guest *g)
 {
         Arrival *a = calloc(1, sizeof(*a));
 
@@ -230,7 +231,7 @@ static int add_duty(Core *c, const Duty *duty, const Ticket *t, const Guest *g)
                 arrival_free(a);
                 return -ENOMEM;
         }
-        return duty_add(c, duty, g ? g->uuid : t->volume, a);
+        return background_task_add(c, background_task, g ? g->uuid : t->volume, a);
 }
 
 static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
@@ -245,8 +246,8 @@ static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
         if (r < 0 || !g || g->owner != GUEST_LIBVIRT || !g->uuid)
                 return r;
         r = str_set(&a->guest.uuid, g->uuid);
-        if (r >= 0 && !duty_has(c, &guest_duty, g->uuid))
-                r = add_duty(c, &guest_duty, &a->ticket, g);
+        if (r >= 0 && !background_task_has(c, &guest_background_task, g->uuid))
+                r = add_background_task(c, &guest_background_task, &a->ticket, g);
         return r == -ENOMEM ? error_oom(err) : r;
 }
 
@@ -258,13 +259,13 @@ static int search(Job *j, void *data, struct storaged_error *err)
         if (!is_open(j, a))
                 return 0;
         if (a->place == HELD_ARRIVING && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
-            !(a->guest.uuid && duty_has(job_get_core(j), &guest_duty, a->guest.uuid)))
+            !(a->guest.uuid && background_task_has(job_get_core(j), &guest_background_task, a->guest.uuid)))
                 log_result(a, find_guest(j, a, err), err);
-        return DUTY_E_AGAIN;
+        return BACKGROUND_E_AGAIN;
 }
 
 /* For each ticket, by its volume. */
-static const Duty ticket_duty = {
+static const BackgroundTask ticket_background_task = {
         .name = "watch",
         .run = search,
         .free_data = arrival_free,
@@ -274,8 +275,9 @@ static const Duty ticket_duty = {
 
 void arrival_watch(Core *c, const Ticket *t)
 {
-        if (!duty_has(c, &ticket_duty, t->volume) && membership_find(c->members, t->source) &&
+        if (!background_task_has(c, &ticket_background_task, t->volume) && membership_find(c->members, t->source) &&
             (inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
              inventory_has_file(c, "/run/libvirt/virtqemud-sock")))
-                (void) add_duty(c, &ticket_duty, t, NULL); /* the recovery comes again in a second */
+                (void) add_background_task(c, &ticket_background_task, t,
+                                           NULL); /* the recovery comes again in a second */
 }

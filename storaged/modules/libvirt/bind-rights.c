@@ -33,7 +33,7 @@ static int add_own_domains(Core *c, void *guests, struct storaged_error *err)
 /* *ret borrows from `guests`. */
 static int list_guests(Job *j, Inventory *guests, KnownGuests *ret, struct storaged_error *err)
 {
-        int r = job_aside(j, add_own_domains, guests, err);
+        int r = job_in_io_thread(j, add_own_domains, guests, err);
 
         if (r >= 0)
                 r = job_add_members_domains(j, false, guests, err);
@@ -54,7 +54,7 @@ int job_bind_rights(Job *j, UserConfig *u, const char *caller, const char *name,
         g = inventory_find_named(&guests, name);
         if (g && str_eq(g->id, name)) {
                 uuid = g->uuid;
-                r = namesake_check_uuid(&guests, g, name, err);
+                r = name_conflict_check_uuid(&guests, g, name, err);
         }
         /* Whoever has administered the former guest of that name must not help themselves to the new one. */
         if (r >= 0 && bindings_is_taken(u, name, uuid))
@@ -103,20 +103,20 @@ static int run(Job *j, void *data, struct storaged_error *err)
         return job_edit_users(j, update, NULL, err);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (c->is_stopping || !inventory_has_file(c, "/etc/libvirt/qemu"))
                 return;
         cluster_files_expire(c); /* user.cfg may not have been read again yet */
-        duty_want(c, &bind_rights_duty, 0);
+        background_task_schedule(c, &bind_rights_background_task, 0);
 }
 
-const Duty bind_rights_duty = {
+const BackgroundTask bind_rights_background_task = {
         .name = "bind",
         .id = "rights",
-        .wake_on = DUTY_ON_DOMAINS,
-        .files = DUTY_FILES("user.cfg"),
+        .wake_on = WAKE_ON_DOMAINS,
+        .files = WATCHED_FILES("user.cfg"),
         .on_event = on_event,
         .run = run,
         .is_paced = true,

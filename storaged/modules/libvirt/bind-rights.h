@@ -5,7 +5,7 @@
 #include "core/job/background-task.h"
 
 /* Runs when user.cfg or a definition on this node has changed. */
-extern const Duty bind_rights_duty;
+extern const BackgroundTask bind_rights_background_task;
 
 /*
  * Call this in an edit of user.cfg, before `caller` gives rights on /vms/`name`. They are then for the guest that has

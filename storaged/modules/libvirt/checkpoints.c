@@ -9,7 +9,7 @@
 
 #define LOOK_USEC (2 * USEC_PER_SEC)
 
-/* DUTY_E_AGAIN: the guest is paused, or has a backup. After a failure, the next change or start tries again. */
+/* BACKGROUND_E_AGAIN: the guest is paused, or has a backup. After a failure, the next change or start tries again. */
 static int prune(Job *j, const char *name, bool is_quick, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("quick", is_quick ? "1" : NULL), *answer = NULL;
@@ -19,7 +19,7 @@ static int prune(Job *j, const char *name, bool is_quick, struct storaged_error 
         else if (json_get_uint(answer, "deleted", 0) > 0)
                 log_warning("guest %s: deleted the checkpoints that had lost their dirty bitmaps; take a full backup",
                             name);
-        return json_get_bool(answer, "later", false) ? DUTY_E_AGAIN : 0;
+        return json_get_bool(answer, "later", false) ? BACKGROUND_E_AGAIN : 0;
 }
 
 static int prune_all(Job *j, void *name, struct storaged_error *err)
@@ -27,7 +27,7 @@ static int prune_all(Job *j, void *name, struct storaged_error *err)
         return prune(j, name, false, err);
 }
 
-static const Duty prune_duty = {
+static const BackgroundTask prune_background_task = {
         .name = "prune-checkpoints",
         .run = prune_all,
         .free_data = free,
@@ -41,13 +41,13 @@ static const Duty prune_duty = {
 static void look_at(Job *j, const char *name, json_object *row, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        uint64_t mtime = domain_look_history(c, "checkpoint", name).mtime_ns;
+        uint64_t mtime = domain_query_history(c, "checkpoint", name).mtime_ns;
 
         /* One that is still changing has its tool at work. With a backup, the checkpoints have proved sound. */
         if (mtime != json_get_uint(row, "pruned", 0) && mtime == json_get_uint(row, "seen", 0) &&
-            !duty_has(c, &prune_duty, name)) {
+            !background_task_has(c, &prune_background_task, name)) {
                 (void) prune(j, name, true, err);
-                (void) json_add_uint(row, "pruned", domain_look_history(c, "checkpoint", name).mtime_ns);
+                (void) json_add_uint(row, "pruned", domain_query_history(c, "checkpoint", name).mtime_ns);
         }
         (void) json_add_uint(row, "seen", mtime);
 }
@@ -58,9 +58,9 @@ static int watch(Job *j, void *rows, struct storaged_error *err)
         int r = domain_list_names(job_get_core(j), "run", &names, err);
 
         VEC_EACH (name, &names)
-                if (domain_look_history(job_get_core(j), "checkpoint", *name).inode != 0)
+                if (domain_query_history(job_get_core(j), "checkpoint", *name).inode != 0)
                         look_at(j, *name, json_ensure(rows, *name, json_object_new_object), err);
-        return r < 0 || names.n == 0 ? r : DUTY_E_AGAIN;
+        return r < 0 || names.n == 0 ? r : BACKGROUND_E_AGAIN;
 }
 
 static void free_rows(void *rows)
@@ -68,7 +68,7 @@ static void free_rows(void *rows)
         json_object_put(rows);
 }
 
-static const Duty watch_duty = {
+static const BackgroundTask watch_background_task = {
         .name = "watch",
         .run = watch,
         .free_data = free_rows,
@@ -76,22 +76,22 @@ static const Duty watch_duty = {
         .retry_max_usec = LOOK_USEC,
 };
 
-static void begin_watch(Core *c, const DutyEvent *e)
+static void begin_watch(Core *c, const BackgroundEvent *e)
 {
         (void) e;
-        if (!duty_has(c, &watch_duty, "checkpoints"))
-                (void) duty_add(c, &watch_duty, "checkpoints", json_object_new_object());
+        if (!background_task_has(c, &watch_background_task, "checkpoints"))
+                (void) background_task_add(c, &watch_background_task, "checkpoints", json_object_new_object());
 }
 
-const Duty checkpoints_duty = {
-        .name = "watch", .id = "checkpoints", .wake_on = DUTY_ON_START, .on_event = begin_watch
+const BackgroundTask checkpoints_background_task = {
+        .name = "watch", .id = "checkpoints", .wake_on = WAKE_ON_START, .on_event = begin_watch
 };
 
 void checkpoints_prune_soon(Core *c, const char *name)
 {
-        char *copy = domain_look_history(c, "checkpoint", name).inode != 0 ? strdup(name) : NULL;
+        char *copy = domain_query_history(c, "checkpoint", name).inode != 0 ? strdup(name) : NULL;
 
         if (copy)
-                (void) duty_add(c, &prune_duty, name, copy);
+                (void) background_task_add(c, &prune_background_task, name, copy);
         begin_watch(c, NULL);
 }

@@ -9,4 +9,4 @@
 /* Deletes such checkpoints of this libvirt guest, in the background. */
 void checkpoints_prune_soon(Core *c, const char *name);
 /* Does so again when the checkpoints of a running guest change. */
-extern const Duty checkpoints_duty;
+extern const BackgroundTask checkpoints_background_task;

@@ -23,7 +23,7 @@ typedef struct Export {
         const char *directory;
         json_object *files, *backup;  /* the answers to "prepare" and "begin" */
         bool is_over;                 /* the copying */
-        bool is_ended;                /* the backup, or the duty has it */
+        bool is_ended;                /* the backup, or the background task has it */
         struct storaged_error reason; /* for giving up; qemu-img may be the first to fail of it */
 } Export;
 
@@ -77,7 +77,8 @@ static int end_or_defer(Job *j, void *export, struct storaged_error *err)
 
         job_undo(j);
         if (end_backup(j, x->guest->uuid, !x->backup, err) < 0)
-                (void) duty_add(job_get_core(j), &export_duty, x->guest->uuid, strdup(x->guest->uuid));
+                (void) background_task_add(job_get_core(j), &export_background_task, x->guest->uuid,
+                                           strdup(x->guest->uuid));
         x->is_ended = true;
         return 0;
 }
@@ -142,12 +143,12 @@ static int back_up(Job *j, Export *x, struct storaged_error *err)
 
 static void warn_of_other_drives(Job *j, const Export *x)
 {
-        GUEST_EACH_NEED (n, x->guest) {
+        GUEST_EACH_DISK_REF (n, x->guest) {
                 bool is_exported = false;
 
                 JSON_EACH (disk, json_get(x->files, "disks"))
                         is_exported |= n->is_attached && str_eq(json_object_get_string(disk), n->slot);
-                if (need_is_drive(n) && !n->is_cdrom && !is_exported)
+                if (disk_ref_is_drive(n) && !n->is_cdrom && !is_exported)
                         job_log(j, "warning: %s is not in the export: %s", n->slot, n->volid ?: n->path);
         }
 }
@@ -163,7 +164,8 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
         if (!g->is_running)
                 return error_set(err, -EINVAL, "guest %s is not running: start it, also with `virsh start --paused`",
                                  g->id);
-        if (str_eq(g->pinned, GUEST_IN_BACKUP) || duty_has(job_get_core(j), &export_duty, g->uuid))
+        if (str_eq(g->pinned, GUEST_IN_BACKUP) ||
+            background_task_has(job_get_core(j), &export_background_task, g->uuid))
                 return error_set(err, -EBUSY, "guest %s: %s", g->id, GUEST_IN_BACKUP);
         (void) snprintf(lock, sizeof(lock), "export-%s", g->uuid);
         r = job_lock(j, lock, true, LOCK_WAIT_BRIEF_USEC, &turn, err) ?: ask(j, &x, "export-prepare", &x.files, err);
@@ -190,19 +192,19 @@ static int end_left(Job *j, void *uuid, struct storaged_error *err)
         return uuid ? end_backup(j, uuid, true, err) : 0;
 }
 
-static void on_start(Core *c, const DutyEvent *e)
+static void on_start(Core *c, const BackgroundEvent *e)
 {
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
 
         (void) e;
         (void) record_list_names(&c->paths, &export_record_kind, &uuids, NULL);
         VEC_EACH (uuid, &uuids)
-                (void) duty_add(c, &export_duty, *uuid, strdup(*uuid));
+                (void) background_task_add(c, &export_background_task, *uuid, strdup(*uuid));
 }
 
-const Duty export_duty = {
+const BackgroundTask export_background_task = {
         .name = "end-export",
-        .wake_on = DUTY_ON_START,
+        .wake_on = WAKE_ON_START,
         .on_event = on_start,
         .run = end_left,
         .free_data = free,

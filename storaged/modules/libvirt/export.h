@@ -6,4 +6,4 @@
 
 int job_guest_export(Job *j, const Guest *g, const char *directory, struct storaged_error *err);
 /* Ends the backups that an earlier storaged has left in libvirt. */
-extern const Duty export_duty;
+extern const BackgroundTask export_background_task;

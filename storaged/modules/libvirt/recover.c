@@ -69,7 +69,7 @@ static int find_guest(Job *j, Recovery *rec, struct storaged_error *err)
         rec->guest = inventory_find_named(&rec->stranded, rec->wanted);
         if (!rec->guest || !rec->guest->uuid)
                 return refuse_unknown(rec, err);
-        return namesake_check_uuid(&rec->stranded, rec->guest, rec->wanted, err);
+        return name_conflict_check_uuid(&rec->stranded, rec->guest, rec->wanted, err);
 }
 
 static int load_records(Core *c, void *data, struct storaged_error *err)
@@ -89,7 +89,7 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
 
 static int read_guest(Job *j, Recovery *rec, struct storaged_error *err)
 {
-        int r = job_aside(j, load_records, rec, err);
+        int r = job_in_io_thread(j, load_records, rec, err);
 
         if (r >= 0)
                 r = job_portable_parse(j, rec->guest->name, json_get_string(rec->record, "xml"), &rec->portable, err);
@@ -137,7 +137,7 @@ static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, 
                                  "node %s may still write to '%s': run `pvesm fence %s`, or power it off and run "
                                  "`pvesm guest recover %s --force`",
                                  node, volume->volid, node, command_name_argument(rec->wanted, "GUEST"));
-        if (volume->lease != NEED_LEASE_TAKE)
+        if (volume->lease != DISK_REF_LEASE_TAKE)
                 return 0;
         for (size_t i = volume_list_other_holders(v, here, holders); i-- > 0;)
                 if (!str_eq(holders[i], node))
@@ -155,7 +155,7 @@ static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
         rec->is_node_off = rec->options.is_forced || (m && m->is_confirmed_off);
         is_proven = rec->is_node_off;
         VEC_EACH (volume, &rec->volumes) {
-                int r = volume->lease == NEED_LEASE_READ ? 0 : check_volume(j, rec, volume, err);
+                int r = volume->lease == DISK_REF_LEASE_READ ? 0 : check_volume(j, rec, volume, err);
 
                 if (r < 0)
                         return r;
@@ -167,12 +167,12 @@ static int check_volumes(Job *j, Recovery *rec, struct storaged_error *err)
 /* A node publishes its list of disks before the definitions. If they differ, the node has died in between. */
 static int check_records_agree(const Recovery *rec, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (disk, &rec->portable.guest) {
-                const Need *listed = guest_find_slot(rec->guest, disk);
+        GUEST_EACH_DISK_REF (disk, &rec->portable.guest) {
+                const DiskRef *listed = guest_find_slot(rec->guest, disk);
 
-                if (!need_is_drive(disk) || !need_is_unshared(disk) || !disk->path || !listed || !listed->path)
+                if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path || !listed || !listed->path)
                         continue;
-                if (!str_eq(disk->path, listed->path) && !(disk->volid && need_has_id(listed, disk->volid)))
+                if (!str_eq(disk->path, listed->path) && !(disk->volid && disk_ref_has_id(listed, disk->volid)))
                         return error_set(err, -ENOTUNIQ, "its node has also published %s as disk %s", listed->path,
                                          disk->slot);
         }
@@ -196,8 +196,8 @@ static int check_images(Job *j, const Recovery *rec, struct storaged_error *err)
                 r = job_newest_check(j, &rec->portable.guest, &known, &why);
         if (r >= 0)
                 return 0;
-        GUEST_EACH_NEED (disk, &rec->portable.guest)
-                if (need_is_drive(disk) && need_is_unshared(disk) && disk->path)
+        GUEST_EACH_DISK_REF (disk, &rec->portable.guest)
+                if (disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && disk->path)
                         strbuf_addf(&images, "%s%s", images.len > 0 ? ", " : "", disk->volid ?: disk->path);
         return error_set(err, r,
                          "guest %s was last recorded on %.300s, but %.500s. To edit it, recover it with --start 0",
@@ -257,7 +257,7 @@ static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
         if (r >= 0)
                 r = job_portable_make_media_optional(j, rec->guest->name, &rec->portable, err);
         VEC_EACH (volume, &rec->volumes)
-                if (r >= 0 && volume->lease != NEED_LEASE_READ)
+                if (r >= 0 && volume->lease != DISK_REF_LEASE_READ)
                         r = take_volume(j, rec, volume->volid, err);
         if (r < 0)
                 return r;

@@ -400,7 +400,7 @@ static void on_resumed(void *userdata, const Reply *reply, const struct storaged
                 log_error("the interrupted create or join of a cluster failed: %s", err->text);
 }
 
-static void on_start(Core *c, const DutyEvent *e)
+static void on_start(Core *c, const BackgroundEvent *e)
 {
         static const MemberCommand command = { "clusterjoin", .has_task = true, .is_sync = true, .is_exclusive = true,
                                                .run = resume };
@@ -411,4 +411,4 @@ static void on_start(Core *c, const DutyEvent *e)
                 member_begin(c, &command, args, NULL, on_resumed, NULL);
 }
 
-const Duty bootstrap_duty = { .wake_on = DUTY_ON_START, .on_event = on_start };
+const BackgroundTask bootstrap_background_task = { .wake_on = WAKE_ON_START, .on_event = on_start };

@@ -16,7 +16,7 @@ int job_bootstrap_check(Job *j, struct storaged_error *err);
 /* If it fails before the node has the cluster's tree, the node is put back. */
 int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err);
 /* At the start of storaged: continues what a crash has interrupted. */
-extern const Duty bootstrap_duty;
+extern const BackgroundTask bootstrap_background_task;
 
 /* Their `data` is the plan. The `detail` of a final step tells the user how to finish it. */
 extern const Procedure create_procedure, join_procedure;

@@ -95,7 +95,7 @@ void check_reservations(Doctor *d)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *fenced = NULL;
 
-        if (job_aside(d->job, load_fenced, &fenced, &why) < 0 || !membership_is_settled(d->core->members))
+        if (job_in_io_thread(d->job, load_fenced, &fenced, &why) < 0 || !membership_is_settled(d->core->members))
                 return;
         json_object_object_foreach (fenced, node, entry) {
                 AUTO(strlist_deinit) StrList storages = STRLIST_INIT;

@@ -62,7 +62,7 @@ int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struc
         AUTO(freep) char *path = member_path(job_get_core(j), file);
         FileAccess a = { .path = path, .ret = ret, .len = ret_len };
 
-        return path ? job_aside(j, read_file, &a, err) : error_oom(err);
+        return path ? job_in_io_thread(j, read_file, &a, err) : error_oom(err);
 }
 
 int job_member_read_optional(Job *j, const char *file, char **ret, struct storaged_error *err)
@@ -94,7 +94,7 @@ int job_member_list(Job *j, const char *dir, StrList *ret, struct storaged_error
 {
         AUTO(freep) char *path = member_path(job_get_core(j), dir);
 
-        return path ? job_aside(j, list_dir, &(FileAccess) { .path = path, .names = ret }, err) : error_oom(err);
+        return path ? job_in_io_thread(j, list_dir, &(FileAccess) { .path = path, .names = ret }, err) : error_oom(err);
 }
 
 static int write_file(Core *c, void *data, struct storaged_error *err)
@@ -119,7 +119,7 @@ int job_member_write(Job *j, const char *file, const void *data, size_t len, mod
         FileAccess a = { .path = path, .data = data, .len = &len, .mode = mode, .fence = lock ? &fence : FENCE_NONE };
         int r = path ? cluster_lock_prove(lock, &fence, err) : error_oom(err);
 
-        return r < 0 ? r : job_aside(j, write_file, &a, err);
+        return r < 0 ? r : job_in_io_thread(j, write_file, &a, err);
 }
 
 int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err)

@@ -55,7 +55,7 @@ static int change_locked(Job *j, certs_fn fn, const ClusterLock *lock, struct st
                 if (members[i].is_local)
                         call.place.node = names.items[i];
         }
-        return r < 0 ? r : job_aside(j, call_certs, &call, err);
+        return r < 0 ? r : job_in_io_thread(j, call_certs, &call, err);
 }
 
 static int change(Job *j, certs_fn fn, struct storaged_error *err)

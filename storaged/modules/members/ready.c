@@ -35,7 +35,7 @@ int ready_check_tree(Job *j, void *unused, struct storaged_error *err)
 {
         int r = runtime_check_writable(j, unused, err);
 
-        return r < 0 ? r : job_aside(j, make_directories, job_get_core(j)->node, err);
+        return r < 0 ? r : job_in_io_thread(j, make_directories, job_get_core(j)->node, err);
 }
 
 /* Until then its fingerprint is about to change, which would spoil a token. */

@@ -80,7 +80,7 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
         for (size_t i = 0; i < n; i++)
                 if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
                         return error_oom(err);
-        r = job_aside(j, load_removed, &removed, err);
+        r = job_in_io_thread(j, load_removed, &removed, err);
         for (size_t i = 0; r >= 0 && i < removed.n; i++)
                 if (!str_eq(removed.items[i].name, name) && strlist_adds(&others, removed.items[i].name) < 0)
                         return error_oom(err);
@@ -106,7 +106,7 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
                                  "node '%s' is running, and volume '%s' is active there: move its guests away, use "
                                  "pvesm separate, or fence it and add --force",
                                  name, held.items[0]);
-        r = job_aside(j, load_fenced, &fenced, err);
+        r = job_in_io_thread(j, load_fenced, &fenced, err);
         if (r < 0 || str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
                 return r;
         return error_set(err, -EBUSY,

@@ -196,7 +196,7 @@ int job_renewal_run(Job *j, struct storaged_error *err)
 
         if (r != -ECANCELED)
                 r = renew(j, LOCK_WAIT_EXPIRY_USEC, &why);
-        renewal_look(job_get_core(j));
+        renewal_schedule(job_get_core(j));
         if (r == -ECANCELED)
                 return error_set(err, r, "%s", why.text);
         if (r < 0)
@@ -256,42 +256,43 @@ static int look(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         /* After two looks without an answer, unless the file system hangs. */
-        bool is_patient = duty_get_pause(c, &renewal_duty) >= 4 * PAUSE_USEC && guard_get_silence_usec() == 0;
+        bool is_patient = background_task_get_pause(c, &renewal_background_task) >= 4 * PAUSE_USEC &&
+                          guard_get_silence_usec() == 0;
         int r = has_work(c, is_patient);
 
         (void) data;
         if (r == 0)
                 members_module_state(c)->has_renewal_failed = false;
         if (r <= 0)
-                return r < 0 ? DUTY_E_AGAIN : 0;
+                return r < 0 ? BACKGROUND_E_AGAIN : 0;
         r = job_ring_key_resume(j, err);
         if (r >= 0)
                 r = renew(j, PAUSE_USEC, err);
         if (r < 0 && r != -ECANCELED)
                 log_info("the renewal of keys waits: %s", err->text);
-        return r < 0 ? r : DUTY_E_AGAIN;
+        return r < 0 ? r : BACKGROUND_E_AGAIN;
 }
 
-void renewal_look(Core *c)
+void renewal_schedule(Core *c)
 {
         if (!membership_is_cluster(c->members))
                 return;
-        duty_cancel(c, &renewal_duty);
-        duty_reset_pause(c, &renewal_duty);
-        duty_want(c, &renewal_duty, PAUSE_USEC);
+        background_task_cancel(c, &renewal_background_task);
+        background_task_reset_pause(c, &renewal_background_task);
+        background_task_schedule(c, &renewal_background_task, PAUSE_USEC);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
-        renewal_look(c);
+        renewal_schedule(c);
 }
 
-const Duty renewal_duty = {
+const BackgroundTask renewal_background_task = {
         .name = "renew",
         .id = "keys",
-        .wake_on = DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/renewal"),
+        .wake_on = WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/renewal"),
         .on_event = on_event,
         .run = look,
         .retry_first_usec = 2 * PAUSE_USEC,

@@ -17,6 +17,6 @@ int job_renewal_run(Job *j, struct storaged_error *err);
 int renewal_check_done(const Core *c, struct storaged_error *err);
 
 /* Completes a renewal that any node has left unfinished. */
-extern const Duty renewal_duty;
+extern const BackgroundTask renewal_background_task;
 /* Looks for unfinished work in a moment. */
-void renewal_look(Core *c);
+void renewal_schedule(Core *c);

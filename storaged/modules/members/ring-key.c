@@ -86,7 +86,7 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
         (void) fault_point("rotate.corosync-key.received");
         if (!ring_key_is_pending(c)) {
                 r = job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err);
-                renewal_look(c);
+                renewal_schedule(c);
         }
         if (r >= 0)
                 r = job_member_write(j, ring_key_get_file(c, conf), key, RING_KEY_LEN, 0400, NULL, err);

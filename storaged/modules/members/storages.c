@@ -17,8 +17,8 @@ static int describe(const StorageConfig *s, char **ret)
 static bool is_needed(const Inventory *guests, const char *id)
 {
         INVENTORY_EACH (g, guests)
-                GUEST_EACH_NEED (n, g)
-                        if (need_names_storage(n, id))
+                GUEST_EACH_DISK_REF (n, g)
+                        if (disk_ref_names_storage(n, id))
                                 return true;
         return false;
 }

@@ -157,7 +157,7 @@ static int make(Job *j, json_object *args, json_object **ret, struct storaged_er
         if (r >= 0)
                 r = membership_check_quorum(job_get_core(j)->members, err);
         if (r >= 0)
-                r = job_aside(j, remove_expired, NULL, err);
+                r = job_in_io_thread(j, remove_expired, NULL, err);
         if (r >= 0)
                 r = add_contact(j, token, err);
         if (r >= 0)

@@ -56,7 +56,8 @@ static int load(const Core *c, Autostart *ret, struct storaged_error *err)
         return r < 0 || !record ? r : json_struct_read(fields, record, ret, err);
 }
 
-/* Stores the duty's progress. The queue may have changed since the duty has read it, and stays as it is. */
+/* Stores the background task's progress. The queue may have changed since the background task has read it, and stays as
+ * it is. */
 static int store(const Core *c, const Autostart *a, struct storaged_error *err)
 {
         AUTO(autostart_deinit) Autostart stored = { 0 };
@@ -85,7 +86,7 @@ int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err)
                 return r;
         if (strlist_adds(&a.queued, uuid) < 0)
                 return error_oom(err);
-        duty_want(c, &autostart_duty, 0);
+        background_task_schedule(c, &autostart_background_task, 0);
         return store_all(c, &a, err);
 }
 
@@ -227,10 +228,10 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
 /* A node is unfenced after its boot, and the guest has only one try. */
 static int check_not_fenced(Job *j, const Guest *g, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 AUTO(freep) VolumeRecords *v = NULL;
 
-                if (n->volid && need_is_current(n) && job_read_records(j, n->volid, &v, err) >= 0 && v->is_fenced)
+                if (n->volid && disk_ref_is_current(n) && job_read_records(j, n->volid, &v, err) >= 0 && v->is_fenced)
                         return volume_access_next(v, &(VolumeAccess) { TO_RUN, job_get_core(j)->node }, err);
         }
         return 0;
@@ -293,7 +294,7 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
         r = a.is_done ? 0 : list_links(c, &links, err);
         if (r >= 0 && (links.n > 0 || a.queued.n > 0)) {
                 if (c->is_late || !membership_is_settled(c->members) || !membership_is_quorate(c->members))
-                        return DUTY_E_AGAIN;
+                        return BACKGROUND_E_AGAIN;
                 if (!inventory_has_file(c, "/run/libvirt/libvirt-sock") &&
                     !inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                         return error_set(err, -ECONNREFUSED, "libvirt does not run");
@@ -304,10 +305,10 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
         return r < 0 ? r : store(c, &a, err);
 }
 
-const Duty autostart_duty = {
+const BackgroundTask autostart_background_task = {
         .name = "autostart",
         .id = "guests",
-        .wake_on = DUTY_ON_START | DUTY_ON_MEMBERS,
+        .wake_on = WAKE_ON_START | WAKE_ON_MEMBERS,
         .run = autostart_run,
         .retry_first_usec = USEC_PER_SEC / 2,
         .retry_max_usec = 4 * USEC_PER_SEC,

@@ -4,15 +4,16 @@
 
 /*
  * Starts libvirt's guests with autostart, once for each boot, in the order of `guest policy`. libvirt tries that
- * itself, but too early: there is no quorum yet, or a storage is not active. Its hook leaves such a guest to this duty.
+ * itself, but too early: there is no quorum yet, or a storage is not active. Its hook leaves such a guest to this
+ * background task.
  */
-extern const Duty autostart_duty;
+extern const BackgroundTask autostart_background_task;
 
 /* -EBUSY if the guest's turn has not come yet. */
 int autostart_check(const Core *c, const char *name, struct storaged_error *err);
 /* libvirt's hook has failed for the guest with this error. */
 void autostart_note_refusal(const Core *c, const char *name, int code);
-/* Has the duty start the guest once there is quorum. libvirt-guests, for one, tries a start only once. */
+/* Has the background task start the guest once there is quorum. libvirt-guests, for one, tries a start only once. */
 int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err);
 /* Takes a guest, by its name or UUID, out of that queue: it has started, or is told to stop. */
 void autostart_cancel(const Core *c, const char *guest);

@@ -51,7 +51,7 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
 /* A live migration carries this state along with the memory. But QEMU stores the variables only when it resumes. */
 static int check_firmware(const Guest *g, const Migration *m, struct storaged_error *err)
 {
-        const Need *nvram = guest_find_nvram(g);
+        const DiskRef *nvram = guest_find_nvram(g);
 
         if (nvram && !nvram->volid)
                 return m->is_online
@@ -72,7 +72,7 @@ static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged
         VEC_EACH (v, &volumes) {
                 GuestVolumeState state = { 0 };
 
-                if (r >= 0 && v->lease != NEED_LEASE_READ)
+                if (r >= 0 && v->lease != DISK_REF_LEASE_READ)
                         r = job_guest_volume_state(j, v->volid, &state, err);
                 if (state.is_held && state.is_contested && strlist_adds(ret, v->volid) < 0)
                         return error_oom(err);

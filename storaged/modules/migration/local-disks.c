@@ -20,14 +20,14 @@
 #define MEDIUM_USEC (90 * USEC_PER_SEC)
 #define BASE_USEC (900 * USEC_PER_SEC)
 
-static const char *find_obstacle(const Guest *g, const Need *drive, bool is_file)
+static const char *find_obstacle(const Guest *g, const DiskRef *drive, bool is_file)
 {
         if (!g->is_running)
                 return "only a running guest takes its disks along: start it";
         if (!drive->is_attached || !drive->is_configured)
                 return "its definition has a pending change: restart the guest";
-        GUEST_EACH_NEED (n, g)
-                if (n->role == NEED_BACKING && str_eq(n->slot, drive->slot) && (!is_file || n->is_configured))
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->role == DISK_REF_BACKING && str_eq(n->slot, drive->slot) && (!is_file || n->is_configured))
                         return "it has a backing file: move it to a shared storage";
         return drive->pinned;
 }
@@ -45,7 +45,7 @@ static const char *choose_storage(const Core *c, const char *target)
         return NULL;
 }
 
-static const char *find_flaw(const Need *n, const Source *s, const char *storage)
+static const char *find_flaw(const DiskRef *n, const Source *s, const char *storage)
 {
         if (s->problem)
                 return s->problem;
@@ -59,7 +59,7 @@ static const char *find_flaw(const Need *n, const Source *s, const char *storage
         return storage ? NULL : "the target has no local directory for images: allow them with `pvesm set --content`";
 }
 
-static int add_disk(Job *j, const Need *n, const char *from, const char *target, Migration *m,
+static int add_disk(Job *j, const DiskRef *n, const char *from, const char *target, Migration *m,
                     struct storaged_error *err)
 {
         AUTO(source_deinit) Source s = { 0 };
@@ -93,25 +93,25 @@ static int read_fingerprint(Job *j, const LocalMedium *d, char **ret, struct sto
         return r >= 0 && str_set(ret, json_get_string(answer, "fingerprint")) < 0 ? error_oom(err) : r;
 }
 
-static int add_medium(const Need *n, Migration *m, struct storaged_error *err)
+static int add_medium(const DiskRef *n, Migration *m, struct storaged_error *err)
 {
         LocalMedium *d = VEC_PUSH(&m->media, (LocalMedium) { 0 }) < 0 ? NULL : &m->media.items[m->media.n - 1];
 
         if (!d || str_set(&d->slot, n->slot) < 0 || str_set(&d->path, n->path) < 0)
                 return error_oom(err);
-        d->is_base = n->role == NEED_BACKING;
+        d->is_base = n->role == DISK_REF_BACKING;
         d->is_unused = !d->is_base && !n->is_attached;
         return 0;
 }
 
 int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (drive, g) {
-                if (!need_is_drive(drive))
+        GUEST_EACH_DISK_REF (drive, g) {
+                if (!disk_ref_is_drive(drive))
                         continue;
                 if (guest_is_local_medium(c, drive) && add_medium(drive, m, err) < 0)
                         return err->code;
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (guest_is_local_layer(c, drive, n) && add_medium(n, m, err) < 0)
                                 return err->code;
         }
@@ -136,15 +136,15 @@ int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err
 int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migration *m, StrList *slots,
                             struct storaged_error *err)
 {
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 const StorageConfig *s = migration_find_storage(job_get_core(j), n->volid);
                 const bool is_volume = s && !volume_is_lease_only(job_get_core(j), n->volid);
                 const bool is_regular = path_is_local(n->path) && !path_is_device(n->path);
                 int r;
 
-                if (!need_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
+                if (!disk_ref_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
                         continue;
-                if (n->role != NEED_DISK || !need_is_unshared(n) || !(is_volume || is_regular))
+                if (n->role != DISK_REF_DISK || !disk_ref_is_unshared(n) || !(is_volume || is_regular))
                         continue;
                 if (find_obstacle(g, n, !is_volume))
                         r = error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
@@ -158,7 +158,7 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
         return 0;
 }
 
-int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err)
+int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err)
 {
         VEC_EACH (d, &m->disks) {
                 char id[STORAGE_ID_MAX];
@@ -175,10 +175,10 @@ int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storag
         return 0;
 }
 
-void local_holds_deinit(LocalHolds *holds)
+void local_op_locks_deinit(LocalOpLocks *holds)
 {
         VEC_EACH (hold, holds)
-                *hold = hold_free(*hold);
+                *hold = op_lock_free(*hold);
         VEC_DEINIT(holds);
 }
 
@@ -248,7 +248,7 @@ static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err
         int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &guests, err);
 
         INVENTORY_EACH (g, &guests)
-                if (guest_find_need(g, volid))
+                if (guest_find_disk_ref(g, volid))
                         return error_set(err, -EEXIST, "guest %s still has the missing disk '%s': detach it", g->id,
                                          volid);
         return r;
@@ -371,7 +371,7 @@ void job_local_disks_free(Job *j, const Migration *m)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (path_is_local(volid)) {
-                        old_file_note(j, &(Need) { .path = d->from }, m->name, m->target);
+                        old_file_note(j, &(DiskRef) { .path = d->from }, m->name, m->target);
                         job_log(j, "the outdated file %s is kept", volid);
                         continue;
                 }

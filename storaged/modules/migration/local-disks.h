@@ -16,10 +16,10 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
 int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err);
 /* Reads the media, which job_local_disks_compare() repeats on the target. */
 int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err);
-typedef VEC(VolumeHold *) LocalHolds;
+typedef VEC(OpLock *) LocalOpLocks;
 /* Keeps snapshots and resizes away from them during the copy. */
-int local_disks_hold(Core *c, const Migration *m, LocalHolds *ret, struct storaged_error *err);
-void local_holds_deinit(LocalHolds *holds);
+int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err);
+void local_op_locks_deinit(LocalOpLocks *holds);
 /* On the target. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
 /* Fails if a medium that the guest has open differs here. Other differences are appended to `warnings`. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The journals of this node as others see them, and the duty that works on each one until it is gone. */
+/* The journals of this node as others see them, and the background task that works on each one until it is gone. */
 #include "modules/migration/migration.h"
 
 #include "base/log.h"
@@ -101,7 +101,7 @@ int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
         return r;
 }
 
-/* --- the duties */
+/* --- the background tasks */
 
 /* The source is asked without the lock, or its word would have to wait while the guest is paused. */
 static int work_on(Job *j, void *id, struct storaged_error *err)
@@ -116,13 +116,13 @@ static int work_on(Job *j, void *id, struct storaged_error *err)
         if (r >= 0)
                 r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
         if (r < 0)
-                return r == -ENOENT ? 0 : r == -EBUSY ? DUTY_E_AGAIN : r;
+                return r == -ENOENT ? 0 : r == -EBUSY ? BACKGROUND_E_AGAIN : r;
         if (migration_is_outgoing(&m))
                 return job_send_continue(j, &m, err);
         return is_over && m.state == seen ? job_receive_end(j, &m, err) : job_receive_continue(j, &m, err);
 }
 
-static const Duty journal_duty = {
+static const BackgroundTask journal_background_task = {
         .name = "migration",
         .run = work_on,
         .free_data = free,
@@ -133,10 +133,10 @@ static const Duty journal_duty = {
 
 void migration_watch(Core *c, const char *id)
 {
-        char *copy = duty_has(c, &journal_duty, id) ? NULL : strdup(id);
+        char *copy = background_task_has(c, &journal_background_task, id) ? NULL : strdup(id);
 
-        if (copy && duty_add(c, &journal_duty, id, copy) == -ENOMEM)
-                duty_want(c, &migration_duty, PAUSE_USEC);
+        if (copy && background_task_add(c, &journal_background_task, id, copy) == -ENOMEM)
+                background_task_schedule(c, &migration_background_task, PAUSE_USEC);
 }
 
 static int watch_all(Job *j, void *data, struct storaged_error *err)
@@ -150,10 +150,10 @@ static int watch_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-const Duty migration_duty = {
+const BackgroundTask migration_background_task = {
         .name = "recover",
         .id = "guests",
-        .wake_on = DUTY_ON_READY,
+        .wake_on = WAKE_ON_READY,
         .run = watch_all,
         .retry_first_usec = PAUSE_USEC,
         .retry_max_usec = 60 * PAUSE_USEC,

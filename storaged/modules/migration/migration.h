@@ -29,7 +29,7 @@ enum migration_outcome {
         MIGRATION_STAYED,    /* it is here as before, and the target will never resume it */
         MIGRATION_MOVED,     /* the target has it; it is no longer defined here */
         MIGRATION_STOPPED,   /* it ran, but now runs on neither node; it is still defined here */
-        MIGRATION_UNSETTLED, /* a node or libvirt does not answer: migration_duty continues */
+        MIGRATION_UNSETTLED, /* a node or libvirt does not answer: migration_background_task continues */
 };
 
 /*
@@ -51,7 +51,7 @@ enum migration_role {
 enum migration_role migration_get_role(Core *c, const char *name);
 /*
  * For whoever has decided the guest's place by other evidence: ends this node's part without asking the other node. On
- * the target, a copy that was not resumed is killed. -EBUSY: a task or the duty is still working on it.
+ * the target, a copy that was not resumed is killed. -EBUSY: a task or the background task is still working on it.
  */
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err);
 
@@ -74,4 +74,4 @@ typedef struct GuestManager {
 void migration_set_manager(const GuestManager *manager);
 
 /* Finishes or undoes the migrations that no task works on. */
-extern const Duty migration_duty;
+extern const BackgroundTask migration_background_task;

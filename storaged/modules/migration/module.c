@@ -28,7 +28,7 @@ const Module migration_module = {
         .name = "migration",
         .needs = MODULE_NEEDS("guest", "move"),
         .routes = MODULE_ROUTES(migrate_routes, guest_migrate_routes),
-        .tasks = MODULE_TASKS(&migration_duty, &autostart_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&migration_background_task, &autostart_background_task),
         .records = migration_record_kinds,
         .start = start_module,
 };

@@ -45,7 +45,8 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
 /* Both of these. */
 int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err);
 
-/* --- send.c, receive.c. For the duty, under the journal's lock: 0 once it is gone, else DUTY_E_AGAIN or an error. */
+/* --- send.c, receive.c. For the background task, under the journal's lock: 0 once it is gone, else BACKGROUND_E_AGAIN
+ * or an error. */
 
 int job_send_continue(Job *j, Migration *m, struct storaged_error *err);
 int job_receive_continue(Job *j, Migration *m, struct storaged_error *err);
@@ -56,5 +57,5 @@ int job_receive_end(Job *j, Migration *m, struct storaged_error *err);
 
 /* --- migration.c */
 
-/* Has the duty work on that journal, whenever nobody else does. */
+/* Has the background task work on that journal, whenever nobody else does. */
 void migration_watch(Core *c, const char *id);

@@ -27,11 +27,11 @@ static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
 {
         json_object *rows = json_ensure(answer, "local_disks", json_object_new_array);
 
-        GUEST_EACH_NEED (drive, g) {
+        GUEST_EACH_DISK_REF (drive, g) {
                 const StorageConfig *s = migration_find_storage(c, drive->volid);
                 json_object *row;
 
-                if (!need_is_drive(drive) || (s ? s->is_shared : drive->is_everywhere))
+                if (!disk_ref_is_drive(drive) || (s ? s->is_shared : drive->is_everywhere))
                         continue;
                 row = json_push_object(rows);
                 if (json_add_string(row, "volid", drive->volid ?: drive->path) < 0 ||
@@ -63,8 +63,8 @@ static int add_obstacles(const Core *c, const Guest *g, const char *node, json_o
         json_object *ids = json_ensure(o, "unavailable_storages", json_object_new_array);
         AUTO(strlist_deinit) StrList seen = STRLIST_INIT;
 
-        GUEST_EACH_NEED (drive, g) {
-                const StorageConfig *s = need_is_drive(drive) ? migration_find_storage(c, drive->volid) : NULL;
+        GUEST_EACH_DISK_REF (drive, g) {
+                const StorageConfig *s = disk_ref_is_drive(drive) ? migration_find_storage(c, drive->volid) : NULL;
 
                 if (s && !storage_config_is_enabled_on(s, node) && !strlist_has(&seen, s->id) &&
                     (strlist_adds(&seen, s->id) < 0 || json_push(ids, json_object_new_string(s->id)) < 0))

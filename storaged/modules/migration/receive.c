@@ -315,7 +315,7 @@ static int take_word(Job *j, Receiver *v, json_object *answer, struct storaged_e
                 r = take_over(j, &m, err);
         if (r == RECEIVE_E_REFUSED)
                 r = json_add_string(answer, "refused", err->text);
-        else if (m.state > MIGRATION_RESUMING) /* the duty does what is left */
+        else if (m.state > MIGRATION_RESUMING) /* the background task does what is left */
                 r = json_add_string(answer, "unfinished", r < 0 ? err->text : NULL)
                             ?: json_add_bool01(answer, "taken", true);
         else
@@ -351,7 +351,7 @@ int job_receive_continue(Job *j, Migration *m, struct storaged_error *err)
 
         if (r == RECEIVE_E_REFUSED)
                 log_error("guest %s: can't take it over from node %s: %s", m->name, m->source, err->text);
-        return r < 0 ? r : r == RECEIVE_E_REFUSED ? 0 : DUTY_E_AGAIN;
+        return r < 0 ? r : r == RECEIVE_E_REFUSED ? 0 : BACKGROUND_E_AGAIN;
 }
 
 bool job_receive_is_over(Job *j, const Migration *m)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The source of a migration. begin() sets it going; from then on advance() derives each step from the journal and from
- * libvirt, in the same way for the task and for the duty that takes over after a crash.
+ * libvirt, in the same way for the task and for the background task that takes over after a crash.
  */
 #include <inttypes.h>
 
@@ -28,7 +28,7 @@ typedef struct Sender {
         Migration *m;
         const MigrationRequest *request; /* NULL after a crash */
         QmpHold hold;                    /* the process that has called libvirt */
-        LocalHolds local_holds;
+        LocalOpLocks local_holds;
         Limit *limit;
         sd_event_source *traces, *timer; /* of watch_traces() */
         uint64_t rate;                   /* that libvirt has */
@@ -45,7 +45,7 @@ typedef struct Sender {
 static void sender_deinit(Sender *s)
 {
         qmp_hold_deinit(&s->hold);
-        local_holds_deinit(&s->local_holds);
+        local_op_locks_deinit(&s->local_holds);
         free(s->unfinished);
         (void) sd_event_source_disable_unref(s->traces);
         s->limit = limit_free(s->limit);
@@ -397,7 +397,7 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
                 return r;
         s->outcome = MIGRATION_MOVED;
         tell_end(j, m);
-        local_holds_deinit(&s->local_holds);
+        local_op_locks_deinit(&s->local_holds);
         job_local_disks_free(j, m);
         return 0;
 }
@@ -411,7 +411,7 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
 
         job_undo(j);
         stop_relay(j, s);
-        local_holds_deinit(&s->local_holds);
+        local_op_locks_deinit(&s->local_holds);
         if (r < 0 && r != -ESRCH)
                 return r;
         tell_end(j, m); /* first, since its QEMU may have locked the images */

@@ -344,7 +344,7 @@ int copy_prepare_mirror(Job *j, Move *m, MoveDisk *d, struct storaged_error *err
         if (r >= 0)
                 r = copy_snapshots(j, m, d, err);
         if (r >= 0)
-                r = room_need(j, d, 2 * d->plan.thin_step, err);
+                r = free_space_need(j, d, 2 * d->plan.thin_step, err);
         return r < 0 ? r : copy_attributes(j, m, d, err);
 }
 

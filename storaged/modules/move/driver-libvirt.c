@@ -42,7 +42,7 @@ static uint64_t get_lead(const MoveDisk *d)
 /* `end`: of the target's image. */
 static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *err)
 {
-        return room_need(j, d, end + get_lead(d) * 3 / 2, err);
+        return free_space_need(j, d, end + get_lead(d) * 3 / 2, err);
 }
 
 /* A copy that has ended refuses a speed. The next poll finds out why, or tries again if it still runs. */
@@ -144,7 +144,7 @@ static int fail_ended(const MoveDisk *d, struct storaged_error *err)
 static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
 {
         uint64_t end = 0;
-        int r = d->plan.thin_step > 0 ? room_read_end(j, d, &end, err) : 0;
+        int r = d->plan.thin_step > 0 ? free_space_read_end(j, d, &end, err) : 0;
 
         if (r < 0)
                 return r;
@@ -201,7 +201,7 @@ static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct
         GuestSwitch pair = { d->from, d->to, d->to_path, d->plan.format };
         AUTO(guest_deinit) Guest domain = { 0 }; /* stays zeroed if it no longer exists */
         AUTO_JSON *answer = NULL;
-        const Need *from, *to;
+        const DiskRef *from, *to;
         int r = job_block_job_end(j, COPY(d), err) ?: job_guest_domain(j, &d->source.use.guest, &answer, err);
 
         r = r ?: move_check_memory(guest_from_json(answer, &domain), err);

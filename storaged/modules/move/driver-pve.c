@@ -61,10 +61,10 @@ static int read_slot(Job *j, const MoveDisk *d, Slot *ret, struct storaged_error
                 return r;
         if (ret->guest->problem)
                 return error_set(err, -EBUSY, "guest %s: %s", id_of(d), ret->guest->problem);
-        GUEST_EACH_NEED (n, ret->guest) {
-                if (need_is_drive(n) && qdev && str_eq(n->qdev, qdev))
+        GUEST_EACH_DISK_REF (n, ret->guest) {
+                if (disk_ref_is_drive(n) && qdev && str_eq(n->qdev, qdev))
                         ret->live = n->volid ?: n->path;
-                if (need_is_drive(n) && n->is_configured && str_eq(n->slot, key_of(d)))
+                if (disk_ref_is_drive(n) && n->is_configured && str_eq(n->slot, key_of(d)))
                         ret->configured = n->volid;
         }
         return 0;
@@ -243,10 +243,10 @@ static int close_volume(Job *j, const MoveDisk *d, const char *volid, struct sto
                   : job_qmp(j, NULL, &d->source.use.guest, "query-named-block-nodes", args, &nodes, err);
         for (size_t i = 0; r >= 0 && i < json_count_rows(nodes); i++) { /* parents come first */
                 json_object *node = json_get_row(nodes, i);
-                AUTO(need_deinit) Need file = { 0 };
+                AUTO(disk_ref_deinit) DiskRef file = { 0 };
 
                 r = job_guest_locate(j, json_get_string(node, "file"), &file, err);
-                if (r < 0 || !need_has_id(&file, volid))
+                if (r < 0 || !disk_ref_has_id(&file, volid))
                         continue;
                 n++;
                 r = delete_node(j, d, json_get_string(node, "node-name"), err);

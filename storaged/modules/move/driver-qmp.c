@@ -278,7 +278,7 @@ static int flush_target(Session *s, const MoveDisk *d)
 /* A job whose thin target is full pauses, and repeats the write when it is resumed. The guest notices nothing. */
 static int feed_job(Session *s, MoveDisk *d)
 {
-        int r = room_add(s->job, d, s->err) ?: flush_target(s, d);
+        int r = free_space_add(s->job, d, s->err) ?: flush_target(s, d);
 
         return r ?: execute(s, "job-resume", TEXTS("id", NAME(d)), NULL);
 }

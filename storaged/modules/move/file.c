@@ -156,7 +156,7 @@ static int locate(Job *j, File *f, struct storaged_error *err)
 static int add_path(Job *j, const char *path, StrList *sources, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO(need_deinit) Need place = { 0 };
+        AUTO(disk_ref_deinit) DiskRef place = { 0 };
         AUTO_JSON *name = NULL;
         size_t n_before = sources->n;
         int r;
@@ -274,7 +274,7 @@ int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
         r = add_owners(j, taken) ?: add_permitted(access_get_users(c), taken);
         INVENTORY_EACH (g, &guests) {
                 r = r ?: json_add_bool01(taken, g->id, true);
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         r = r ?: add_number(taken, vmid_of(c, n->volid));
         }
         for (*ret = FIRST_VMID; snprintf(text, sizeof(text), "%u", *ret) > 0 && json_get(taken, text);)
@@ -302,13 +302,13 @@ static int inspect(Job *j, File *f, struct storaged_error *err)
         int r = args ? 0 : -ENOMEM;
 
         INVENTORY_EACH (g, &f->guests)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && path_is_local(n->path) && str_eq(g->node, job_get_core(j)->node))
                                 r = json_push_unique(json_ensure(args, "names", json_object_new_array), n->path);
         return r < 0 ? error_oom(err) : job_agent(j, AGENT_QEMU, "inspect-file", NULL, args, &f->found, err);
 }
 
-static const char *why_pinned(const Guest *g, const Need *n)
+static const char *why_pinned(const Guest *g, const DiskRef *n)
 {
         if (g->vmid > 0)
                 return "its configuration has the path: detach the disk, move it with --vmid, and attach the new "
@@ -319,7 +319,7 @@ static const char *why_pinned(const Guest *g, const Need *n)
 }
 
 /* A node that is offline or older gives only the path. Those by ID mean the same on all nodes. */
-static bool is_same_elsewhere(const File *f, const Need *n)
+static bool is_same_elsewhere(const File *f, const DiskRef *n)
 {
         if (n->device_id)
                 return str_eq(n->device_id, f->device_id);
@@ -331,7 +331,7 @@ static bool is_same_elsewhere(const File *f, const Need *n)
 static int find_guests(Job *j, File *f, struct storaged_error *err)
 {
         InventoryQuery query = { INVENTORY_ALL, .with_layers = true };
-        AUTO(need_deinit) Need place = { 0 };
+        AUTO(disk_ref_deinit) DiskRef place = { 0 };
         const char *here = job_get_core(j)->node;
         int r = locate(j, f, err) ?: inspect(j, f, err) ?: job_guest_locate(j, f->path, &place, err);
         const bool is_network = json_get_bool(f->found, "network", false);
@@ -342,18 +342,18 @@ static int find_guests(Job *j, File *f, struct storaged_error *err)
         query.node = place.volid || is_network || f->device_id ? NULL : here;
         r = r ?: job_inventory(j, &query, &f->guests, err) ?: inspect(j, f, err);
         INVENTORY_EACH (g, &f->guests)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         const StorageConfig *s = place.volid ? move_find_storage(j, place.volid, NULL) : NULL;
                         bool is_same = str_eq(g->node, here)
                                                ? json_get(json_get(f->found, "same"), n->path ?: "") != NULL
                                                : is_same_elsewhere(f, n);
 
-                        if (r < 0 || !(is_same || (s && s->is_shared && need_has_id(n, place.volid))))
+                        if (r < 0 || !(is_same || (s && s->is_shared && disk_ref_has_id(n, place.volid))))
                                 continue;
                         f->is_needed = true;
-                        if (n->role == NEED_BACKING)
+                        if (n->role == DISK_REF_BACKING)
                                 f->above = g;
-                        if (n->role != NEED_BACKING && n->role != NEED_ARGUMENT)
+                        if (n->role != DISK_REF_BACKING && n->role != DISK_REF_ARGUMENT)
                                 r = move_check_memory(strlist_adds(&n->aliases, f->name)
                                                               ?: str_set(&n->pinned, n->pinned ?: why_pinned(g, n)),
                                                       err);
@@ -520,9 +520,9 @@ static int read_image(Job *j, const File *f, Source *s, struct storaged_error *e
 uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name)
 {
         INVENTORY_EACH (g, guests)
-                if (guest_find_need(g, name))
-                        GUEST_EACH_NEED (n, g)
-                                if (need_is_drive(n) && need_is_unshared(n) && vmid_of(c, n->volid) > 0)
+                if (guest_find_disk_ref(g, name))
+                        GUEST_EACH_DISK_REF (n, g)
+                                if (disk_ref_is_drive(n) && disk_ref_is_unshared(n) && vmid_of(c, n->volid) > 0)
                                         return vmid_of(c, n->volid);
         return 0;
 }

@@ -15,7 +15,7 @@ static ThinCall call_for(const MoveDisk *d, Worker **worker)
         return (ThinCall) { .worker = worker, .storage = d->plan.storage, .volname = strchr(d->to, ':') + 1 };
 }
 
-int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err)
+int free_space_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err)
 {
         AUTO(worker_freep) Worker *worker = NULL;
         const ThinCall call = call_for(d, &worker);
@@ -35,20 +35,20 @@ int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err)
         return 0;
 }
 
-int room_add(Job *j, MoveDisk *d, struct storaged_error *err)
+int free_space_add(Job *j, MoveDisk *d, struct storaged_error *err)
 {
         uint64_t before = d->room;
         int r = move_check_fault(fault_point("move.extending"), err);
 
         if (r >= 0)
-                r = room_need(j, d, before + MAX(d->plan.thin_step, before / SEGMENTS), err);
+                r = free_space_need(j, d, before + MAX(d->plan.thin_step, before / SEGMENTS), err);
         if (r >= 0 && d->room == before)
                 return error_set(err, -ENOSPC, "'%s' has its full size, yet no space: check the array of storage '%s'",
                                  d->to, d->plan.storage);
         return r;
 }
 
-int room_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err)
+int free_space_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err)
 {
         AUTO(worker_freep) Worker *worker = NULL;
         const ThinCall call = call_for(d, &worker);
@@ -60,13 +60,13 @@ int room_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_erro
         return r;
 }
 
-int room_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err)
+int free_space_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const uint64_t step = d->plan.thin_step;
         uint64_t end = 0;
 
-        if (step == 0 || room_read_end(j, d, &end, &ignored) < 0 || end == 0)
+        if (step == 0 || free_space_read_end(j, d, &end, &ignored) < 0 || end == 0)
                 end = d->room;
-        return room_need(j, d, MIN(d->room + step, end + 2 * step), err);
+        return free_space_need(j, d, MIN(d->room + step, end + 2 * step), err);
 }

@@ -7,17 +7,17 @@
 #include "modules/move/parts.h"
 #include "wire/traits.h"
 
-static bool is_disk(const Need *n)
+static bool is_disk(const DiskRef *n)
 {
-        return (need_is_drive(n) && need_is_unshared(n)) ||
-               (!n->section && (n->role == NEED_UNUSED || n->role == NEED_CLOUDINIT));
+        return (disk_ref_is_drive(n) && disk_ref_is_unshared(n)) ||
+               (!n->section && (n->role == DISK_REF_UNUSED || n->role == DISK_REF_CLOUDINIT));
 }
 
 /* `is_logged`: names what stays. */
 static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logged, StrList *ret,
                       struct storaged_error *err)
 {
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 AUTO_JSON *info = NULL;
                 const bool has_id = n->volid && (!path_is_local(n->path) ||
@@ -33,7 +33,7 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
                                 name, g->id);
                 if (is_disk(n) && strlist_adds(ret, name) < 0)
                         return error_oom(err);
-                if (is_logged && !is_disk(n) && need_is_drive(n))
+                if (is_logged && !is_disk(n) && disk_ref_is_drive(n))
                         job_log(j, "warning: %s of guest %s is read-only or shared, and stays where it is: %s", n->slot,
                                 g->id, name);
         }
@@ -43,7 +43,7 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
 /* Migrations and failovers carry the files in libvirt's own directory. One on a storage was put there on purpose. */
 static const char *find_stray_nvram(const Guest *g)
 {
-        const Need *n = guest_find_nvram(g);
+        const DiskRef *n = guest_find_nvram(g);
 
         if (!n || !path_is_local(n->path) || path_is_device(n->path) || strstr(n->path, NVRAM_DIRECTORY))
                 return NULL;
@@ -52,7 +52,7 @@ static const char *find_stray_nvram(const Guest *g)
 
 static int move_nvram(Job *j, const Guest *g, const char *storage, struct storaged_error *err)
 {
-        const Need *nvram = guest_find_nvram(g);
+        const DiskRef *nvram = guest_find_nvram(g);
         const char *from = find_stray_nvram(g), *to;
         AUTO_JSON *copy = NULL;
         int r = from ? job_guest_agent(j, g, NULL, "copy-nvram", TEXTS("path", from), &copy, err) : 0;
@@ -98,10 +98,10 @@ static int plan_nvram(Job *j, const MoveSpec *spec, const Guest *g, json_object 
 }
 
 /* Such a volume is on the target already, but still ties its guest to this node. */
-static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const Need *drive, json_object *rows,
+static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const DiskRef *drive, json_object *rows,
                        struct storaged_error *err)
 {
-        const Need *layer = guest_find_local_layer(job_get_core(j), g, drive);
+        const DiskRef *layer = guest_find_local_layer(job_get_core(j), g, drive);
         char reason[512];
         const MovePlan refused = { .storage = (char *) spec->storage,
                                    .obstacle = OBSTACLE_BACKING,
@@ -141,7 +141,7 @@ static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
 
         for (size_t i = 0; r >= 0 && i < disks.n; i++)
                 r = plan_disk(j, *spec, g, disks.items[i], rows, err);
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (r >= 0 && is_disk(n) && volid_is_on(n->volid, spec->storage) && !strlist_has(&disks, n->path ?: ""))
                         r = plan_layers(j, spec, g, n, rows, err);
         return r < 0 ? r : plan_nvram(j, spec, g, rows, err);

@@ -253,7 +253,7 @@ json_object *move_to_json(const Move *m)
         MOVE_EACH_DISK (d, m) {
                 json_object *row = json_push_object(disks);
 
-                assert(d->source.mark.state == MARK_NONE); /* or the plan would have refused it */
+                assert(d->source.move_state.state == MOVE_PHASE_NONE); /* or the plan would have refused it */
                 if (json_struct_write(plan_fields, &d->plan, row) < 0 || json_struct_write(disk_fields, d, row) < 0 ||
                     json_add(json_get(row, "source"), "mark", NULL) < 0)
                         return NULL;

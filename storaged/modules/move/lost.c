@@ -26,12 +26,12 @@ static int find_owner(Job *j, const char *volid, enum guest_owner *ret, struct s
         return r;
 }
 
-int lost_find_live(Job *j, const Mark *source, enum move_side *ret, struct storaged_error *err)
+int lost_find_live(Job *j, const VolumeMoveState *source, enum move_side *ret, struct storaged_error *err)
 {
         enum guest_owner of_source = GUEST_NONE, of_target = GUEST_NONE;
         int r = 0;
 
-        if (source->state == MARK_SWITCHING && source->to)
+        if (source->state == MOVE_PHASE_SWITCHING && source->to)
                 r = find_owner(j, source->from, &of_source, err) ?: find_owner(j, source->to, &of_target, err);
         if (r >= 0)
                 *ret = outcome_without_journal(source->state, of_source, of_target);
@@ -39,7 +39,7 @@ int lost_find_live(Job *j, const Mark *source, enum move_side *ret, struct stora
 }
 
 /* A source's mark names the target only from the switch on. */
-static const char *find_target(const RecordList *marks, const Mark *source)
+static const char *find_target(const RecordList *marks, const VolumeMoveState *source)
 {
         VEC_EACH (record, marks)
                 if (str_eq(json_get_string(record->data, "id"), source->id) &&
@@ -63,7 +63,7 @@ static int end_lease(Job *j, const char *volid, const char *node, struct storage
 
 static int undo(Job *j, Move *m, MoveDisk *d, const char *node, struct storaged_error *err)
 {
-        int r = d->to ? marks_is_ours(j, m, d->to, err) : 0;
+        int r = d->to ? move_states_is_ours(j, m, d->to, err) : 0;
 
         if (r > 0) {
                 r = move_do(j, VOLUME_STAT, d->from, err); /* without it, the copy is all that is left */
@@ -75,26 +75,26 @@ static int undo(Job *j, Move *m, MoveDisk *d, const char *node, struct storaged_
                 if (r >= 0 || r == -ENOENT)
                         r = target_remove_marked(j, m, d, err);
         }
-        return r < 0 ? r : marks_set(j, m, d, SIDE_FROM, MARK_NONE, err);
+        return r < 0 ? r : move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_NONE, err);
 }
 
 static int finish(Job *j, Move *m, MoveDisk *d, const char *node, struct storaged_error *err)
 {
-        int r = marks_set(j, m, d, SIDE_TO, MARK_NONE, err);
+        int r = move_states_set(j, m, d, SIDE_TO, MOVE_PHASE_NONE, err);
 
         if (r >= 0)
                 r = end_lease(j, d->from, node, err);
-        return r < 0 ? r : marks_set(j, m, d, SIDE_FROM, MARK_MOVED, err);
+        return r < 0 ? r : move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_MOVED, err);
 }
 
 /* Every node tries this, so the mark is checked again under a lock. */
-static int settle(Job *j, const Mark *source, const char *target, struct storaged_error *err)
+static int settle(Job *j, const VolumeMoveState *source, const char *target, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        AUTO(mark_deinit) Mark now = { 0 };
+        AUTO(volume_move_state_deinit) VolumeMoveState now = { 0 };
         Move m = { .id = source->id };
         MoveDisk d = { .from = source->from, .to = (char *) target };
-        int r = job_lock(j, "lost-moves", false, LOCK_WAIT_USEC, &lock, err) ?: marks_read(j, d.from, &now, err);
+        int r = job_lock(j, "lost-moves", false, LOCK_WAIT_USEC, &lock, err) ?: move_states_read(j, d.from, &now, err);
 
         if (r < 0 || !str_eq(now.id, m.id) || now.state != source->state)
                 return r;
@@ -102,7 +102,7 @@ static int settle(Job *j, const Mark *source, const char *target, struct storage
         if (r < 0)
                 return r;
         /* A <vmid>.conf that names the source may have been restored since, or not be that of the guest that ran. */
-        if (now.state == MARK_SWITCHING && d.live != SIDE_TO) {
+        if (now.state == MOVE_PHASE_SWITCHING && d.live != SIDE_TO) {
                 log_warning("the removed node '%s' was switching '%s' to its copy: unmark the one to keep",
                             source->node, d.from);
                 return 0;
@@ -124,18 +124,19 @@ static int settle_all(Job *j, void *data, struct storaged_error *err)
         AUTO(removed_deinit) RemovedNodes removed = { 0 };
         AUTO(record_list_deinit) RecordList marks = { 0 };
         const Core *c = job_get_core(j);
-        int r = job_aside(j, load_removed, &removed, err);
+        int r = job_in_io_thread(j, load_removed, &removed, err);
 
         (void) data;
         if (r >= 0 && removed.n > 0)
-                r = job_record_list(j, &mark_record_kind, &marks, err);
+                r = job_record_list(j, &volume_move_state_record_kind, &marks, err);
         if (r < 0)
                 return r;
         VEC_EACH (record, &marks) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                AUTO(mark_deinit) Mark m = { 0 };
+                AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
 
-                if (mark_from_json(record->data, &m) < 0 || (m.state != MARK_MOVING && m.state != MARK_SWITCHING) ||
+                if (volume_move_state_from_json(record->data, &m) < 0 ||
+                    (m.state != MOVE_PHASE_MOVING && m.state != MOVE_PHASE_SWITCHING) ||
                     !removed_find(&removed, m.node) || membership_find(c->members, m.node))
                         continue;
                 if (node_check_gone(c, m.node, &why) < 0 || settle(j, &m, find_target(&marks, &m), &why) < 0)
@@ -144,11 +145,11 @@ static int settle_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-const Duty move_lost_duty = {
+const BackgroundTask move_lost_background_task = {
         .name = "settle",
         .id = "lost moves",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/removed-nodes"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/removed-nodes"),
         .run = settle_all,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,

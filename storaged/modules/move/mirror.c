@@ -168,7 +168,7 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
                 return error_set(err, r, "guest %s stopped during the move: repeat it", guest->id);
         move_finish_pass(m);
         MOVE_EACH_DISK_WHILE (d, m, r >= 0 && !driver->allocates)
-                r = room_add_for_guest(j, d, err);
+                r = free_space_add_for_guest(j, d, err);
         if (r >= 0 && !driver->allocates)
                 r = announce_if_unchanged(j, m, err);
         if (r < 0)
@@ -184,7 +184,7 @@ int mirror_run(Job *j, Move *m, struct storaged_error *err)
         return r;
 }
 
-int mirror_settle(Job *j, Move *m, struct storaged_error *err)
+int mirror_reconcile(Job *j, Move *m, struct storaged_error *err)
 {
         const MirrorDriver *driver = mirror_find_driver(m->disks[0]->source.use.guest.owner);
         enum move_side sides[MOVE_DISKS_MAX] = { SIDE_UNKNOWN };

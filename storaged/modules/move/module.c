@@ -12,6 +12,6 @@ const Module move_module = {
         .name = "move",
         .needs = MODULE_NEEDS("guest", "ha-state", "thin"),
         .routes = MODULE_ROUTES(move_routes, next_id_routes),
-        .tasks = MODULE_TASKS(&move_settle_duty, &move_lost_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&move_reconcile_background_task, &move_lost_background_task),
         .records = move_record_kinds,
 };

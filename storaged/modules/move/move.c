@@ -57,11 +57,11 @@ static int refuse(const MoveDisk *d, struct storaged_error *err)
 /* A repeated request succeeds, as long as the copy is still there. */
 static int accept_moved(Job *j, MoveDisk *d, struct storaged_error *err)
 {
-        const char *to = d->source.mark.to, *rest = to ? str_skip(to, d->plan.storage) : NULL;
-        AUTO(mark_deinit) Mark mark = { 0 };
+        const char *to = d->source.move_state.to, *rest = to ? str_skip(to, d->plan.storage) : NULL;
+        AUTO(volume_move_state_deinit) VolumeMoveState move_state = { 0 };
 
-        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 || marks_read(j, to, &mark, err) < 0 ||
-            mark.state != MARK_NONE)
+        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 ||
+            move_states_read(j, to, &move_state, err) < 0 || move_state.state != MOVE_PHASE_NONE)
                 return refuse(d, err);
         d->live = SIDE_TO;
         return move_set_text(&d->to, to, err) ?: move_read_path(j, to, &d->to_path, err);
@@ -151,7 +151,7 @@ static void warn_of_settings(Job *j, const char *volid)
 
 static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = marks_set(j, m, d, SIDE_FROM, MARK_MOVING, err);
+        int r = move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_MOVING, err);
 
         if (r >= 0)
                 job_log(j, "moving '%s' to storage '%s' as %s%s", d->from, m->storage, d->plan.format,
@@ -205,8 +205,8 @@ static int judge(Job *j, const Move *m, int result, struct storaged_error *err)
                 if (d->live != SIDE_TO || !d->to)
                         return result < 0 ? result
                                           : error_set(err, -EIO, "the guest has stayed on volume '%s'", d->from);
-                duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = m->storage, .action = "move",
-                                                .volname = strchr(d->to, ':') + 1 });
+                background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = m->storage, .action = "move",
+                                                                .volname = strchr(d->to, ':') + 1 });
         }
         return 0;
 }
@@ -224,11 +224,11 @@ static int run_one(Job *j, void *data, struct storaged_error *err)
         if (r >= 0)
                 move_reach(j, *m, PHASE_CLEAN_UP, 0);
         for (unsigned i = 0; settled < 0 && i < SETTLE_ATTEMPTS; i++)
-                settled = move_settle(j, *m, &why);
+                settled = move_reconcile(j, *m, &why);
         if (settled >= 0)
                 return judge(j, *m, r, err);
         job_log(j, "cleaning up continues in the background, see `pvesm move list`: %s", why.text);
-        move_settle_later(job_get_core(j), TAKE(*m));
+        move_reconcile_later(job_get_core(j), TAKE(*m));
         return r < 0 ? r : error_set(err, settled, "the move is not finished: %s", why.text);
 }
 
@@ -313,7 +313,7 @@ static int move_all(Job *j, Batch *b, struct storaged_error *err)
  */
 static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
-        if (d->plan.obstacle != OBSTACLE_MOVED || marks_knows_copy(j, &d->source.mark))
+        if (d->plan.obstacle != OBSTACLE_MOVED || move_states_knows_copy(j, &d->source.move_state))
                 return 0;
         return error_set(err, -ESTALE, "it was moved earlier; check that '%s' is still its copy, then use `pvesm free`",
                          d->to);

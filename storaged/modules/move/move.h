@@ -5,11 +5,11 @@
 #include "modules/guest/inventory.h"
 
 /* One look at the guests and overlays for the plans of all volumes of a storage. Zeroed: not taken yet. */
-typedef struct MoveSurvey {
+typedef struct MoveScan {
         Inventory guests;
         bool is_taken;
         struct storaged_error failure;
-} MoveSurvey;
+} MoveScan;
 
 typedef struct MoveSpec {
         const char *const *volumes; /* ids or paths (file.h), NULL ends. Disks of one running guest switch together. */
@@ -22,7 +22,7 @@ typedef struct MoveSpec {
         uint32_t vmid;       /* for the new name, if neither the volume nor its guest has one; or 0 */
         bool drop_snapshots; /* move even if snapshots can't go along */
         bool skip_verify;    /* do not read the copy of a stopped volume back */
-        /* For the plans of many volumes: from job_move_survey(). NULL: the guests are asked now. */
+        /* For the plans of many volumes: from job_move_scan(). NULL: the guests are asked now. */
         const Inventory *guests;
         const char *round; /* of move_plan(): requests with the same text share a survey; or NULL */
         const char
@@ -30,7 +30,7 @@ typedef struct MoveSpec {
 } MoveSpec;
 
 /* Takes it unless that was done or has failed before. Deinit its inventory also after an error. */
-int job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err);
+int job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_error *err);
 /*
  * Whether and how volumes[0] could move; changes nothing. An array with a row for spec->storage, or for each storage if
  * that is NULL: {"storage", "type", "possible", "code"?, "reason"?, "remedy"?, "node"?, "format"?, "method"?, "size",
@@ -63,4 +63,4 @@ void move_list(Core *c, reply_fn fn, void *userdata);
 /* Makes a marked volume usable again; refused while a node that is online still works on its move. */
 void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata);
 /* Settles the moves that a crash of this node has interrupted, and those that could not be settled at once. */
-extern const Duty move_settle_duty, move_lost_duty;
+extern const BackgroundTask move_reconcile_background_task, move_lost_background_task;

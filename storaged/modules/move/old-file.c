@@ -18,7 +18,7 @@ static uint64_t read_version(Job *j, const char *path)
 }
 
 /* On a shared storage, any node could start the old definition, and by any path. */
-static int name_note(Job *j, const Need *disk, const RecordKind **ret_kind, char **ret)
+static int name_note(Job *j, const DiskRef *disk, const RecordKind **ret_kind, char **ret)
 {
         const StorageConfig *s = disk->volid && volume_is_lease_only(job_get_core(j), disk->volid)
                                          ? move_find_storage(j, disk->volid, NULL)
@@ -29,7 +29,7 @@ static int name_note(Job *j, const Need *disk, const RecordKind **ret_kind, char
         return record_name(is_shared ? disk->volid : disk->path, ret);
 }
 
-void old_file_note(Job *j, const Need *disk, const char *guest, const char *to)
+void old_file_note(Job *j, const DiskRef *disk, const char *guest, const char *to)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *o =
@@ -45,7 +45,7 @@ void old_file_note(Job *j, const Need *disk, const char *guest, const char *to)
                 job_log(j, "warning: %s", why.text);
 }
 
-static int check_disk(Job *j, const Guest *g, const Need *disk, struct storaged_error *err)
+static int check_disk(Job *j, const Guest *g, const DiskRef *disk, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const char *path = disk->path;
@@ -70,8 +70,8 @@ int old_file_check(Job *j, const Guest *g, struct storaged_error *err)
 {
         int r = 0;
 
-        GUEST_EACH_NEED (n, g)
-                if (r >= 0 && need_is_drive(n) && need_is_unshared(n) && path_is_local(n->path))
+        GUEST_EACH_DISK_REF (n, g)
+                if (r >= 0 && disk_ref_is_drive(n) && disk_ref_is_unshared(n) && path_is_local(n->path))
                         r = check_disk(j, g, n, err);
         return r;
 }

@@ -8,6 +8,6 @@
 #include "wire/guest.h"
 
 /* A failure is logged: the move has taken place. */
-void old_file_note(Job *j, const Need *disk, const char *guest, const char *to);
+void old_file_note(Job *j, const DiskRef *disk, const char *guest, const char *to);
 /* -EINVAL if the guest would write to a file that it has left, and that nobody has changed or replaced since. */
 int old_file_check(Job *j, const Guest *g, struct storaged_error *err);

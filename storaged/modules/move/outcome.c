@@ -30,14 +30,15 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
         return names == GUEST_NAMES_TO ? SIDE_TO : SIDE_FROM;
 }
 
-enum move_side outcome_without_journal(enum mark_state source, enum guest_owner of_source, enum guest_owner of_target)
+enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
+                                       enum guest_owner of_target)
 {
         /* qm switches its guest before it writes the configuration, which then keeps the source as an unused disk. */
         bool names_source = of_source != GUEST_NONE && of_source != GUEST_PVE, names_target = of_target != GUEST_NONE;
 
-        if (source == MARK_MOVING)
+        if (source == MOVE_PHASE_MOVING)
                 return SIDE_FROM;
-        if (source != MARK_SWITCHING || names_source == names_target)
+        if (source != MOVE_PHASE_SWITCHING || names_source == names_target)
                 return SIDE_UNKNOWN;
         return names_target ? SIDE_TO : SIDE_FROM;
 }
@@ -75,7 +76,7 @@ enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, 
         return SIDE_UNKNOWN;
 }
 
-enum move_side outcome_of_libvirt(const MoveDisk *d, const Need *from, const Need *to, struct storaged_error *err)
+enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const DiskRef *to, struct storaged_error *err)
 {
         if (!d->notes.is_switched && !to)
                 return SIDE_FROM;
@@ -120,16 +121,16 @@ enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d)
         return d->source.use.guest.owner == GUEST_PVE ? LEASE_IF_MANAGED : LEASE_STAYS;
 }
 
-int outcome_check_mark(const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state, const Mark *found,
-                       struct storaged_error *err)
+int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
+                             const VolumeMoveState *found, struct storaged_error *err)
 {
         /* A target is new, so any mark with its name is stale. */
         if (side == SIDE_TO || str_eq(found->id, m->id))
                 return 0;
-        if (found->state != MARK_NONE)
+        if (found->state != MOVE_PHASE_NONE)
                 return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from,
                                  found->node);
-        if (state == MARK_SWITCHING)
+        if (state == MOVE_PHASE_SWITCHING)
                 return error_set(err, -ESTALE, "volume '%s' was unmarked during its move, and may have changed",
                                  d->from);
         return 0;

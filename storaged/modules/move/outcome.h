@@ -12,7 +12,8 @@
 enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct storaged_error *err);
 
 /* After its node was lost: by the source's mark, and by the owners of the <vmid>.conf that have each volume. */
-enum move_side outcome_without_journal(enum mark_state source, enum guest_owner of_source, enum guest_owner of_target);
+enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
+                                       enum guest_owner of_target);
 
 /* --- plain QEMU */
 
@@ -29,7 +30,8 @@ enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, 
 /* --- libvirt */
 
 /* Once it has no job for the disk. `from` and `to` are the domain's drives on these volumes, or NULL. */
-enum move_side outcome_of_libvirt(const MoveDisk *d, const Need *from, const Need *to, struct storaged_error *err);
+enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const DiskRef *to,
+                                  struct storaged_error *err);
 
 /* --- Proxmox VE */
 
@@ -55,5 +57,5 @@ enum lease_outcome {
 /* Of the live copy, which the move has activated. */
 enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d);
 /* Whether the move may give that side a mark in `state`, in place of the one that was `found`. */
-int outcome_check_mark(const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state, const Mark *found,
-                       struct storaged_error *err);
+int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
+                             const VolumeMoveState *found, struct storaged_error *err);

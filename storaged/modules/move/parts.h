@@ -46,21 +46,21 @@ void move_finish_pass(const Move *m);
 int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret, struct storaged_error *err);
 
 /* --- move-states.c. A file has none. */
-/* Its state is MARK_NONE if there is none. *ret must be empty. */
-int marks_read(Job *j, const char *volid, Mark *ret, struct storaged_error *err);
+/* Its state is MOVE_PHASE_NONE if there is none. *ret must be empty. */
+int move_states_read(Job *j, const char *volid, VolumeMoveState *ret, struct storaged_error *err);
 /* 1 if the volume has the mark of this move, 0 if not. */
-int marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
+int move_states_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
 /* Its ctime, which tells it from a later volume of the same name. Writing to a file changes it, too. 0: unknown. */
 int64_t marks_identify(Job *j, const char *volid);
 /* Whether the volume that the mark of an old volume names as its copy is still that copy. */
-bool marks_knows_copy(Job *j, const Mark *mark);
-/* Marks one side of the disk. MARK_NONE removes the mark, if it is ours. -EBUSY: another move has one. */
-int marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
-              struct storaged_error *err);
+bool move_states_knows_copy(Job *j, const VolumeMoveState *move_state);
+/* Marks one side of the disk. MOVE_PHASE_NONE removes the mark, if it is ours. -EBUSY: another move has one. */
+int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
+                    struct storaged_error *err);
 
 /* --- lost.c */
 /* Which side is live, by the source's mark, if the move's node is lost. It may be SIDE_UNKNOWN. */
-int lost_find_live(Job *j, const Mark *source, enum move_side *ret, struct storaged_error *err);
+int lost_find_live(Job *j, const VolumeMoveState *source, enum move_side *ret, struct storaged_error *err);
 
 /* --- target.c */
 /* Journals d->temporary, the volume id under which the target is to be created. */
@@ -90,19 +90,19 @@ int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 
 /* --- free-space.c */
 /* Makes the device of a thin target at least that large, or full-size. */
-int room_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err);
+int free_space_need(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err);
 /* Adds a step to one that is full. */
-int room_add(Job *j, MoveDisk *d, struct storaged_error *err);
+int free_space_add(Job *j, MoveDisk *d, struct storaged_error *err);
 /* Before the switch: up to a step more, for the guest until the watcher has taken over. */
-int room_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err);
+int free_space_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err);
 /* Where its image ends, as of QEMU's last flush. */
-int room_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err);
+int free_space_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err);
 
 /* --- mirror.c */
 /* Copies and switches the disks of a running guest. */
 int mirror_run(Job *j, Move *m, struct storaged_error *err);
 /* Ends the mirror, and sets the live side of each disk. */
-int mirror_settle(Job *j, Move *m, struct storaged_error *err);
+int mirror_reconcile(Job *j, Move *m, struct storaged_error *err);
 
 /* --- reconcile.c */
 /* What makes a guest's configuration name that side. It borrows from the disk. */
@@ -114,6 +114,6 @@ int move_run_stopped(Job *j, Move *m, struct storaged_error *err);
 /* Like job_guest_which(), but fails without quorum, when the answer could be outdated. */
 int move_read_config(Job *j, const GuestUse *use, const MoveDisk *d, enum guest_names *ret, struct storaged_error *err);
 /* Finishes or undoes the move from any point, and removes its journal. After an error it must be repeated. */
-int move_settle(Job *j, Move *m, struct storaged_error *err);
+int move_reconcile(Job *j, Move *m, struct storaged_error *err);
 /* Takes the move, and repeats that in the background until it succeeds. */
-void move_settle_later(Core *c, Move *m);
+void move_reconcile_later(Core *c, Move *m);

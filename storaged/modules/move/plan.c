@@ -76,16 +76,17 @@ static bool has_feature(const StorageConfig *s, const char *format, uint32_t fea
 
 static bool check_mark(Plan *p)
 {
-        const Mark *mark = &p->source->mark;
+        const VolumeMoveState *move_state = &p->source->move_state;
 
-        if (mark_is_stale(mark, p->stat->ctime))
+        if (volume_move_state_is_stale(move_state, p->stat->ctime))
                 return refuse(p, OBSTACLE_CHANGED, "delete it with `pvesm free`, or keep it with `pvesm unmark`",
-                              "it has moved to '%s', but was changed or replaced since", mark->to);
-        if (mark->state == MARK_MOVED)
-                return refuse(p, OBSTACLE_MOVED, "delete it with `pvesm free`", "it is the old copy of '%s'", mark->to);
-        if (mark->state != MARK_NONE)
+                              "it has moved to '%s', but was changed or replaced since", move_state->to);
+        if (move_state->state == MOVE_PHASE_MOVED)
+                return refuse(p, OBSTACLE_MOVED, "delete it with `pvesm free`", "it is the old copy of '%s'",
+                              move_state->to);
+        if (move_state->state != MOVE_PHASE_NONE)
                 return refuse(p, OBSTACLE_MOVING, "wait for that move, or stop its task",
-                              "it is part of an unfinished move on node '%s'", mark->node);
+                              "it is part of an unfinished move on node '%s'", move_state->node);
         return true;
 }
 
@@ -319,12 +320,12 @@ static void choose_snapshots(Plan *p)
 static bool check_lun_target(Plan *p)
 {
         const Guest *g = &p->use->guest;
-        const Need *disk = &p->use->disk;
+        const DiskRef *disk = &p->use->disk;
 
         if (g->owner == GUEST_PVE && p->is_running)
                 return refuse(p, OBSTACLE_IN_USE, "stop the guest, or use `qm disk move`",
                               "storaged can't follow a live move of Proxmox VE to storage '%s'", p->to->id);
-        if (g->owner == GUEST_PVE ? disk->role == NEED_TPM
+        if (g->owner == GUEST_PVE ? disk->role == DISK_REF_TPM
                                   : g->owner == GUEST_LIBVIRT && (disk->is_cdrom || disk->is_shareable))
                 return refuse(p, OBSTACLE_FORMAT, "choose a directory or NFS storage",
                               "guest %s could not open such a disk on storage '%s'", g->id, p->to->id);
@@ -335,7 +336,7 @@ static bool check_guest(Plan *p)
 {
         const char *holder = p->source->holder, *id = p->use->guest.id;
         const char *node = p->use->guest.node, *problem = p->use->guest.problem;
-        const Need *disk = &p->use->disk;
+        const DiskRef *disk = &p->use->disk;
 
         p->node = holder && !str_eq(holder, p->here) ? holder : node && !str_eq(node, p->here) ? node : NULL;
         if (p->node)

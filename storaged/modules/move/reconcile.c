@@ -29,7 +29,7 @@ GuestSwitch move_disk_switch_to(const MoveDisk *d, enum move_side side)
 /* The mark comes first: from then on no other node can take the lease over. */
 static int close_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = marks_set(j, m, d, SIDE_FROM, MARK_SWITCHING, err);
+        int r = move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_SWITCHING, err);
 
         if (r < 0 || !source_needs_lease(&d->source))
                 return r;
@@ -179,7 +179,7 @@ static int restore_activation(Job *j, const Move *m, const MoveDisk *d, const ch
 static int release_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const char *to = d->to;
-        int r = to ? marks_is_ours(j, m, to, err) : 0;
+        int r = to ? move_states_is_ours(j, m, to, err) : 0;
 
         if (r <= 0)
                 return r;
@@ -191,7 +191,7 @@ static int release_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *e
                 r = move_call(j, VOLUME_SET_ATTRIBUTES, to,
                               move_with(json_object_new_object(), "protected", json_object_new_boolean(true)), NULL,
                               err);
-        return r < 0 ? r : marks_set(j, m, d, SIDE_TO, MARK_NONE, err);
+        return r < 0 ? r : move_states_set(j, m, d, SIDE_TO, MOVE_PHASE_NONE, err);
 }
 
 /* A guest holds a lease for any file on a shared storage. One that stays behind harms nobody. */
@@ -200,7 +200,7 @@ static void leave_file(Job *j, const MoveDisk *d)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         if (d->source.use.guest.owner == GUEST_LIBVIRT && d->source.use.guest.name)
-                old_file_note(j, &(Need) { .volid = d->source.use.disk.volid, .path = d->from },
+                old_file_note(j, &(DiskRef) { .volid = d->source.use.disk.volid, .path = d->from },
                               d->source.use.guest.name, d->to);
         if (d->source.use.disk.volid)
                 (void) move_do(j, VOLUME_DEACTIVATE, d->source.use.disk.volid, &ignored);
@@ -214,27 +214,27 @@ static int finish(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         if (r >= 0 && path_is_local(from))
                 leave_file(j, d);
         if (r >= 0)
-                r = marks_is_ours(j, m, from, err);
+                r = move_states_is_ours(j, m, from, err);
         if (r <= 0)
                 return r;
         if (source_needs_lease(&d->source))
                 r = move_do(j, VOLUME_DEACTIVATE, from, err);
         if (r >= 0)
                 r = move_check_fault(fault_point("move.released"), err);
-        return r < 0 ? r : marks_set(j, m, d, SIDE_FROM, MARK_MOVED, err);
+        return r < 0 ? r : move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_MOVED, err);
 }
 
 /* The source comes first: it must be usable even while the target's storage is down. */
 static int release_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const char *from = d->from;
-        int r = marks_is_ours(j, m, from, err);
+        int r = move_states_is_ours(j, m, from, err);
 
         if (r <= 0)
                 return r;
         if (source_needs_lease(&d->source))
                 r = restore_activation(j, m, d, from, err);
-        return r < 0 ? r : marks_set(j, m, d, SIDE_FROM, MARK_NONE, err);
+        return r < 0 ? r : move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_NONE, err);
 }
 
 /* A write of the configuration that seemed to fail may have reached the cluster after all. */
@@ -242,7 +242,7 @@ static int drop_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         const GuestUse *use = &d->source.use;
         GuestSwitch back = move_disk_switch_to(d, SIDE_FROM);
-        int r = m->was_announced && d->to ? marks_is_ours(j, m, d->to, err) : 0;
+        int r = m->was_announced && d->to ? move_states_is_ours(j, m, d->to, err) : 0;
         size_t n_guests = r > 0 ? 1 + use->followers.n : 0;
 
         back.with_snapshots = true;
@@ -263,13 +263,14 @@ static void note_identity(Job *j, const Move *m, MoveDisk *d)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (m->deletes && d->live == SIDE_TO && d->to && guest_has_config(&d->source.use.guest) &&
-            marks_is_ours(j, m, d->to, &why) > 0)
+            move_states_is_ours(j, m, d->to, &why) > 0)
                 d->to_identity = marks_identify(j, d->to);
 }
 
-int move_settle(Job *j, Move *m, struct storaged_error *err)
+int move_reconcile(Job *j, Move *m, struct storaged_error *err)
 {
-        int r = m->state == MOVE_SETTLED ? 0 : (m->method == METHOD_MIRROR ? mirror_settle : settle_stopped)(j, m, err);
+        int r = m->state == MOVE_SETTLED ? 0
+                                         : (m->method == METHOD_MIRROR ? mirror_reconcile : settle_stopped)(j, m, err);
 
         if (r < 0)
                 return r;
@@ -297,7 +298,8 @@ static bool is_abandoned(Job *j, const Move *m)
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         MOVE_EACH_DISK (d, m)
-                if (!d->is_marked || marks_is_ours(j, m, d->from, &why) != 0 || marks_is_ours(j, m, d->to, &why) != 0)
+                if (!d->is_marked || move_states_is_ours(j, m, d->from, &why) != 0 ||
+                    move_states_is_ours(j, m, d->to, &why) != 0)
                         return false;
         return node_check_quorum(job_get_core(j), NULL, &why) >= 0;
 }
@@ -306,7 +308,7 @@ static bool is_still_the_copy(Job *j, const Move *m, const MoveDisk *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        return marks_is_ours(j, m, d->to, &why) > 0 ||
+        return move_states_is_ours(j, m, d->to, &why) > 0 ||
                (d->to_identity != 0 && d->to_identity == marks_identify(j, d->to));
 }
 
@@ -324,7 +326,7 @@ static int recover(Job *j, void *data, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         Move *m = data;
         bool deletes = m->deletes && may_delete_sources(j, m);
-        int r = move_settle(j, m, err);
+        int r = move_reconcile(j, m, err);
 
         if (r < 0)
                 return is_abandoned(j, m) ? move_remove_journal(j, m, err) : r;
@@ -343,16 +345,16 @@ static void recover_free(void *data)
         (void) move_free(data);
 }
 
-static void on_start(Core *c, const DutyEvent *e)
+static void on_start(Core *c, const BackgroundEvent *e)
 {
         (void) e;
-        moves_load(c, move_settle_later);
+        moves_load(c, move_reconcile_later);
 }
 
-const Duty move_settle_duty = {
+const BackgroundTask move_reconcile_background_task = {
         .name = "settle",
         .is_first = true,
-        .wake_on = DUTY_ON_START,
+        .wake_on = WAKE_ON_START,
         .on_event = on_start,
         .run = recover,
         .free_data = recover_free,
@@ -361,11 +363,11 @@ const Duty move_settle_duty = {
         .failure = "the move of '%s' is unfinished, and will be retried",
 };
 
-void move_settle_later(Core *c, Move *m)
+void move_reconcile_later(Core *c, Move *m)
 {
         m->spec = NULL;
         m->meter = NULL;
         m->limit = limit_free(m->limit);
-        if (duty_add(c, &move_settle_duty, m->disks[0]->from, m) == -ENOMEM)
+        if (background_task_add(c, &move_reconcile_background_task, m->disks[0]->from, m) == -ENOMEM)
                 log_error("out of memory: an unfinished move waits for the next start, see `pvesm move list`");
 }

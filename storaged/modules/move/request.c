@@ -15,13 +15,13 @@
 
 typedef struct Kept {
         char *key;
-        MoveSurvey survey;
+        MoveScan survey;
         unsigned n_refs;
 } Kept;
 
 static Kept *kept[KEPT_MAX];
 
-int job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err)
+int job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_error *err)
 {
         if (!s->is_taken) {
                 s->failure = (struct storaged_error) STORAGED_ERROR_INIT;
@@ -97,7 +97,7 @@ static int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct s
             !(k = find(key) ?: calloc(1, sizeof(*k))))
                 return error_oom(err);
         k->n_refs++;
-        r = job_move_survey(j, storage, &k->survey, err);
+        r = job_move_scan(j, storage, &k->survey, err);
         if (!k->key && r != -ECANCELED) {
                 k->key = TAKE(key);
                 keep(job_get_core(j), k);

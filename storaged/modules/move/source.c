@@ -67,7 +67,7 @@ int guest_use_read(json_object *o, GuestUse *ret)
                 ret->formats |= format_from_string(json_object_get_string(json_get_row(formats, i)) ?: "");
         r = guest_from_json(o, &ret->guest);
         if (r >= 0 && ret->has_disk)
-                r = need_from_json(json_get(o, "disk"), &ret->disk);
+                r = disk_ref_from_json(json_get(o, "disk"), &ret->disk);
         for (size_t i = 0; r >= 0 && i < json_count_rows(followers); i++)
                 r = VEC_PUSH(&ret->followers, (GuestUse) { 0 })
                             ?: guest_use_read(json_get_row(followers, i), &ret->followers.items[i]);
@@ -84,7 +84,7 @@ void guest_use_deinit(GuestUse *u)
         for (size_t i = 0; i < u->followers.n; i++)
                 guest_use_deinit(&u->followers.items[i]);
         VEC_DEINIT(&u->followers);
-        need_deinit(&u->disk);
+        disk_ref_deinit(&u->disk);
         guest_deinit(&u->guest);
         json_object_put(TAKE(u->json));
 }
@@ -119,7 +119,7 @@ void source_deinit(Source *s)
         free(s->volid);
         json_object_put(s->name.json);
         volume_stat_deinit(&s->stat);
-        mark_deinit(&s->mark);
+        volume_move_state_deinit(&s->move_state);
         guest_use_deinit(&s->use);
         free(s->problem);
         free(s->holder);
@@ -204,7 +204,7 @@ int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
 
 static int read_use(const Inventory *guests, Source *s, struct storaged_error *err)
 {
-        const Need *overlay = overlays_get(guests, s->volid);
+        const DiskRef *overlay = overlays_get(guests, s->volid);
         AUTO_JSON *use = NULL;
         int r = move_set_text(&s->overlay, overlay ? overlay->slot : NULL, err);
 
@@ -223,14 +223,15 @@ static int read_base(Job *j, Source *s, struct storaged_error *err)
         const char *name = s->name.basename, *at = name ? strstr(strchr(s->volid, ':'), name) : NULL;
         AUTO(freep) char *base = at ? strndup(s->volid, (size_t) (at - s->volid) + strlen(name)) : NULL;
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
-        AUTO(mark_deinit) Mark mark = { 0 };
-        int r = base ? marks_read(j, base, &mark, err) : 0;
+        AUTO(volume_move_state_deinit) VolumeMoveState move_state = { 0 };
+        int r = base ? move_states_read(j, base, &move_state, err) : 0;
 
         s->has_base_used = r >= 0 && base && move_stat(j, base, &stat, err) >= 0;
         s->base_used = stat.used;
-        if (r < 0 || !mark.to || mark.state != MARK_MOVED || move_do(j, VOLUME_STAT, mark.to, err) < 0)
+        if (r < 0 || !move_state.to || move_state.state != MOVE_PHASE_MOVED ||
+            move_do(j, VOLUME_STAT, move_state.to, err) < 0)
                 return r;
-        return move_set_text(&s->base, mark.to, err);
+        return move_set_text(&s->base, move_state.to, err);
 }
 
 /* A storage lists a link to an ISO image or the like as a file that takes no space. */
@@ -275,14 +276,14 @@ int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret,
         if (r >= 0)
                 r = move_stat(j, volid, &ret->stat, err);
         if (r >= 0)
-                r = marks_read(j, volid, &ret->mark, err);
+                r = move_states_read(j, volid, &ret->move_state, err);
         if (r >= 0)
                 r = read_snapshots(j, ret, &ret->snapshots, err);
         if (r >= 0 && source_needs_lease(ret))
                 r = source_read_holder(j, ret, err);
-        if (r >= 0 && ret->mark.state == MARK_NONE && !guests)
+        if (r >= 0 && ret->move_state.state == MOVE_PHASE_NONE && !guests)
                 r = job_guests_for_moves(j, NULL, volid, &own, err);
-        if (r >= 0 && ret->mark.state == MARK_NONE)
+        if (r >= 0 && ret->move_state.state == MOVE_PHASE_NONE)
                 r = read_use(guests ?: &own, ret, err);
         if (r >= 0 && volume_is_lease_only(job_get_core(j), volid))
                 r = complete_named_by_hand(j, guests ?: &own, ret, err);

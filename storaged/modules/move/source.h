@@ -35,7 +35,7 @@ typedef struct VolumeStat {
 typedef struct GuestUse {
         json_object *json; /* as the journal stores it */
         Guest guest;       /* without its needs; it is_running only if it has the volume attached */
-        Need disk;         /* zeroed unless has_disk */
+        DiskRef disk;      /* zeroed unless has_disk */
         bool has_disk;     /* false for an unused disk, and for one that only a snapshot has */
         bool needs_file, rules_out_chains, is_in_snapshot;
         bool has_formats;
@@ -48,7 +48,7 @@ typedef struct Source {
         char *volid;
         VolumeName name;
         VolumeStat stat;
-        Mark mark;
+        VolumeMoveState move_state;
         GuestUse use;  /* not read if it has a mark */
         char *problem; /* why no guest can follow it, instead of `use` */
         char *holder;  /* the node that has its lease, or NULL */

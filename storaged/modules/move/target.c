@@ -130,7 +130,7 @@ static int list_claimed(Job *j, const MoveDisk *d, StrList *volids, struct stora
         int r = d->source.use.guest.vmid > 0 ? 0 : job_add_recorded_domains(j, &guests, err);
 
         INVENTORY_EACH (g, &guests)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && volid_is_on(n->volid, d->plan.storage) &&
                             !str_eq(g->uuid, d->source.use.guest.uuid))
                                 r = move_check_memory(strlist_adds(volids, n->volid), err);
@@ -185,7 +185,7 @@ static int mark_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         int r = move_check_fault(fault_point("move.named"), err);
 
         if (r >= 0)
-                r = marks_set(j, m, d, SIDE_TO, MARK_INCOMPLETE, err);
+                r = move_states_set(j, m, d, SIDE_TO, MOVE_PHASE_INCOMPLETE, err);
         if (r >= 0)
                 r = move_read_path(j, d->to, &d->to_path, err);
         if (r < 0)
@@ -387,10 +387,10 @@ int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 
 int target_remove_marked(Job *j, const Move *m, const MoveDisk *d, struct storaged_error *err)
 {
-        int r = marks_is_ours(j, m, d->to, err);
+        int r = move_states_is_ours(j, m, d->to, err);
 
         if (r <= 0)
                 return r;
         r = remove_volume(j, d->to, err);
-        return r < 0 ? r : marks_set(j, m, d, SIDE_TO, MARK_NONE, err);
+        return r < 0 ? r : move_states_set(j, m, d, SIDE_TO, MOVE_PHASE_NONE, err);
 }

@@ -85,7 +85,7 @@ static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory configs = { 0 };
         Core *c = job_get_core(j);
-        int r = job_aside(j, read_managed, &s->managed, err);
+        int r = job_in_io_thread(j, read_managed, &s->managed, err);
 
         if (r < 0 || s->managed.n == 0)
                 return r;
@@ -138,14 +138,14 @@ static int run_routine(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (!is_in_pve_cluster(c))
                 return 0;
-        duty_want(c, &claim_idle_duty, PERIOD_USEC);
+        background_task_schedule(c, &claim_idle_background_task, PERIOD_USEC);
         return can_release(c) ? sweep(j, IDLE_ROUTINE, err) : 0;
 }
 
-const Duty claim_idle_duty = {
+const BackgroundTask claim_idle_background_task = {
         .name = "release",
         .id = "idle-leases",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
         .run = run_routine,
         .failure = "can't release the unused leases",
 };
@@ -158,7 +158,7 @@ static int run_at_stop(Job *j, void *data, struct storaged_error *err)
         return sweep(j, is_node_shutting_down ? IDLE_SHUTDOWN : IDLE_STOP, err);
 }
 
-static const Duty stop_duty = {
+static const BackgroundTask stop_background_task = {
         .name = "release",
         .id = "last-leases",
         .run = run_at_stop,
@@ -176,8 +176,8 @@ void claim_idle_release_at_stop(Core *c)
 
         if (!is_in_pve_cluster(c) || !can_release(c) || sd_event_get_state(c->event) == SD_EVENT_FINISHED)
                 return;
-        duty_begin(c, &stop_duty);
-        while (duty_is_running(c, &stop_duty) && can_release(c) && now_usec() < end_usec &&
+        background_task_begin(c, &stop_background_task);
+        while (background_task_is_running(c, &stop_background_task) && can_release(c) && now_usec() < end_usec &&
                sd_event_get_state(c->event) != SD_EVENT_FINISHED)
                 if (sd_event_run(c->event, RECHECK_USEC) < 0)
                         return;

@@ -3,7 +3,7 @@
 /* Gives up the leases that Proxmox VE's tasks leave behind, so that no start has to wait for a node that is off. */
 #include "core/job/background-task.h"
 
-extern const Duty claim_idle_duty;
+extern const BackgroundTask claim_idle_background_task;
 
 /* The machine is shutting down, so the next stop of storaged is no restart. */
 void claim_idle_note_shutdown(void);

@@ -78,7 +78,7 @@ static bool is_replicated(const PveHa *h, const Guest *g, const char *node)
 }
 
 /* NULL, or why the guest would not find it on that node. */
-static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, const Need *n, const char *node)
+static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, const DiskRef *n, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         char id[STORAGE_ID_MAX];
@@ -93,14 +93,14 @@ static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, co
         if (!storage_config_is_enabled_on(s, node))
                 return "is on a storage that is not enabled there";
         /* Proxmox VE makes a cloud-init drive anew. */
-        return s->is_shared || n->role == NEED_CLOUDINIT || is_replicated(h, g, node) ? NULL : "is local";
+        return s->is_shared || n->role == DISK_REF_CLOUDINIT || is_replicated(h, g, node) ? NULL : "is local";
 }
 
 /* Returns whether it has added a row. */
 static bool check_guest(Doctor *d, const PveHa *h, const Guest *g, const HaNodeRule *rule)
 {
-        GUEST_EACH_NEED (n, g)
-                for (int i = 0; n->is_drive && need_is_current(n) && i < h->policy.n_nodes; i++) {
+        GUEST_EACH_DISK_REF (n, g)
+                for (int i = 0; n->is_drive && disk_ref_is_current(n) && i < h->policy.n_nodes; i++) {
                         const char *node = h->policy.nodes[i], *why = why_missing(d->core, h, g, n, node);
 
                         if (!why || str_eq(node, g->node) || (rule && rule->ranks[i] == 0))

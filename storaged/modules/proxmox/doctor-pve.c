@@ -164,7 +164,7 @@ void check_pve(Doctor *d)
 
         if (!pve_is_host(c))
                 return;
-        if (job_aside(d->job, list_managed, &managed, &why) < 0) {
+        if (job_in_io_thread(d->job, list_managed, &managed, &why) < 0) {
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
                 return;
         }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The plugin for Proxmox VE creates unleased/STORAGE when it activates a disk of that storage without a lease. This
- * duty then does on this node what `manage` does, and removes the file. storaged may only have hung, so the duty also
- * runs periodically. pve/Storaged/Emergency.pm is the other side.
+ * background task then does on this node what `manage` does, and removes the file. storaged may only have hung, so the
+ * background task also runs periodically. pve/Storaged/Emergency.pm is the other side.
  */
 #include "modules/proxmox/emergency.h"
 
@@ -63,7 +63,7 @@ static int job_take_leases(Job *j, const char *storage, struct storaged_error *e
         call = job_call_new(j, err, "taking the leases on '%s'", storage);
         if (!call)
                 return err->code;
-        manage_settle_here(job_get_core(j), storage, true, job_call_on_reply, call);
+        manage_reconcile_here(job_get_core(j), storage, true, job_call_on_reply, call);
         r = job_call_wait(call, job_stop_at_end, NULL, &result, err);
         if (r < 0)
                 return r;
@@ -99,7 +99,7 @@ static int settle_storages(Job *j, void *data, struct storaged_error *err)
 
         /* The disks of a guest that is about to start would be taken for unused, and deactivated. */
         if (storages.n > 0 && is_start_under_way(c))
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         for (size_t i = 0; i < storages.n; i++) {
                 int r = job_settle_storage(j, storages.items[i], err);
 
@@ -109,17 +109,17 @@ static int settle_storages(Job *j, void *data, struct storaged_error *err)
         return result;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (pve_is_host(c))
-                duty_want(c, &pve_emergency_duty, 0);
+                background_task_schedule(c, &pve_emergency_background_task, 0);
 }
 
-const Duty pve_emergency_duty = {
+const BackgroundTask pve_emergency_background_task = {
         .name = "lease",
         .id = "emergency",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
         .on_event = on_event,
         .period_usec = PERIOD_USEC,
         .run = settle_storages,

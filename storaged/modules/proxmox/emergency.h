@@ -3,4 +3,4 @@
 /* Takes the leases of the guests that storaged-emergency-start(8) has started without storaged. */
 #include "core/job/background-task.h"
 
-extern const Duty pve_emergency_duty;
+extern const BackgroundTask pve_emergency_background_task;

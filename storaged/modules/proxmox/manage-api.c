@@ -26,8 +26,8 @@ static void settle(Request *r)
         if (params_get_bool(&r->params, "check", false))
                 manage_check_here(r->core, request_get(r, "storage"), request_on_reply, r);
         else
-                manage_settle_here(r->core, request_get(r, "storage"), params_get_bool(&r->params, "managed", false),
-                                   request_on_reply, r);
+                manage_reconcile_here(r->core, request_get(r, "storage"), params_get_bool(&r->params, "managed", false),
+                                      request_on_reply, r);
 }
 
 static void show_plugin(Request *r)

@@ -115,6 +115,6 @@ void manage_on_defined(Job *j, Defining *d, bool is_written)
         /* A volume that is active without a lease keeps its lock, and no other node could use it. */
         if (job_manage_prepare_hosts(j, d->storage, &why) < 0)
                 warn(d, "storage '%s': %.700s. Then run `pvesm manage %s`", d->id, why.text, d->id);
-        else if (job_manage_settle(j, d->id, true, &why) < 0)
+        else if (job_manage_reconcile(j, d->id, true, &why) < 0)
                 warn(d, "%s", why.text);
 }

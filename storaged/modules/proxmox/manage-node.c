@@ -72,7 +72,7 @@ static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_ob
 
 /* --- the check before manage */
 
-bool manage_covers(const Guest *g, const Need *n)
+bool manage_covers(const Guest *g, const DiskRef *n)
 {
         static const char *const others[] = { "iso/", "vztmpl/", "backup/", "snippets/", "import/", VOLNAME_LOOSE };
         const char *colon = n->volid ? strchr(n->volid, ':') : NULL;
@@ -105,7 +105,7 @@ static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
         for (size_t i = 0; i < json_count_rows(rows); i++)
                 (void) json_add_bool01(listed, json_get_string(json_get_row(rows, i), "volid") ?: "", true);
         INVENTORY_EACH (g, &s->guests)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         VolumeCall stat = { .op = VOLUME_STAT, .volname = name_of(s, n->volid) };
                         struct storaged_error why = STORAGED_ERROR_INIT;
                         int r;
@@ -140,12 +140,12 @@ static int activate(Job *j, const Settle *s, const char *volname, struct storage
 
 static void take_leases(Job *j, const Settle *s, const Guest *g)
 {
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 const char *volname = name_of(s, n->volid);
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (!volname || !n->is_configured || !need_is_in_use(g, n) ||
-                    !(need_is_exclusive(n) || n->role == NEED_CLOUDINIT))
+                if (!volname || !n->is_configured || !disk_ref_is_in_use(g, n) ||
+                    !(disk_ref_is_exclusive(n) || n->role == DISK_REF_CLOUDINIT))
                         continue;
                 if (activate(j, s, volname, &why) < 0)
                         note(s, "failed", "guest %s has no lease for %s: %s", g->id, n->slot, why.text);
@@ -276,7 +276,7 @@ static int settle_run(Job *j, void *data, json_object **ret, struct storaged_err
         if (r >= 0 && s->is_check)
                 return check_volumes(j, s, err);
         if (r >= 0 && !s->is_managed)
-                r = job_aside(j, read_leases, s, err);
+                r = job_in_io_thread(j, read_leases, s, err);
         for (size_t i = 0; r >= 0 && i < s->leased.n; i++)
                 drop_lease(j, s, s->leased.items[i]);
         for (size_t i = 0; r >= 0 && s->is_managed && i < s->guests.guests.n; i++)
@@ -306,7 +306,7 @@ static void begin(Core *c, const char *storage, Settle what, reply_fn fn, void *
         fn(userdata, NULL, &err);
 }
 
-void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
+void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
 {
         begin(c, storage, (Settle) { .is_managed = is_managed }, fn, userdata);
 }

@@ -103,7 +103,7 @@ static int check_guests(Job *j, Manage *m, struct storaged_error *err)
         return r;
 }
 
-int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
+int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
 {
         char id[STORAGE_ID_MAX]; /* `storage` may point into the configuration */
         AUTO(answers_deinit) Answers answers = { 0 };
@@ -221,7 +221,7 @@ static int manage_run(Job *j, void *data, json_object **ret, struct storaged_err
         if (m->is_managed)
                 MODULES_NOTIFY(after_manage, j, config_find(job_get_core(j)->config, m->storage));
         r = m->is_managed ? 0 : warn_of_locks(j, m, err);
-        return r < 0 ? r : job_manage_settle(j, m->storage, m->is_managed, err);
+        return r < 0 ? r : job_manage_reconcile(j, m->storage, m->is_managed, err);
 }
 
 void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)

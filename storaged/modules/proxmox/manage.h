@@ -19,18 +19,18 @@ void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
  * manage-node.c: this node's part, after the switch has changed. Reply: {"done": [text], "kept": [text], "failed":
  * [text]}, with a sentence for each volume.
  */
-void manage_settle_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
+void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
 /* Before the switch is set: "failed" has the volumes of this node's guests that storaged could not activate. */
 void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata);
 /* Whether Proxmox VE asks storaged to activate it, if its storage is managed. */
-bool manage_covers(const Guest *g, const Need *n);
+bool manage_covers(const Guest *g, const DiskRef *n);
 /* What to do about a volume whose stat has failed with `code`. */
 const char *manage_get_remedy(int code);
 
 /* Lets the own LVM of the storage's nodes use its group. Uses `s` only before it waits. */
 int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err);
 /* Runs the part of each online node of the storage, and logs what they did. Fails if something is left to do. */
-int job_manage_settle(Job *j, const char *storage, bool is_managed, struct storaged_error *err);
+int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct storaged_error *err);
 
 /* manage-definition.c: for CoreEvents */
 int manage_on_defining(Job *j, Defining *d, struct storaged_error *err);

@@ -35,7 +35,7 @@ int job_pve_find_dependent(Job *j, char **ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList managed = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = job_aside(j, list_managed, &managed, err);
+        int r = job_in_io_thread(j, list_managed, &managed, err);
 
         if (r < 0)
                 return r;
@@ -85,17 +85,17 @@ static int check_plugin(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (pve_is_host(c))
-                duty_want(c, &pve_plugin_duty, 0);
+                background_task_schedule(c, &pve_plugin_background_task, 0);
 }
 
-const Duty pve_plugin_duty = {
+const BackgroundTask pve_plugin_background_task = {
         .name = "watch",
         .id = "plugin",
-        .wake_on = DUTY_ON_READY,
+        .wake_on = WAKE_ON_READY,
         .on_event = on_event,
         .period_usec = PERIOD_USEC,
         .run = check_plugin,

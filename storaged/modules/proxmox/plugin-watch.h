@@ -5,7 +5,7 @@
 #include "core/problem/problem.h"
 
 /* Repeats the check of the plugin. Runs only on a node of Proxmox VE. */
-extern const Duty pve_plugin_duty;
+extern const BackgroundTask pve_plugin_background_task;
 
 /* Sets *ret to the id of a storage that relies on the plugin, or to NULL. The caller frees it. */
 int job_pve_find_dependent(Job *j, char **ret, struct storaged_error *err);

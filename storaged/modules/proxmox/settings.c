@@ -130,18 +130,18 @@ static int update_copies(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (pve_is_host(c))
-                duty_want(c, &pve_settings_duty, 0);
+                background_task_schedule(c, &pve_settings_background_task, 0);
 }
 
-const Duty pve_settings_duty = {
+const BackgroundTask pve_settings_background_task = {
         .name = "copy",
         .id = "settings",
-        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
-        .files = DUTY_FILES("priv/storaged/settings/*"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG,
+        .files = WATCHED_FILES("priv/storaged/settings/*"),
         .on_event = on_event,
         .period_usec = REREAD_USEC,
         .run = update_copies,
@@ -155,7 +155,8 @@ int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, st
         AUTO_JSON *copy = NULL;
         int r;
 
-        duty_want(job_get_core(j), &pve_settings_duty, USEC_PER_SEC); /* storage.cfg may not have changed */
+        background_task_schedule(job_get_core(j), &pve_settings_background_task,
+                                 USEC_PER_SEC); /* storage.cfg may not have changed */
         if (!keys)
                 return job_record_remove(j, &pve_settings_record_kind, storage, NULL, err);
         r = job_record_read(j, &pve_settings_record_kind, storage, &copy, err);

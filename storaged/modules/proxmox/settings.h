@@ -5,7 +5,7 @@
 #include "core/problem/problem.h"
 
 /* Updates the copies after each change of storage.cfg, and notes what is missing from that file. */
-extern const Duty pve_settings_duty;
+extern const BackgroundTask pve_settings_background_task;
 
 /*
  * Takes properties out of a storage's copy, because the administrator has deleted them. `keys` NULL: the storage was

@@ -326,7 +326,7 @@ int job_list_absent(Job *j, StrList *ret, struct storaged_error *err)
         for (size_t i = 0; i < n; i++)
                 if (!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0)
                         return error_oom(err);
-        r = offline.n > 0 ? job_aside(j, load_fenced, &fenced, err) : 0;
+        r = offline.n > 0 ? job_in_io_thread(j, load_fenced, &fenced, err) : 0;
         for (size_t i = 0; r >= 0 && i < offline.n; i++) {
                 if (!fenced_has(fenced, offline.items[i]))
                         continue;

@@ -27,7 +27,7 @@ static bool is_by_device(json_object *view, const char *path)
                is_by_kernel_name(view, str_skip(path, "/dev/"));
 }
 
-static bool is_affected(const Guest *g, const Need *n, json_object *lun, enum lun_change change)
+static bool is_affected(const Guest *g, const DiskRef *n, json_object *lun, enum lun_change change)
 {
         json_object *view = json_get(json_get(lun, "nodes"), g->node);
         const char *wwid = json_get_string(lun, "wwid") ?: "";
@@ -54,7 +54,7 @@ int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struc
         int r = lun ? job_inventory(j, &query, &v, err) : 0;
 
         INVENTORY_EACH (g, &v)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && is_affected(g, n, lun, change))
                                 r = error_set(err, -EBUSY,
                                               "LUN %s is %s of guest %s on node %s: remove it from the guest first",

@@ -22,7 +22,7 @@ void lun_remove(Core *c, const LunRequest *rq, reply_fn fn, void *userdata);
 /* Its steps. */
 extern const Procedure lun_remove_procedure;
 /* Resumes the removals that this node was doing when it crashed or stopped, as soon as the cluster has quorum. */
-extern const Duty lun_remove_duty;
+extern const BackgroundTask lun_remove_background_task;
 
 /* --- what these jobs share */
 

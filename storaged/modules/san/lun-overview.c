@@ -93,7 +93,7 @@ int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary
         if (r >= 0)
                 r = luns_merge_text(answers.items, answers.n, &filter, to, err);
         if (r >= 0 && is_summary) {
-                r = job_aside(j, read_removals, removals, err);
+                r = job_in_io_thread(j, read_removals, removals, err);
                 jsonw_key(to, "removals");
                 jsonw_tree(to, removals);
         }

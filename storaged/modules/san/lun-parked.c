@@ -23,20 +23,20 @@ static int run(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (r < 0)
                 return r;
-        return has_parked_paths(job_get_core(j)) ? DUTY_E_AGAIN : 0;
+        return has_parked_paths(job_get_core(j)) ? BACKGROUND_E_AGAIN : 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (has_parked_paths(c))
-                duty_want(c, &lun_parked_duty, POLL_USEC);
+                background_task_schedule(c, &lun_parked_background_task, POLL_USEC);
 }
 
-const Duty lun_parked_duty = {
+const BackgroundTask lun_parked_background_task = {
         .name = "restore",
         .id = "paths",
-        .wake_on = DUTY_ON_START | DUTY_ON_LUNS,
+        .wake_on = WAKE_ON_START | WAKE_ON_LUNS,
         .on_event = on_event,
         .run = run,
         .retry_first_usec = POLL_USEC,

@@ -3,4 +3,4 @@
 #include "core/job/background-task.h"
 
 /* Returns the paths that were down during a resize to their maps. No event tells of their recovery, so it polls. */
-extern const Duty lun_parked_duty;
+extern const BackgroundTask lun_parked_background_task;

@@ -608,15 +608,15 @@ static int resume_all(Job *j, void *data, struct storaged_error *err)
         (void) data, (void) err;
         if (!membership_is_settled(c->members) || !membership_is_quorate(c->members) ||
             links_lack_certificate(c->links))
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         lun_journal_each(c, resume_one, c);
         return 0;
 }
 
-const Duty lun_remove_duty = {
+const BackgroundTask lun_remove_background_task = {
         .name = "resume",
         .id = "LUNs",
-        .wake_on = DUTY_ON_START,
+        .wake_on = WAKE_ON_START,
         .delay_usec = RESUME_PAUSE_USEC,
         .run = resume_all,
         .retry_first_usec = RESUME_PAUSE_USEC,

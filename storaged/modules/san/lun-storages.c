@@ -34,25 +34,25 @@ static const char *find_recorded(json_object *lun, const VgRecord *record)
         return NULL;
 }
 
-enum vg_kin lun_judge(json_object *lun, const VgRecord *record)
+enum vg_match lun_judge(json_object *lun, const VgRecord *record)
 {
         const char *recorded = find_recorded(lun, record);
-        enum vg_kin kin = VG_KIN_NONE;
+        enum vg_match kin = VG_MATCH_NONE;
         bool has_label = false;
         json_object *pv;
 
         for (size_t i = 0; (pv = get_pv(lun, i)); i++) {
                 VgFound found = { text(pv, "vg"), text(pv, "vg_uuid"), text(pv, "pv_uuid"),
                                   recorded ?: text(lun, "wwid") };
-                enum vg_kin one = vg_record_judge(record, &found);
+                enum vg_match one = vg_record_judge(record, &found);
 
-                if (one == VG_KIN_OWN || one == VG_KIN_ADDED)
-                        return VG_KIN_OWN;
+                if (one == VG_MATCH_OWN || one == VG_MATCH_ADDED)
+                        return VG_MATCH_OWN;
                 has_label |= found.pv_uuid[0] != '\0';
-                kin = kin == VG_KIN_NONE ? one : kin;
+                kin = kin == VG_MATCH_NONE ? one : kin;
         }
         /* It can't be read now, or the physical volume is inside something else, such as LUKS. */
-        return recorded && !has_label && !str_eq(text(lun, "content"), "none") ? VG_KIN_OWN : kin;
+        return recorded && !has_label && !str_eq(text(lun, "content"), "none") ? VG_MATCH_OWN : kin;
 }
 
 static bool has_group(json_object *lun, const char *vg)
@@ -79,18 +79,18 @@ static int push(json_object *lun, const char *key, const char *storage)
 
 static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record)
 {
-        enum vg_kin kin = vg_record_exists(record) ? lun_judge(lun, record) : VG_KIN_NONE;
+        enum vg_match kin = vg_record_exists(record) ? lun_judge(lun, record) : VG_MATCH_NONE;
         json_object *row;
 
-        if (kin == VG_KIN_OWN || is_base(storage_config_get(s, "base"), json_get_string(lun, "wwid")))
+        if (kin == VG_MATCH_OWN || is_base(storage_config_get(s, "base"), json_get_string(lun, "wwid")))
                 return push(lun, "storages", s->id);
         if (!vg_record_exists(record) && storage_get_volume_group(s) && has_group(lun, storage_get_volume_group(s)))
                 return push(lun, "storages", s->id) ?: push(lun, "by_name", s->id);
-        if (kin == VG_KIN_NONE)
+        if (kin == VG_MATCH_NONE)
                 return 0;
         row = json_push_object(json_ensure(lun, "lookalike_of", json_object_new_array));
         return json_add_string(row, "storage", s->id) ?: json_add_string(row, "vg", record->name) ?:
-               json_add_string(row, "kind", kin == VG_KIN_COPY ? "copy" : "namesake");
+               json_add_string(row, "kind", kin == VG_MATCH_COPY ? "copy" : "namesake");
 }
 
 const char *lun_get_target_of(const StorageConfig *s)

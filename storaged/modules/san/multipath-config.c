@@ -100,7 +100,7 @@ static int look(const MultipathConfig *m, Seen *ret)
 /* A busy cluster directory may not answer in time, and no event tells when it does. */
 static void look_again(MultipathConfig *m)
 {
-        duty_want(m->core, &multipath_config_duty, RETRY_USEC);
+        background_task_schedule(m->core, &multipath_config_background_task, RETRY_USEC);
 }
 
 static void apply(MultipathConfig *m);
@@ -126,8 +126,8 @@ static void answer_waiters(MultipathConfig *m)
 static void follow_handover(Core *c)
 {
         if (!json_get_bool(json_get(c->node_records, c->node), PVE_MULTIPATH_ABILITY, false))
-                duty_want(c, &fencing_duty, 0);
-        duty_want(c, &multipath_migrate_duty, 0);
+                background_task_schedule(c, &fencing_background_task, 0);
+        background_task_schedule(c, &multipath_migrate_background_task, 0);
 }
 
 static void on_applied(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -290,7 +290,7 @@ void multipath_config_freshen(Core *c)
                 return;
         /* No event tells that Proxmox VE was upgraded, or that it has written its drop-ins. */
         if (r > 0 && (schema_is_beside_pve(c->schema) || now.files[PVE_MODULE].inode != 0))
-                duty_want(c, &multipath_config_duty, PVE_POLL_USEC);
+                background_task_schedule(c, &multipath_config_background_task, PVE_POLL_USEC);
         if (memcmp(&now, &m->seen, sizeof(now)) == 0 && (m->result || m->error[0] || m->is_applying))
                 return;
         if (m->is_applying) {
@@ -300,7 +300,7 @@ void multipath_config_freshen(Core *c)
         apply(m);
 }
 
-static void on_file(Core *c, const DutyEvent *e)
+static void on_file(Core *c, const BackgroundEvent *e)
 {
         MultipathConfig *m = san_module_state(c)->multipath;
 
@@ -321,11 +321,11 @@ static int run(Job *j, void *data, struct storaged_error *err)
 }
 
 /* Also at the start: another release may have written the drop-ins, and the next boot reads them before we run. */
-const Duty multipath_config_duty = { .name = "multipath",
-                                     .wake_on = DUTY_ON_READY,
-                                     .files = DUTY_FILES("multipath*"),
-                                     .on_event = on_file,
-                                     .run = run };
+const BackgroundTask multipath_config_background_task = { .name = "multipath",
+                                                          .wake_on = WAKE_ON_READY,
+                                                          .files = WATCHED_FILES("multipath*"),
+                                                          .on_event = on_file,
+                                                          .run = run };
 
 static int on_waited(sd_event_source *source, uint64_t usec, void *userdata)
 {

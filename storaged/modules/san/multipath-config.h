@@ -20,7 +20,7 @@ DEFINE_CLEANUP(MultipathConfig *, multipath_config_free)
 /* Applies the files if they have changed, by their times. Cheap: a few stat() calls. */
 void multipath_config_freshen(Core *c);
 /* Applies the files when they change. */
-extern const Duty multipath_config_duty;
+extern const BackgroundTask multipath_config_background_task;
 /*
  * How the last application ended: {"applied", "differences", "added", "pruned", "error"?}. Where Proxmox VE manages
  * multipath, "pve" and "kept" take the place of the lists of WWIDs. New reference or NULL.

@@ -175,7 +175,7 @@ static int change_files(Job *j, const Migration *m, struct storaged_error *err)
         return r;
 }
 
-/* --- the duty */
+/* --- the background task */
 
 static int read_state(const Core *c, Migration *m)
 {
@@ -204,7 +204,7 @@ static int migrate(Job *j, void *data, struct storaged_error *err)
         if (!json_get_bool(m.state, "applied", false) || !json_get_bool(m.state, "pve", false))
                 return 0;
         if (!membership_is_quorate(c->members))
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
 
         r = make_plan(j, &m, &preview, err);
         if (r >= 0 && preview.lacks_retries && m.is_everywhere)
@@ -215,11 +215,11 @@ static int migrate(Job *j, void *data, struct storaged_error *err)
                 return r;
 
         if ((preview.has_own_keys && !m.is_everywhere) || (preview.lacks_retries && m.states.n == 0))
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         return 0;
 }
 
-const Duty multipath_migrate_duty = {
+const BackgroundTask multipath_migrate_background_task = {
         .name = "migrate",
         .id = MULTIPATH_FILE,
         .run = migrate,

@@ -64,7 +64,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
 int job_multipath_read(Job *j, const char *name, char **ret, size_t *ret_len, struct storaged_error *err)
 {
         FileCall call = { .name = name };
-        int r = job_aside(j, read_file, &call, err);
+        int r = job_in_io_thread(j, read_file, &call, err);
 
         if (r < 0) {
                 free(call.bytes);
@@ -108,7 +108,7 @@ int job_multipath_write(Job *j, const char *name, const char *text, size_t len, 
         int r = cluster_lock_prove(lock, &call.fence, err);
 
         if (r >= 0)
-                r = job_aside(j, write_file, &call, err);
+                r = job_in_io_thread(j, write_file, &call, err);
         fence_deinit(&call.fence);
         return r;
 }

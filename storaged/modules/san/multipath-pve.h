@@ -37,4 +37,4 @@ const StorageConfig *multipath_find_mapping_storage(const Config *config, json_o
 int job_multipath_check_removal(Job *j, json_object *lun, bool is_unmapped, struct storaged_error *err);
 
 /* multipath-migrate.c: converts the entries of earlier releases. Wake it after each application on such a node. */
-extern const Duty multipath_migrate_duty;
+extern const BackgroundTask multipath_migrate_background_task;

@@ -75,7 +75,7 @@ static int update_drop_in(Job *j, struct storaged_error *err)
         return job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "config-recheck" }, NULL, err);
 }
 
-/* DUTY_E_AGAIN: multipathd may start later, or a storage's LUN may get its map later. */
+/* BACKGROUND_E_AGAIN: multipathd may start later, or a storage's LUN may get its map later. */
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -87,32 +87,32 @@ static int run(Job *j, void *data, struct storaged_error *err)
         if (!has_storage_for_luns(c))
                 return 0;
         if (!has_file(c, MULTIPATHD_PID_FILE))
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
 
         r = has_storage_on_map(j, err);
         if (r < 0)
                 return r;
-        return r > 0 ? update_drop_in(j, err) : DUTY_E_AGAIN;
+        return r > 0 ? update_drop_in(j, err) : BACKGROUND_E_AGAIN;
 }
 
 void multipath_recheck_soon(Core *c)
 {
         if (!has_storage_for_luns(c) && !has_file(c, DROP_IN))
                 return;
-        duty_reset_pause(c, &recheck_duty);
-        duty_want(c, &recheck_duty, 0);
+        background_task_reset_pause(c, &recheck_background_task);
+        background_task_schedule(c, &recheck_background_task, 0);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         multipath_recheck_soon(c);
 }
 
-const Duty recheck_duty = {
+const BackgroundTask recheck_background_task = {
         .name = "recheck",
         .id = "multipath",
-        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG,
         .on_event = on_event,
         .run = run,
         .retry_first_usec = 5 * USEC_PER_SEC,

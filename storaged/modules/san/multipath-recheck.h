@@ -6,4 +6,4 @@
 /* The storages or the node's multipath configuration have changed. */
 void multipath_recheck_soon(Core *c);
 
-extern const Duty recheck_duty;
+extern const BackgroundTask recheck_background_task;

@@ -70,7 +70,8 @@ static LoneSide describe_side(const Core *c)
                 membership_count_votes(c->members, false) + membership_get_device_votes(c->members);
 
         return (LoneSide) {
-                .has_own_stop_record = duty_is_running(c, &vg_majority_duty) || has_stop_record(c, c->node) != 0,
+                .has_own_stop_record =
+                        background_task_is_running(c, &vg_majority_background_task) || has_stop_record(c, c->node) != 0,
                 .may_be_outvoted = missing_votes >= membership_get_majority(c->members),
         };
 }
@@ -149,17 +150,17 @@ static int withdraw_stop_record(Job *j, void *data, struct storaged_error *err)
         return job_record_write_text(j, &stopped_node_record_kind, c->node, "", NULL, err);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (membership_is_cluster(c->members) && membership_is_majority(c->members))
-                duty_want(c, &vg_majority_duty, 0);
+                background_task_schedule(c, &vg_majority_background_task, 0);
 }
 
-const Duty vg_majority_duty = {
+const BackgroundTask vg_majority_background_task = {
         .name = "announce-start",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/stopped*"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/stopped*"),
         .on_event = on_event,
         .run = withdraw_stop_record,
         .retry_first_usec = USEC_PER_SEC,

@@ -26,4 +26,4 @@ int vg_majority_check(void *core, const char *group, struct storaged_error *err)
 /* Records a clean stop. Call it when no worker gets an answer any more. Blocks. */
 void vg_majority_record_stop(Core *c);
 /* Removes that record once this node is part of a majority again. */
-extern const Duty vg_majority_duty;
+extern const BackgroundTask vg_majority_background_task;

@@ -114,7 +114,7 @@ static int find_storages(const Config *config, Writer *m, struct storaged_error 
 static int settle_own(Job *j, Writer *m, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        int r = job_aside(j, remove_own, m, err);
+        int r = job_in_io_thread(j, remove_own, m, err);
 
         if (r < 0 || !m->was_left)
                 return r;
@@ -156,7 +156,7 @@ static int settle_other(Job *j, Writer *m, struct storaged_error *err)
         int r;
 
         m->facts = (WriterFacts) { .was_reset = pve_is_host(c) && job_claim_judge_ha(j, m->node) == HA_FENCED };
-        r = find_storages(c->config, m, err) ?: remember_held(j, m, err) ?: job_aside(j, read_proofs, m, err);
+        r = find_storages(c->config, m, err) ?: remember_held(j, m, err) ?: job_in_io_thread(j, read_proofs, m, err);
         if (r < 0)
                 return r;
         member = membership_find(c->members, m->node);
@@ -175,15 +175,15 @@ static int follow(Job *j, void *data, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
         Writer *m = data;
-        int r = membership_is_quorate(c->members) ? job_aside(j, list_marks, &names, err) : 0;
+        int r = membership_is_quorate(c->members) ? job_in_io_thread(j, list_marks, &names, err) : 0;
 
         if (r < 0 || !strlist_has(&names, m->name))
                 return r;
         r = str_eq(m->node, c->node) ? settle_own(j, m, err) : settle_other(j, m, err);
-        return r < 0 ? r : DUTY_E_AGAIN;
+        return r < 0 ? r : BACKGROUND_E_AGAIN;
 }
 
-static const Duty writer_duty = {
+static const BackgroundTask writer_background_task = {
         .name = "vg-writer",
         .run = follow,
         .free_data = writer_free,
@@ -200,34 +200,34 @@ static int add_writer(Core *c, const char *name, struct storaged_error *err)
                 return error_oom(err);
         (void) snprintf(m->name, sizeof(m->name), "%s", name);
         m->node = strchrnul(m->name, '@') + 1;
-        return duty_add(c, &writer_duty, name, m) == -ENOMEM ? error_oom(err) : 0;
+        return background_task_add(c, &writer_background_task, name, m) == -ENOMEM ? error_oom(err) : 0;
 }
 
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Core *c = job_get_core(j);
-        int r = membership_is_quorate(c->members) ? job_aside(j, list_marks, &names, err) : 0;
+        int r = membership_is_quorate(c->members) ? job_in_io_thread(j, list_marks, &names, err) : 0;
 
         (void) data;
         for (size_t i = 0; r >= 0 && i < names.n; i++)
-                if (strchr(names.items[i], '@') && !duty_has(c, &writer_duty, names.items[i]))
+                if (strchr(names.items[i], '@') && !background_task_has(c, &writer_background_task, names.items[i]))
                         r = add_writer(c, names.items[i], err);
-        return r < 0 ? r : names.n > 0 ? DUTY_E_AGAIN : 0;
+        return r < 0 ? r : names.n > 0 ? BACKGROUND_E_AGAIN : 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         for (size_t i = 0; c->config && i < c->config->n_storages; i++)
                 if (c->config->storages[i]->is_shared && storage_get_volume_group(c->config->storages[i]))
-                        duty_want(c, &vg_writers_duty, DELAY_USEC);
+                        background_task_schedule(c, &vg_writers_background_task, DELAY_USEC);
 }
 
-const Duty vg_writers_duty = {
+const BackgroundTask vg_writers_background_task = {
         .name = "vg-writers",
-        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("priv/storaged/vg-writers*"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("priv/storaged/vg-writers*"),
         .on_event = on_event,
         .run = run,
         .retry_first_usec = DELAY_USEC,

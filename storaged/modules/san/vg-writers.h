@@ -15,4 +15,4 @@ typedef struct WriterFacts {
 /* Pure. Of another node; how long it has been away proves nothing. */
 bool vg_writer_is_gone(const WriterFacts *f);
 
-extern const Duty vg_writers_duty;
+extern const BackgroundTask vg_writers_background_task;

@@ -406,7 +406,7 @@ static int assign_host_ids(Job *j, Vg *v, struct storaged_error *err)
         if (!str_eq(v->locking, "sanlock"))
                 return 0;
         r = cluster_lock_prove(job_get_lock(j), &v->fence, err);
-        return r < 0 ? r : job_aside(j, write_host_ids, v, err);
+        return r < 0 ? r : job_in_io_thread(j, write_host_ids, v, err);
 }
 
 /* An action on node i. The action gets what is known of the node; locking and wipe: NULL if it does not take them. */

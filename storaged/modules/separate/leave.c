@@ -120,7 +120,9 @@ static int resume(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-const Duty separate_duty = { .name = "separate", .id = "resume", .wake_on = DUTY_ON_START, .run = resume };
+const BackgroundTask separate_background_task = {
+        .name = "separate", .id = "resume", .wake_on = WAKE_ON_START, .run = resume
+};
 
 int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *err)
 {
@@ -137,7 +139,7 @@ int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *
         if (r >= 0 && !separation_is_committed(&own))
                 r = journal_store_copy(j, &given, err);
         if (r >= 0)
-                duty_want(c, &separate_duty, 0);
+                background_task_schedule(c, &separate_background_task, 0);
         return r;
 }
 

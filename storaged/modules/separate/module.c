@@ -11,6 +11,6 @@ const Module separate_module = {
         .name = "separate",
         .needs = MODULE_NEEDS("ceph", "fencing", "guest", "ha-state", "members", "move", "san"),
         .routes = MODULE_ROUTES(separate_routes),
-        .tasks = MODULE_TASKS(&separate_duty),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&separate_background_task),
         .records = separate_record_kinds,
 };

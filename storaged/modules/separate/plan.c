@@ -264,7 +264,7 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
                     ?: probe_storage(j, plan->node, id, "write", mark, &written, err);
         if (r >= 0 && is_in_doubt(c, id, &written) && written.code != EROFS)
                 finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
-        if (written.mark != PROBE_MARK_WRITTEN)
+        if (written.mark != PROBE_FILE_WRITTEN)
                 return r;
         for (size_t i = 0; r >= 0 && i < others.n; i++) {
                 AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
@@ -331,7 +331,7 @@ int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparateP
         if (r >= 0)
                 r = add_ha_resources(j, fencing, ret, err);
         if (r >= 0)
-                r = job_aside(j, add_managers, ret, err);
+                r = job_in_io_thread(j, add_managers, ret, err);
         return r < 0 || !services_belong_to_pve(c) ? r : check_pve_recovery(j, ret, err);
 }
 

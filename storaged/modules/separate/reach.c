@@ -18,11 +18,11 @@ static const StorageConfig *get_storage(const Core *c, const char *volid)
 }
 
 /* The cluster's storage that it names by its id, or NULL. */
-static const StorageConfig *find_named(const Core *c, const Need *n)
+static const StorageConfig *find_named(const Core *c, const DiskRef *n)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (side_is_cluster(c->config->storages[i], c->node) &&
-                    need_names_storage(n, c->config->storages[i]->id))
+                    disk_ref_names_storage(n, c->config->storages[i]->id))
                         return c->config->storages[i];
         return NULL;
 }
@@ -44,7 +44,7 @@ static bool is_hit(const StorageConfig *shared, const StorageConfig *own, const 
                 storage_overlaps(own, shared));
 }
 
-static const StorageConfig *find_hit(const Core *c, const Need *n, const char *name, const Need *location)
+static const StorageConfig *find_hit(const Core *c, const DiskRef *n, const char *name, const DiskRef *location)
 {
         const StorageConfig *own = get_storage(c, n->volid), *found = get_storage(c, location->volid);
         AUTO_JSON *file = NULL;
@@ -88,7 +88,7 @@ static int collect_shared_places(const Core *c, Places *ret)
 static int list_names(Job *j, const Inventory *guests, StrList *ret, struct storaged_error *err)
 {
         INVENTORY_EACH (g, guests)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         const bool is_plain = find_named(job_get_core(j), n);
                         AUTO(freep) char *path = NULL;
 
@@ -101,7 +101,7 @@ static int list_names(Job *j, const Inventory *guests, StrList *ret, struct stor
         return job_check_stop(j, err);
 }
 
-static bool is_taken_along(const SeparatePlan *plan, const Need *n)
+static bool is_taken_along(const SeparatePlan *plan, const DiskRef *n)
 {
         VEC_EACH (row, &plan->volumes)
                 if (n->volid && row->action != ACTION_STAY && volid_is_same(row->volid, n->volid))
@@ -110,32 +110,32 @@ static bool is_taken_along(const SeparatePlan *plan, const Need *n)
 }
 
 /* A layer goes where its disk goes, and an open file may only repeat what is known in more detail. */
-static bool follows_another(const SeparatePlan *plan, const Guest *g, const Need *n)
+static bool follows_another(const SeparatePlan *plan, const Guest *g, const DiskRef *n)
 {
-        if (n->role == NEED_BACKING && n->is_configured && !n->path)
+        if (n->role == DISK_REF_BACKING && n->is_configured && !n->path)
                 return true; /* the template in the id of a linked clone */
-        GUEST_EACH_NEED (other, g) {
+        GUEST_EACH_DISK_REF (other, g) {
                 if (other == n || !other->volid)
                         continue;
-                if (n->role == NEED_BACKING && other->role != NEED_BACKING && str_eq(other->slot, n->slot) &&
+                if (n->role == DISK_REF_BACKING && other->role != DISK_REF_BACKING && str_eq(other->slot, n->slot) &&
                     is_taken_along(plan, other))
                         return true;
-                if (n->role == NEED_FILE && other->role != NEED_FILE &&
-                    (need_is_on(n, other->volid) || need_is_on_snapshot_of(n, other->volid)))
+                if (n->role == DISK_REF_FILE && other->role != DISK_REF_FILE &&
+                    (disk_ref_is_on(n, other->volid) || disk_ref_is_on_snapshot_of(n, other->volid)))
                         return true;
         }
         return false;
 }
 
-static bool can_be_switched(const Guest *g, const Need *n)
+static bool can_be_switched(const Guest *g, const DiskRef *n)
 {
-        if (n->role == NEED_MEDIUM && g->owner == GUEST_LIBVIRT)
+        if (n->role == DISK_REF_MEDIUM && g->owner == GUEST_LIBVIRT)
                 return true;
-        return !n->pinned && (n->role == NEED_MEDIUM || n->role == NEED_HOOK || n->role == NEED_SNIPPET ||
-                              need_get_formats(g, n) != 0);
+        return !n->pinned && (n->role == DISK_REF_MEDIUM || n->role == DISK_REF_HOOK || n->role == DISK_REF_SNIPPET ||
+                              disk_ref_get_formats(g, n) != 0);
 }
 
-static void check_need(const Core *c, const Guest *g, const Need *n, const char *name, const Need *location,
+static void check_need(const Core *c, const Guest *g, const DiskRef *n, const char *name, const DiskRef *location,
                        SeparatePlan *plan)
 {
         const StorageConfig *s = *name ? find_hit(c, n, name, location) : find_named(c, n);
@@ -152,7 +152,7 @@ static void check_need(const Core *c, const Guest *g, const Need *n, const char 
         else if (!is_listed || !can_be_switched(g, n))
                 finding_add(plan, FINDING_GUEST_FILE,
                             "guest %s needs '%s' (%s) from storage '%s', and it can't be taken along%s%s", g->id,
-                            n->volid ?: n->path, *n->slot ? n->slot : need_role_to_string(n->role), s->id,
+                            n->volid ?: n->path, *n->slot ? n->slot : disk_ref_role_to_string(n->role), s->id,
                             n->pinned ? ": " : "", n->pinned ?: "");
 }
 
@@ -170,7 +170,7 @@ int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct stor
         if (r < 0)
                 return r;
         INVENTORY_EACH (g, guests)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         check_need(c, g, n, names.items[i], &found.items[i], plan);
                         i++;
                 }

@@ -16,7 +16,7 @@ static int load(Core *c, void *ret, struct storaged_error *err)
 int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         AUTO_JSON *fenced = NULL;
-        int r = job_aside(j, load, &fenced, err);
+        int r = job_in_io_thread(j, load, &fenced, err);
 
         if (r >= 0 && cutoff_list_reserved(job_get_core(j), fenced, node, ret) < 0)
                 return error_oom(err);

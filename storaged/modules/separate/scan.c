@@ -22,7 +22,7 @@ typedef struct Survey {
         Inventory here;
         Config *preview;
         const StorageConfig *target; /* in that; NULL: no move is planned */
-        MoveSurvey moves;            /* of `storage` */
+        MoveScan moves;              /* of `storage` */
         const char *storage;         /* the one that is being looked at */
         SeparateVolumes content;     /* its volumes, as it lists them */
 } Survey;
@@ -36,23 +36,23 @@ static void survey_deinit(Survey *v)
         config_freep(&v->preview);
 }
 
-static bool is_snippet(enum need_role role)
+static bool is_snippet(enum disk_ref_role role)
 {
-        return role == NEED_HOOK || role == NEED_SNIPPET;
+        return role == DISK_REF_HOOK || role == DISK_REF_SNIPPET;
 }
 
 /* The guest's first need that makes the volume its own, or NULL. */
-static const Need *find_own(const Guest *g, const char *volid)
+static const DiskRef *find_own(const Guest *g, const char *volid)
 {
-        GUEST_EACH_NEED (n, g)
-                if (n->volid && need_is_own(n) && volid_is_same(n->volid, volid))
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->volid && disk_ref_is_own(n) && volid_is_same(n->volid, volid))
                         return n;
         return NULL;
 }
 
 bool survey_guest_has(const Guest *g, const char *volid)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (is_snippet(n->role) && str_eq(n->volid, volid))
                         return true;
         return find_own(g, volid);
@@ -104,9 +104,9 @@ static bool is_related(const Survey *v, const SeparateVolume *volume)
 /* A guest with only a clone of it does not count. */
 static bool stays_with(const Survey *v, const Guest *g, const char *volid)
 {
-        const Need *n = str_eq(g->node, v->core->node) ? NULL : guest_find_need(g, volid);
+        const DiskRef *n = str_eq(g->node, v->core->node) ? NULL : guest_find_disk_ref(g, volid);
 
-        return n && n->role != NEED_BACKING;
+        return n && n->role != DISK_REF_BACKING;
 }
 
 /* Its base, and the guests of other nodes that use it or a clone of it. */
@@ -180,7 +180,7 @@ static bool check_users(Survey *v, const SeparateVolume *volume)
         bool is_live = false;
 
         INVENTORY_EACH (g, &v->here) {
-                const Need *drive = g->is_running ? guest_find_drive(g, volume->volid) : NULL;
+                const DiskRef *drive = g->is_running ? guest_find_drive(g, volume->volid) : NULL;
 
                 if (!drive)
                         continue;
@@ -198,7 +198,7 @@ static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Gue
         AUTO(separate_volume_deinit)
         SeparateVolume row = { .size = listed->size };
 
-        if (v->target && job_move_survey(j, v->storage, &v->moves, err) < 0) {
+        if (v->target && job_move_scan(j, v->storage, &v->moves, err) < 0) {
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
                 v->target = NULL;
         }
@@ -222,7 +222,7 @@ static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Gue
 static void check_references(Survey *v)
 {
         INVENTORY_EACH (g, &v->here)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (volid_is_on(n->volid, v->storage) && find_own(g, n->volid) == n &&
                             !volid_is_overlay(n->volid) && !find_volume(&v->content, n->volid))
                                 finding_add(&v->plan, FINDING_VOLUME_MISSING,
@@ -268,7 +268,7 @@ static int add_storage(Job *j, Survey *v, struct storaged_error *err)
 
         separate_volumes_deinit(&v->content);
         inventory_deinit(&v->moves.guests);
-        v->moves = (MoveSurvey) { 0 };
+        v->moves = (MoveScan) { 0 };
         if (s && storage_config_is_usable_on(s, v->core->node) && list_content(j, v, err) < 0) {
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
                 return job_check_stop(j, err);
@@ -286,7 +286,7 @@ static int add_storage(Job *j, Survey *v, struct storaged_error *err)
         if (n_left > 0)
                 finding_add(&v->plan, FINDING_LEFT_BEHIND,
                             "backups, bases and unused disks that stay on storage '%s': %zu", v->storage, n_left);
-        return r < 0 ? r : job_aside(j, check_leases, v, err);
+        return r < 0 ? r : job_in_io_thread(j, check_leases, v, err);
 }
 
 /* --- the node */
@@ -325,8 +325,8 @@ static int add_guest(SeparatePlan *plan, const Guest *g)
                 finding_add(plan, FINDING_GUEST_LOCKED, "guest %s is locked (%s)", g->id, g->lock);
         if (g->problem)
                 finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->problem);
-        GUEST_EACH_NEED (n, g)
-                if (need_is_drive(n) && !n->volid && n->path && !n->is_readonly)
+        GUEST_EACH_DISK_REF (n, g)
+                if (disk_ref_is_drive(n) && !n->volid && n->path && !n->is_readonly)
                         finding_add(plan, FINDING_FOREIGN_DISK,
                                     "guest %s uses %s, which is not on a storage and is not moved", g->id, n->path);
         return 0;
@@ -398,7 +398,7 @@ int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         if (!json_get(args, "storage"))
                 r = volumes_check_copies(j, &v.here, &v.plan, err);
         if (r >= 0)
-                r = reach_check(j, &v.here, &v.plan, err) ?: job_aside(j, check_tickets, &v.plan, err);
+                r = reach_check(j, &v.here, &v.plan, err) ?: job_in_io_thread(j, check_tickets, &v.plan, err);
         if (r >= 0 && (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan))))
                 return error_oom(err);
         return r;

@@ -19,7 +19,7 @@ enum separate_phase {
 /* All steps of all commands. */
 extern const Procedure separate_procedure;
 /* Resumes this node's own last steps when storaged starts, if they were interrupted. */
-extern const Duty separate_duty;
+extern const BackgroundTask separate_background_task;
 
 /* `request` is borrowed: {"node", "user", "storage"?, "type"?, "wwid"?, "bwlimit"?, "properties", "secrets"}. */
 void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata);

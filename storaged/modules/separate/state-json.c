@@ -5,7 +5,7 @@
 const char *const separate_phases[] = { "prepare", "move", "detach", "verify", "isolate", "abort" };
 
 static const char *const actions[] = { [ACTION_STAY] = "stay", [ACTION_MOVE] = "move", [ACTION_COPY] = "copy" };
-static const char *const marks[] = { [PROBE_MARK_WRITTEN] = "write", [PROBE_MARK_FOUND] = "look" };
+static const char *const marks[] = { [PROBE_FILE_WRITTEN] = "write", [PROBE_FILE_FOUND] = "look" };
 static const char *const sides[] = { [SIDE_CLUSTER] = "cluster", [SIDE_NODE] = "node" };
 static const char *const step_states[] = { [STEP_RUNNING] = "running", [STEP_FAILED] = "failed", [STEP_DONE] = "done" };
 static const char *const states[] = { [SEPARATION_RUNNING] = "running",

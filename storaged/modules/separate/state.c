@@ -193,8 +193,8 @@ bool separation_is_unmapped(const Separation *s, const char *storage)
 
 bool probe_is_same(const SeparateProbe *written, const SeparateProbe *seen)
 {
-        if (written->mark == PROBE_MARK_WRITTEN)
-                return seen->mark == PROBE_MARK_FOUND;
+        if (written->mark == PROBE_FILE_WRITTEN)
+                return seen->mark == PROBE_FILE_FOUND;
         return str_eq(seen->kind, written->kind ?: "") && str_eq(seen->id ?: "", written->id ?: "");
 }
 

@@ -135,7 +135,7 @@ typedef struct SeparatePlan {
 /* What a node reaches under the definition of a storage: the reply of the worker's "try", or why that has failed. */
 typedef struct SeparateProbe {
         char *kind, *id;
-        enum { PROBE_UNMARKED, PROBE_MARK_WRITTEN, PROBE_MARK_FOUND } mark;
+        enum { PROBE_UNMARKED, PROBE_FILE_WRITTEN, PROBE_FILE_FOUND } mark;
         bool has_avail;
         uint64_t avail;
         int64_t code; /* a positive errno */

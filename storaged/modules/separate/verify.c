@@ -86,7 +86,7 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
 
 static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, struct storaged_error *err)
 {
-        const char *tried = t->written.mark == PROBE_MARK_WRITTEN ? "read a test file" : "read its identity";
+        const char *tried = t->written.mark == PROBE_FILE_WRITTEN ? "read a test file" : "read its identity";
         AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
         int r = probe_storage(j, node, t->storage->id, "look", t->mark, &seen, err);
         bool is_same = probe_is_same(&t->written, &seen);
@@ -188,7 +188,7 @@ static int try_nodes(Job *j, Trial *t, const StrList *nodes, struct storaged_err
         }
         if (r == -ECANCELED)
                 job_undo(j);
-        if (t->written.mark == PROBE_MARK_WRITTEN &&
+        if (t->written.mark == PROBE_FILE_WRITTEN &&
             probe_storage(j, owner, t->storage->id, "remove", t->mark, &removed, &why) < 0)
                 job_log(j, "%s", why.text);
         return r;

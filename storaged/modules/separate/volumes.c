@@ -277,7 +277,7 @@ static int return_media(Job *j, const Separation *s, const SeparateVolume *v, st
 
 /* --- weeks may lie between a move and the deletion of its old volume */
 
-static int open_copy(Job *j, const Guest *g, const Need *n, const char *volid, struct storaged_error *err)
+static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
         char id[STORAGE_ID_MAX];
@@ -285,7 +285,8 @@ static int open_copy(Job *j, const Guest *g, const Need *n, const char *volid, s
 
         if (r >= 0 && !g->is_running && str_eq(stat.format, "invalid"))
                 return error_set(err, -EBADMSG, "its header can't be read");
-        if (r < 0 || g->owner != GUEST_LIBVIRT || !need_is_drive(n) || str_skip(volid_get_file_name(volid), "base-"))
+        if (r < 0 || g->owner != GUEST_LIBVIRT || !disk_ref_is_drive(n) ||
+            str_skip(volid_get_file_name(volid), "base-"))
                 return r;
         get_storage(volid, id);
         if (!path_is_local(stat.path))
@@ -297,7 +298,7 @@ static void check_copy(Job *j, const Inventory *guests, const char *volid, Separ
 {
         INVENTORY_EACH (g, guests) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                const Need *n = guest_find_need(g, volid);
+                const DiskRef *n = guest_find_disk_ref(g, volid);
 
                 if (!n || open_copy(j, g, n, volid, &why) >= 0)
                         continue;
@@ -413,7 +414,7 @@ int return_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         int r = source_read(j, NULL, json_get_string(args, "from") ?: "", &source, err);
         const StorageConfig *home = config_find(job_get_core(j)->config, json_get_string(args, "storage") ?: "");
 
-        if (r >= 0 && source.mark.state == MARK_NONE && side_is_provable(home))
+        if (r >= 0 && source.move_state.state == MOVE_PHASE_NONE && side_is_provable(home))
                 r = plan_preview(j, &source, home, &move, err);
         *ret = TEXTS("reason", move.reason, "remedy",
                      move.obstacle == OBSTACLE_SNAPSHOTS ? "stop the guest, or delete them" : move.remedy);

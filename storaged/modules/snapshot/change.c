@@ -50,7 +50,7 @@ Change *change_free(Change *c)
                 return NULL;
         CHANGE_EACH_DISK (d, c) {
                 layers_deinit(&d->layers);
-                (void) hold_free(d->hold);
+                (void) op_lock_free(d->hold);
         }
         (void) cluster_lock_release(c->lock);
         guest_control_deinit(&c->control);
@@ -67,7 +67,7 @@ int change_new(const SnapshotRequest *request, const Guest *g, Change **ret, str
 
         if (!c)
                 return error_oom(err);
-        bare.needs.n = 0;
+        bare.disk_refs.n = 0;
         *c = (Change) { .action = request->action, .bwlimit = request->bwlimit, .process = guest_to_json(&bare) };
         if (!c->process || guest_from_json(c->process, &c->guest) < 0 || str_set(&c->id, g->id) < 0 ||
             str_set(&c->name, request->name) < 0 || str_set(&c->user, request->user) < 0)
@@ -93,7 +93,7 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
         return 0;
 }
 
-int change_add_disk(Change *c, const Need *n, struct storaged_error *err)
+int change_add_disk(Change *c, const DiskRef *n, struct storaged_error *err)
 {
         const char *volname, *device = c->guest.owner == GUEST_LIBVIRT ? n->slot : n->device ?: n->qdev;
         char storage[STORAGE_ID_MAX];

@@ -20,7 +20,7 @@ typedef struct ChangeDisk {
         char *device; /* its name for the guest's agent; NULL: no running guest has it */
         /* Not in the journal: */
         Layers layers;
-        VolumeHold *hold;
+        OpLock *hold;
         bool is_deactivated; /* for a rollback */
         int64_t ctime;       /* before it; or 0 */
 } ChangeDisk;
@@ -52,7 +52,7 @@ int change_new(const SnapshotRequest *request, const Guest *g, Change **ret, str
 int change_from_json(json_object *journal, Change **ret, struct storaged_error *err);
 Change *change_free(Change *c);
 DEFINE_CLEANUP(Change *, change_free)
-int change_add_disk(Change *c, const Need *n, struct storaged_error *err);
+int change_add_disk(Change *c, const DiskRef *n, struct storaged_error *err);
 /* Until it is freed, nothing else changes, activates, migrates or moves its volumes. */
 int change_hold(Core *core, Change *c, struct storaged_error *err);
 /* -EBUSY if the guest has a journal. */
@@ -97,7 +97,7 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err);
 
 /* --- in-place.c: the same for disks without chains */
-bool in_place_is_possible(const Core *core, const Guest *g, const Need *n);
+bool in_place_is_possible(const Core *core, const Guest *g, const DiskRef *n);
 /* Whether QEMU has to make the change, rather than the storage. */
 bool in_place_is_file(const Core *core, const ChangeDisk *d);
 /* -EBUSY during a move or a migration. */
@@ -108,7 +108,7 @@ int in_place_add(Job *j, Change *change, struct storaged_error *err);
 void in_place_drop_partial(Job *j, Change *c);
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err);
 
-/* --- merge.c: has the guest merge the layer above the snapshot into it; settle_change() does the rest */
+/* --- merge.c: has the guest merge the layer above the snapshot into it; reconcile_change() does the rest */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
 
 /* --- resize.c: enlarges the one disk of `c` */
@@ -119,10 +119,10 @@ int rollback_run(Job *j, Change *c, struct storaged_error *err);
 
 /* --- reconcile.c */
 /* Frees the layers that were replaced, and the spare room of that snapshot. A failure is only logged. */
-void settle_space(Job *j, Change *c, const char *image);
+void reconcile_space(Job *j, Change *c, const char *image);
 /* For volumes that agree with the guest: one of libvirt returns to their paths, and the journal is removed. */
-int settle_finish(Job *j, Change *c, struct storaged_error *err);
+int reconcile_finish(Job *j, Change *c, struct storaged_error *err);
 /* Makes the volumes agree with what the guest has open, resumes it, and removes the journal. */
-int settle_change(Job *j, Change *c, struct storaged_error *err);
+int reconcile_change(Job *j, Change *c, struct storaged_error *err);
 /* Repeats that in the background until it succeeds. Takes `c`. */
-int settle_later(Core *core, Change *c);
+int reconcile_later(Core *core, Change *c);

@@ -21,15 +21,15 @@ static const StorageConfig *find_storage(const Core *core, const char *volid)
         return s && s->type ? s : NULL;
 }
 
-bool in_place_is_possible(const Core *core, const Guest *g, const Need *n)
+bool in_place_is_possible(const Core *core, const Guest *g, const DiskRef *n)
 {
         const StorageConfig *s = find_storage(core, n->volid);
         const Feature *raw = s ? type_find_feature(s->type, "raw", false) : NULL;
 
         if (!s || !n->is_attached || volid_is_overlay(n->volid))
                 return false;
-        GUEST_EACH_NEED (layer, g) /* a chain stays one, whatever its storage says now */
-                if (need_is_on_snapshot_of(layer, n->volid))
+        GUEST_EACH_DISK_REF (layer, g) /* a chain stays one, whatever its storage says now */
+                if (disk_ref_is_on_snapshot_of(layer, n->volid))
                         return false;
         if (s->type->naming == STORAGED_NAMING_FILE)
                 return str_eq(n->format, "qcow2") && str_ends_with(n->volid, ".qcow2") && !storage_has_chains(s);
@@ -119,13 +119,13 @@ int in_place_add(Job *j, Change *change, struct storaged_error *err)
                 if (r >= 0 || r == -ETIMEDOUT) /* it may still be taken, after the guest was resumed */
                         n++;
         }
-        settled = settle_change(j, c, &why);
+        settled = reconcile_change(j, c, &why);
         if (settled < 0)
                 job_log(j, "WARN: storaged keeps trying to resume the guest: %s", why.text);
         for (size_t i = 0; r < 0 && i < n && c->disks.items[i].hold; i++)
                 if (change_disk(j, c, &c->disks.items[i], false, &why) < 0)
                         job_log(j, "WARN: '%s' may keep the snapshot: %s", c->disks.items[i].volname, why.text);
         if (settled < 0)
-                (void) settle_later(job_get_core(j), TAKE(c)); /* or the next storaged does */
+                (void) reconcile_later(job_get_core(j), TAKE(c)); /* or the next storaged does */
         return r;
 }

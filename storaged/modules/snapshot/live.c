@@ -79,7 +79,7 @@ static int add_snapshot(Job *j, Change *c, struct storaged_error *err)
         r = r ?: change_thaw(j, c, err);
         r = r ?: change_fault("snap.switched", err);
         if (r >= 0)
-                settle_space(j, c, c->name);
+                reconcile_space(j, c, c->name);
         return r;
 }
 
@@ -103,11 +103,11 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
                         r = pin_disk(j, c, d, err);
         if (r >= 0)
                 r = c->action == SNAPSHOT_ADD ? add_snapshot(j, c, err) : merge_run(j, c, limit, err);
-        if (r >= 0 && c->action == SNAPSHOT_ADD && settle_finish(j, c, &why) >= 0)
+        if (r >= 0 && c->action == SNAPSHOT_ADD && reconcile_finish(j, c, &why) >= 0)
                 return 0;
         if (r < 0) /* else the task must still be able to stop at the next disk */
                 job_undo(j);
-        if (settle_change(j, c, &why) >= 0)
+        if (reconcile_change(j, c, &why) >= 0)
                 return r < 0 || !c->is_cut_short
                                ? r
                                : error_set(
@@ -116,6 +116,6 @@ int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err)
                                          c->id);
         job_log(j, "WARN: storaged keeps trying to finish this%s: %s",
                 c->has_paused ? ", and then resumes the guest" : "", why.text);
-        (void) settle_later(job_get_core(j), TAKE(c)); /* or the next storaged does */
+        (void) reconcile_later(job_get_core(j), TAKE(c)); /* or the next storaged does */
         return r ?: error_set(err, why.code, "%s", why.text);
 }

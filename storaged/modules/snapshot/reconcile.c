@@ -76,7 +76,7 @@ static void settle_closed(Job *j, Change *c, const ChangeDisk *d)
         (void) change_call(j, c, d, VOLUME_DEACTIVATE, json_object_new_object(), NULL, &ignored);
 }
 
-void settle_space(Job *j, Change *c, const char *image)
+void reconcile_space(Job *j, Change *c, const char *image)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -115,7 +115,7 @@ static int leave_to_removals(Job *j, Change *c, struct storaged_error *err)
                                          &(Removal) { *volid, c->name, c->user, LIMIT_UNSET, since, .group = group });
         r = change_forget(j, c, err);
         CHANGE_EACH_DISK (d, c)
-                d->hold = hold_free(d->hold);
+                d->hold = op_lock_free(d->hold);
         VEC_EACH (volid, &group)
                 job_removal_end(j, *volid, -ESRCH);
         return r;
@@ -126,7 +126,7 @@ static bool is_guest_gone(const Change *c)
         return !c->guest.is_running || guest_process_has_ended(c->process, 0);
 }
 
-int settle_finish(Job *j, Change *c, struct storaged_error *err)
+int reconcile_finish(Job *j, Change *c, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r = 0;
@@ -152,15 +152,15 @@ int settle_finish(Job *j, Change *c, struct storaged_error *err)
         return r ?: change_forget(j, c, err);
 }
 
-int settle_change(Job *j, Change *c, struct storaged_error *err)
+int reconcile_change(Job *j, Change *c, struct storaged_error *err)
 {
         int r = c->has_paused ? job_guest_await_turn(j, &c->control, err) : 0;
 
         if (r < 0)
                 return r;
         if (c->is_in_place)
-                return settle_finish(j, c, err);
-        if (!c->has_paused) /* it need not wait for the storage; settle_finish() tries again */
+                return reconcile_finish(j, c, err);
+        if (!c->has_paused) /* it need not wait for the storage; reconcile_finish() tries again */
                 (void) change_thaw(j, c, &(struct storaged_error) STORAGED_ERROR_INIT);
         CHANGE_EACH_DISK (d, c) {
                 if (r >= 0 && !guest_process_has_ended(c->process, 0))
@@ -175,8 +175,8 @@ int settle_change(Job *j, Change *c, struct storaged_error *err)
         if (r >= 0 && !guest_process_has_ended(c->process, 0))
                 r = change_resume(j, c, err);
         if (r >= 0 && !c->is_cut_short)
-                settle_space(j, c, c->child_name ?: STORAGED_CHAIN_TOP);
-        return r ?: change_fault("merge.removed", err) ?: settle_finish(j, c, err);
+                reconcile_space(j, c, c->child_name ?: STORAGED_CHAIN_TOP);
+        return r ?: change_fault("merge.removed", err) ?: reconcile_finish(j, c, err);
 }
 
 /* --- in the background */
@@ -184,7 +184,7 @@ int settle_change(Job *j, Change *c, struct storaged_error *err)
 static int retry(Job *j, void *change, struct storaged_error *err)
 {
         Change *c = change;
-        int r = settle_change(j, c, err);
+        int r = reconcile_change(j, c, err);
 
         if (r >= 0 && c->is_in_place && c->partial_until > 0 && !is_guest_gone(c))
                 in_place_drop_partial(j, c);
@@ -196,7 +196,7 @@ static void release(void *change)
         (void) change_free(change);
 }
 
-static const Duty retry_duty = {
+static const BackgroundTask retry_background_task = {
         .name = "settle-snapshot",
         .run = retry,
         .free_data = release,
@@ -205,13 +205,13 @@ static const Duty retry_duty = {
         .retry_max_usec = 10 * USEC_PER_SEC,
 };
 
-int settle_later(Core *core, Change *c)
+int reconcile_later(Core *core, Change *c)
 {
-        return duty_add(core, &retry_duty, c->id, c);
+        return background_task_add(core, &retry_background_task, c->id, c);
 }
 
 /* The volumes are held before the first request is served. */
-static void on_start(Core *core, const DutyEvent *event)
+static void on_start(Core *core, const BackgroundEvent *event)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList journals = { 0 };
@@ -225,10 +225,10 @@ static void on_start(Core *core, const DutyEvent *event)
                 if (change_from_json(journals.items[i].data, &c, &err) < 0 || change_hold(core, c, &err) < 0)
                         log_warning("can't use the journal %s: %s", journals.items[i].path, err.text);
                 else
-                        (void) settle_later(core, TAKE(c));
+                        (void) reconcile_later(core, TAKE(c));
         }
 }
 
-const Duty snapshot_duty = {
-        .name = "settle", .id = "snapshots", .is_first = true, .wake_on = DUTY_ON_START, .on_event = on_start
+const BackgroundTask snapshot_background_task = {
+        .name = "settle", .id = "snapshots", .is_first = true, .wake_on = WAKE_ON_START, .on_event = on_start
 };

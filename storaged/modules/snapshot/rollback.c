@@ -17,18 +17,18 @@
 #include "modules/guest/domain/domain.h"
 
 /* A volume that a move has marked can't be activated anyway. */
-static int store_mark(Job *j, const Mark *m, enum mark_state replaced, struct storaged_error *err)
+static int store_mark(Job *j, const VolumeMoveState *m, enum volume_move_phase replaced, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
         AUTO_JSON *o = NULL;
         int r = job_lock_volume(j, m->volume, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err)
-                        ?: job_read_mark(j, m->volume, &v, err);
+                        ?: job_read_move_state(j, m->volume, &v, err);
 
-        if (r < 0 || (v->mark.state != replaced && v->mark.state != MARK_ROLLING_BACK))
+        if (r < 0 || (v->move_state.state != replaced && v->move_state.state != MOVE_PHASE_ROLLING_BACK))
                 return r;
-        o = mark_to_json(m);
-        return job_record_write(j, mark_get_kind(v->is_local), m->volume, o, lock, err);
+        o = volume_move_state_to_json(m);
+        return job_record_write(j, volume_move_state_get_kind(v->is_local), m->volume, o, lock, err);
 }
 
 static int call_disk(Job *j, Change *c, const ChangeDisk *d, enum volume_op op, struct storaged_error *err)
@@ -96,11 +96,12 @@ static int mark_disks(Job *j, Change *c, struct storaged_error *err)
                         return error_oom(err);
                 r = r
                             ?: store_mark(j,
-                                          &(Mark) { MARK_ROLLING_BACK, volid, volid, .node = job_get_core(j)->node,
-                                                    .id = c->name, .last = last, .has_identity = d->ctime != 0,
-                                                    .identity = d->ctime,
-                                                    .since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC },
-                                          MARK_NONE, err);
+                                          &(VolumeMoveState) { MOVE_PHASE_ROLLING_BACK, volid, volid,
+                                                               .node = job_get_core(j)->node, .id = c->name,
+                                                               .last = last, .has_identity = d->ctime != 0,
+                                                               .identity = d->ctime,
+                                                               .since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC },
+                                          MOVE_PHASE_NONE, err);
         }
         return r;
 }
@@ -121,12 +122,12 @@ int rollback_run(Job *j, Change *c, struct storaged_error *err)
 
 /* --- after a crash */
 
-typedef VEC(Mark) Marks;
+typedef VEC(VolumeMoveState) Marks;
 
 static void marks_deinit(Marks *marks)
 {
         VEC_EACH (m, marks)
-                mark_deinit(m);
+                volume_move_state_deinit(m);
         VEC_DEINIT(marks);
 }
 
@@ -136,20 +137,20 @@ static int add_own_marks(Job *j, const RecordKind *kind, Marks *marks, struct st
         int r = job_record_list(j, kind, &records, err);
 
         VEC_EACH (record, &records) {
-                AUTO(mark_deinit) Mark m = { 0 };
+                AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
 
-                if (mark_from_json(record->data, &m) < 0 || m.state != MARK_ROLLING_BACK || !m.last ||
-                    !str_eq(m.node, job_get_core(j)->node))
+                if (volume_move_state_from_json(record->data, &m) < 0 || m.state != MOVE_PHASE_ROLLING_BACK ||
+                    !m.last || !str_eq(m.node, job_get_core(j)->node))
                         continue;
                 if (VEC_PUSH(marks, m) < 0)
                         return error_oom(err);
-                m = (Mark) { 0 };
+                m = (VolumeMoveState) { 0 };
         }
         return r;
 }
 
 /* The mark is read again under the lock: somebody may have repeated the rollback, and have used the disk since. */
-static int finish_disk(Job *j, const Mark *m, struct storaged_error *err)
+static int finish_disk(Job *j, const VolumeMoveState *m, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
@@ -161,8 +162,8 @@ static int finish_disk(Job *j, const Mark *m, struct storaged_error *err)
         int r = args ? volid_split(m->volume, storage, &call.volname, err) : error_oom(err);
 
         r = r ?: job_lock_volume(j, m->volume, LOCK_VOLUME, LOCK_WAIT_USEC, &lock, err);
-        r = r ?: job_read_mark(j, m->volume, &v, err);
-        if (r != 0 || v->mark.state != MARK_ROLLING_BACK)
+        r = r ?: job_read_move_state(j, m->volume, &v, err);
+        if (r != 0 || v->move_state.state != MOVE_PHASE_ROLLING_BACK)
                 return r;
         r = job_volume(j, &call, NULL, err);
         if (r >= 0)
@@ -171,34 +172,34 @@ static int finish_disk(Job *j, const Mark *m, struct storaged_error *err)
 }
 
 /* 1: a file has changed. Only the administrator can tell whether that was the rollback or a guest. */
-static int check_unchanged(Job *j, const Marks *marks, const Mark *last, struct storaged_error *err)
+static int check_unchanged(Job *j, const Marks *marks, const VolumeMoveState *last, struct storaged_error *err)
 {
         VEC_EACH (m, marks) {
                 int64_t ctime = m->identity;
                 int r = m->has_identity && str_eq(m->last, last->volume) ? read_ctime(j, m->volume, &ctime, err) : 0;
 
-                if (r < 0 || mark_is_stale(m, ctime))
+                if (r < 0 || volume_move_state_is_stale(m, ctime))
                         return r ?: 1;
         }
         return 0;
 }
 
 /* So that no start waits for it. */
-static int give_up(Job *j, const Marks *marks, const Mark *last, struct storaged_error *err)
+static int give_up(Job *j, const Marks *marks, const VolumeMoveState *last, struct storaged_error *err)
 {
         int r = 0;
 
         VEC_EACH (m, marks) {
-                Mark manual = *m;
+                VolumeMoveState manual = *m;
 
                 manual.last = NULL;
                 if (r >= 0 && str_eq(m->last, last->volume))
-                        r = store_mark(j, &manual, MARK_ROLLING_BACK, err);
+                        r = store_mark(j, &manual, MOVE_PHASE_ROLLING_BACK, err);
         }
         return r;
 }
 
-static int finish_guest(Job *j, const Marks *marks, const Mark *last, struct storaged_error *err)
+static int finish_guest(Job *j, const Marks *marks, const VolumeMoveState *last, struct storaged_error *err)
 {
         int r = check_unchanged(j, marks, last, err);
 
@@ -216,8 +217,8 @@ static int finish_guest(Job *j, const Marks *marks, const Mark *last, struct sto
 static int finish_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(marks_deinit) Marks marks = { 0 };
-        int r = add_own_marks(j, &local_mark_record_kind, &marks, err)
-                        ?: add_own_marks(j, &mark_record_kind, &marks, err);
+        int r = add_own_marks(j, &local_volume_move_state_record_kind, &marks, err)
+                        ?: add_own_marks(j, &volume_move_state_record_kind, &marks, err);
 
         (void) data;
         if (r < 0)
@@ -231,10 +232,10 @@ static int finish_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-const Duty rollback_duty = {
+const BackgroundTask rollback_background_task = {
         .name = "finish",
         .id = "rollbacks",
-        .wake_on = DUTY_ON_READY,
+        .wake_on = WAKE_ON_READY,
         .run = finish_all,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,

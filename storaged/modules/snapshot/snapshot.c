@@ -17,7 +17,7 @@ typedef struct Command {
         char *guest, *volid, *name, *user;
         Inventory inventory;
         const Guest *found;
-        VEC(const Need *) needs;
+        VEC(const DiskRef *) disk_refs;
         Change *change;    /* has a disk for each of them */
         json_object *rows; /* the snapshots */
 } Command;
@@ -30,7 +30,7 @@ static void command_free(void *data)
                 return;
         json_object_put(c->rows);
         (void) change_free(c->change);
-        VEC_DEINIT(&c->needs);
+        VEC_DEINIT(&c->disk_refs);
         inventory_deinit(&c->inventory);
         free(c->guest);
         free(c->volid);
@@ -101,13 +101,13 @@ static int check_guest(const Job *j, const Command *c, struct storaged_error *er
         return 0;
 }
 
-static bool is_live(const Job *j, const Need *n)
+static bool is_live(const Job *j, const DiskRef *n)
 {
         return n->is_attached && change_can_be_live(job_get_core(j), n->volid);
 }
 
 /* Why it can't take part; or NULL. */
-static const char *judge_disk(const Job *j, const Command *c, const Need *n)
+static const char *judge_disk(const Job *j, const Command *c, const DiskRef *n)
 {
         bool is_new = c->request.action == SNAPSHOT_ADD;
 
@@ -123,26 +123,26 @@ static const char *judge_disk(const Job *j, const Command *c, const Need *n)
                 return str_eq(n->format, "raw")
                                ? "is raw, which has no snapshots on its storage: move the disk"
                                : "can't have a snapshot while the guest runs: stop the guest, or move the disk";
-        if (is_new && c->needs.n > 0 && is_live(j, n) != is_live(j, c->needs.items[0]))
+        if (is_new && c->disk_refs.n > 0 && is_live(j, n) != is_live(j, c->disk_refs.items[0]))
                 return "and its other disks can't have a snapshot at one instant: stop the guest, or move all to one "
                        "storage";
         if (c->request.action == SNAPSHOT_LIST || !is_live(j, n))
                 return NULL;
         INVENTORY_EACH (other, &c->inventory)
-                if (other != c->found && other->is_running && guest_find_need(other, n->volid))
+                if (other != c->found && other->is_running && guest_find_disk_ref(other, n->volid))
                         return "is also used by another guest: stop that first";
         return n->pinned ? "is encrypted, sliced, attached twice or configured by its path: stop the guest first"
                          : NULL;
 }
 
 /* Rights on one guest don't extend to another one that has the same disk, nor may its name show. */
-static bool concerns_another_guest(const Command *c, const Inventory *all, const Need *n)
+static bool concerns_another_guest(const Command *c, const Inventory *all, const DiskRef *n)
 {
         INVENTORY_EACH (other, all) {
-                const Need *theirs = guest_find_need(other, n->volid);
+                const DiskRef *theirs = guest_find_disk_ref(other, n->volid);
                 bool is_same = c->found->uuid ? str_eq(other->uuid, c->found->uuid) : str_eq(other->id, c->found->id);
 
-                if (!is_same && theirs && need_is_current(theirs) &&
+                if (!is_same && theirs && disk_ref_is_current(theirs) &&
                     (other->is_running || c->request.action != SNAPSHOT_ADD))
                         return true;
         }
@@ -157,7 +157,7 @@ static int check_other_guests(Job *j, const Command *c, struct storaged_error *e
         if (c->request.action == SNAPSHOT_LIST || str_eq(c->request.user ?: "root@pam", "root@pam") || c->volid)
                 return 0;
         r = job_guests_recorded(j, &recorded, err);
-        VEC_EACH (n, &c->needs)
+        VEC_EACH (n, &c->disk_refs)
                 if (r >= 0 &&
                     (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n)))
                         return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, (*n)->slot,
@@ -170,24 +170,25 @@ static int choose_disks(Job *j, Command *c, struct storaged_error *err)
 {
         int r = change_new(&c->request, c->found, &c->change, err);
 
-        GUEST_EACH_NEED (n, c->found) {
+        GUEST_EACH_DISK_REF (n, c->found) {
                 const char *why;
 
-                if (r < 0 || !need_is_drive(n) || !need_is_unshared(n) || (c->volid && !need_is_on(n, c->volid)))
+                if (r < 0 || !disk_ref_is_drive(n) || !disk_ref_is_unshared(n) ||
+                    (c->volid && !disk_ref_is_on(n, c->volid)))
                         continue;
                 why = judge_disk(j, c, n);
                 if (why)
                         return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, n->slot,
                                          n->volid ?: n->path ?: "?", why);
                 if (n->volid)
-                        r = VEC_PUSH(&c->needs, n) < 0 ? error_oom(err) : change_add_disk(c->change, n, err);
+                        r = VEC_PUSH(&c->disk_refs, n) < 0 ? error_oom(err) : change_add_disk(c->change, n, err);
         }
-        if (r >= 0 && c->needs.n == 0 && c->volid)
+        if (r >= 0 && c->disk_refs.n == 0 && c->volid)
                 return error_set(
                         err, -EBUSY,
                         "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first",
                         c->found->id, c->volid);
-        if (r >= 0 && c->needs.n == 0 && c->request.action != SNAPSHOT_LIST)
+        if (r >= 0 && c->disk_refs.n == 0 && c->request.action != SNAPSHOT_LIST)
                 return error_set(err, -ENOENT, "guest %s has no writable disk on any storage", c->found->id);
         return r ?: check_other_guests(j, c, err);
 }
@@ -206,12 +207,12 @@ static int add_row(Command *c, const char *volid, json_object *snapshot)
         r = r ?: json_push_unique(volumes, volid);
         return r
                        ?: json_add_bool01(row, "complete",
-                                          json_count_rows(volumes) == c->needs.n && !json_get(row, "deleting"));
+                                          json_count_rows(volumes) == c->disk_refs.n && !json_get(row, "deleting"));
 }
 
 static int read_snapshots(Job *j, Command *c, struct storaged_error *err)
 {
-        for (size_t i = 0; i < c->needs.n; i++) {
+        for (size_t i = 0; i < c->disk_refs.n; i++) {
                 AUTO_JSON *snapshots = NULL;
                 int r = change_call(j, c->change, &c->change->disks.items[i], VOLUME_LIST_SNAPSHOTS,
                                     json_object_new_object(), &snapshots, err);
@@ -219,13 +220,13 @@ static int read_snapshots(Job *j, Command *c, struct storaged_error *err)
                 if (r < 0 && r != -EOPNOTSUPP)
                         return r;
                 JSON_EACH (snapshot, snapshots)
-                        if (add_row(c, c->needs.items[i]->volid, snapshot) < 0)
+                        if (add_row(c, c->disk_refs.items[i]->volid, snapshot) < 0)
                                 return error_oom(err);
         }
         return 0;
 }
 
-static bool is_on_disk(const Command *c, const Need *n)
+static bool is_on_disk(const Command *c, const DiskRef *n)
 {
         JSON_EACH (volid, json_get(json_find_row(c->rows, "name", c->name), "volumes"))
                 if (str_eq(json_object_get_string(volid), n->volid))
@@ -262,15 +263,15 @@ static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct sto
 /* Whether its snapshots are inside a file that QEMU has open. */
 static bool is_inside(const Job *j, const Command *c, size_t i)
 {
-        return in_place_is_possible(job_get_core(j), c->found, c->needs.items[i]) &&
+        return in_place_is_possible(job_get_core(j), c->found, c->disk_refs.items[i]) &&
                in_place_is_file(job_get_core(j), &c->change->disks.items[i]);
 }
 
 /* Neither a rollback nor a removal can be undone, so every disk has to accept it before the first one changes. */
 static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
 {
-        for (size_t i = 0; i < c->needs.n; i++) {
-                const Need *n = c->needs.items[i];
+        for (size_t i = 0; i < c->disk_refs.n; i++) {
+                const DiskRef *n = c->disk_refs.items[i];
                 int r = 0;
 
                 if (is_on_disk(c, n) && !is_inside(j, c, i))
@@ -291,7 +292,7 @@ static int roll_back(Job *j, Command *c, struct storaged_error *err)
         if (r < 0)
                 return r;
         job_undo(j);
-        return c->needs.n > 1 ? rollback_run(j, c->change, err) : call_disk(j, c, 0, VOLUME_ROLLBACK, err);
+        return c->disk_refs.n > 1 ? rollback_run(j, c->change, err) : call_disk(j, c, 0, VOLUME_ROLLBACK, err);
 }
 
 /* The hold keeps the guest from starting between two disks. */
@@ -306,7 +307,7 @@ static int add_to_stopped(Job *j, Command *c, struct storaged_error *err)
                 return r;
         job_undo(j);
         c->change->is_in_place = true;
-        while (r >= 0 && n < c->needs.n) {
+        while (r >= 0 && n < c->disk_refs.n) {
                 r = change_announce_disk(j, c->change, err) ?: call_disk(j, c, n, VOLUME_SNAPSHOT, err);
                 n += r >= 0;
         }
@@ -315,15 +316,15 @@ static int add_to_stopped(Job *j, Command *c, struct storaged_error *err)
                 may_be_partial |= call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0;
         if (!may_be_partial)
                 c->change->partial_until = 0;
-        if (settle_finish(j, c->change, &why) < 0)
-                (void) settle_later(job_get_core(j), TAKE(c->change)); /* or the next storaged does */
+        if (reconcile_finish(j, c->change, &why) < 0)
+                (void) reconcile_later(job_get_core(j), TAKE(c->change)); /* or the next storaged does */
         return r;
 }
 
 static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error *err)
 {
         const ChangeDisk *d = &c->change->disks.items[i];
-        const Need *n = c->needs.items[i];
+        const DiskRef *n = c->disk_refs.items[i];
         AUTO(change_freep) Change *one = NULL;
         AUTO(limit_freep) Limit *limit = NULL;
         int r = job_limit(j, &(LimitSpec) { "move", { d->storage }, c->user, c->request.bwlimit }, &limit, err);
@@ -348,23 +349,23 @@ static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
 {
         int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
 
-        if (r >= 0 && c->needs.n > 1)
+        if (r >= 0 && c->disk_refs.n > 1)
                 r = check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err);
         if (r < 0)
                 return r;
-        VEC_EACH (n, &c->needs)
+        VEC_EACH (n, &c->disk_refs)
                 if (is_on_disk(c, *n))
                         job_removal_note(j, &(Removal) { (*n)->volid, c->name, c->user, c->request.bwlimit,
                                                          .is_live = is_live(j, *n) });
         CHANGE_EACH_DISK (d, c->change)
-                d->hold = hold_free(d->hold);
-        for (size_t i = 0; i < c->needs.n; i++) {
-                if (!is_on_disk(c, c->needs.items[i]))
+                d->hold = op_lock_free(d->hold);
+        for (size_t i = 0; i < c->disk_refs.n; i++) {
+                if (!is_on_disk(c, c->disk_refs.items[i]))
                         continue;
                 r = r ?: remove_from_disk(j, c, i, err);
                 if (r < 0)
                         job_undo(j);
-                job_removal_end(j, c->needs.items[i]->volid,
+                job_removal_end(j, c->disk_refs.items[i]->volid,
                                 r < 0 && c->found->is_running && guest_process_has_ended(c->change->process, 0) ? -ESRCH
                                                                                                                 : r);
         }
@@ -391,7 +392,7 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
                 mention_firmware(j, c);
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
-        if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->needs.items[0]))
+        if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->disk_refs.items[0]))
                 return in_place_add(j, TAKE(c->change), err);
         if (c->request.action == SNAPSHOT_ADD)
                 return c->found->is_running ? live_run(j, TAKE(c->change), NULL, err) : add_to_stopped(j, c, err);
@@ -443,13 +444,14 @@ void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *
 /* Whether libvirt can give the guest a new size of the volume. */
 static bool can_be_told(const Guest *g, const char *volid)
 {
-        const Need *n = guest_find_drive(g, volid);
+        const DiskRef *n = guest_find_drive(g, volid);
 
         /* During a backup, only a file has to wait: other volumes can grow beneath the guest. */
         if (n && str_eq(g->pinned, GUEST_IN_BACKUP) && (!path_is_local(n->path) || path_is_device(n->path)))
                 return false;
-        return g->owner == GUEST_LIBVIRT && !g->problem && g->pid > 0 && n && n->is_attached && need_is_unshared(n) &&
-               !n->pinned && str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
+        return g->owner == GUEST_LIBVIRT && !g->problem && g->pid > 0 && n && n->is_attached &&
+               disk_ref_is_unshared(n) && !n->pinned &&
+               str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
 }
 
 static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -486,7 +488,7 @@ static int run_locate(Job *j, void *data, json_object **ret, struct storaged_err
                                  "no node that answers has a guest '%s': see `pvesm guest list`; for stopped plain "
                                  "QEMU without a VMID.conf, use `pvesm snapshot` on its volumes",
                                  c->guest);
-        r = namesake_check(&c->inventory, g, c->guest, err);
+        r = name_conflict_check(&c->inventory, g, c->guest, err);
         if (r < 0)
                 return r;
         *ret = TEXTS("node", g->node);

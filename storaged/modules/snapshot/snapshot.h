@@ -24,4 +24,4 @@ void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn f
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
 
 /* These finish or undo what an earlier storaged has left. */
-extern const Duty snapshot_duty, rollback_duty;
+extern const BackgroundTask snapshot_background_task, rollback_background_task;

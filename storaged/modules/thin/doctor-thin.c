@@ -12,11 +12,11 @@
 #include "wire/volname.h"
 
 /* Of two nodes, the survivor has no majority, so it would fence nobody. */
-static const char *advise_on_fencing(const Core *c, const Roster *roster)
+static const char *advise_on_fencing(const Core *c, const FencingState *fencing_state)
 {
         if (pve_is_host(c))
                 return "add the line `fence-with-pve-ha: 1` to /etc/pve/cluster.cfg";
-        if (roster->nodes.n + membership_get_device_votes(c->members) < 3)
+        if (fencing_state->nodes.n + membership_get_device_votes(c->members) < 3)
                 return "first add a third node or a quorum device, watchdogs and a second cluster link; only then run "
                        "`pvesm fencing set --mode auto`";
         return "give each node a watchdog and a second cluster link, then run `pvesm fencing set --mode auto`";
@@ -25,14 +25,15 @@ static const char *advise_on_fencing(const Core *c, const Roster *roster)
 static void check_fencing(Doctor *d, const char *id)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports it */
-        AUTO(roster_deinit) Roster roster = { 0 };
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
 
         if (!unleased_can_be_active(d->core, config_find(d->core->config, id)) ||
-            job_roster_load(d->job, &roster, &ignored) < 0)
+            job_fencing_state_load(d->job, &fencing_state, &ignored) < 0)
                 return;
-        if (roster.is_cluster && roster.nodes.n > 1 &&
-            (!roster.options.is_automatic || membership_needs_all(d->core->members)) && !roster.options.follows_pve_ha)
-                doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &roster),
+        if (fencing_state.is_cluster && fencing_state.nodes.n > 1 &&
+            (!fencing_state.options.is_automatic || membership_needs_all(d->core->members)) &&
+            !fencing_state.options.follows_pve_ha)
+                doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &fencing_state),
                            "if a node is lost while it changes the volume group, no thin disk can grow until you "
                            "fence that node");
 }

@@ -206,12 +206,12 @@ static bool do_all_writers_mark(Job *j, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
-        AUTO(freep) char *twins = NULL;
+        AUTO(freep) char *storage_aliases = NULL;
 
         if (!volume_locks_are_agreed_on(c, storage) || !unleased_can_be_active(c, config_find(c->config, storage)))
                 return false;
-        return !schema_is_beside_pve(c->schema) ||
-               (group_name_lock(c, storage, "", &twins) >= 0 && !twins && job_managed_get(j, storage, &ignored) > 0);
+        return !schema_is_beside_pve(c->schema) || (group_name_lock(c, storage, "", &storage_aliases) >= 0 &&
+                                                    !storage_aliases && job_managed_get(j, storage, &ignored) > 0);
 }
 
 /* On Proxmox VE, other programs know the storage's lock, too. */

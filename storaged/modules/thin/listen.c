@@ -39,7 +39,7 @@ static void note_event(ThinWatch *w, json_object *event)
                         d->fill.end = MAX(d->fill.end, json_get_uint(event, "end", 0));
                         d->alert[0] = '\0';
                 }
-                thin_look_at(d->guest, MAX(now_usec(), d->guest->asked_usec + THIN_POLL_USEC));
+                thin_poll_guest(d->guest, MAX(now_usec(), d->guest->asked_usec + THIN_POLL_USEC));
         }
 }
 
@@ -77,7 +77,7 @@ static int run_listener(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-static const Duty listen_duty = {
+static const BackgroundTask listen_background_task = {
         .name = "listen",
         .run = run_listener,
         .retry_first_usec = USEC_PER_SEC,
@@ -94,7 +94,8 @@ void thin_listen(Core *c)
                         continue;
                 lane->agent = agent;
                 lane->is_busy = true;
-                if (duty_add(c, &listen_duty, agent == AGENT_LIBVIRT ? "libvirt" : "QEMU", lane) < 0)
+                if (background_task_add(c, &listen_background_task, agent == AGENT_LIBVIRT ? "libvirt" : "QEMU", lane) <
+                    0)
                         lane->is_busy = false;
         }
 }

@@ -35,7 +35,7 @@ void thin_guest_free(ThinGuest *g)
 }
 DEFINE_CLEANUP(ThinGuest *, thin_guest_free)
 
-void thin_look_at(ThinGuest *g, uint64_t usec)
+void thin_poll_guest(ThinGuest *g, uint64_t usec)
 {
         g->due_usec = g->due_usec > 0 ? MIN(g->due_usec, usec) : usec;
 }
@@ -71,7 +71,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
         d->is_traced = d->has_shrunk = false;
         d->alert[0] = '\0';
         if (g)
-                thin_look_at(g, now_usec());
+                thin_poll_guest(g, now_usec());
 }
 
 /* One that is being asked stays until the next search. */
@@ -121,7 +121,7 @@ static int search(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static const Duty search_duty = {
+static const BackgroundTask search_background_task = {
         .name = "find",
         .id = "guests with thin disks",
         .run = search,
@@ -133,9 +133,9 @@ static const Duty search_duty = {
 
 void thin_search_guests(Core *c)
 {
-        duty_want(c, &search_duty,
-                  SEARCH_SPACING_USEC -
-                          MIN(SEARCH_SPACING_USEC, now_usec() - thin_module_state(c)->watch->searched_usec));
+        background_task_schedule(c, &search_background_task,
+                                 SEARCH_SPACING_USEC - MIN(SEARCH_SPACING_USEC,
+                                                           now_usec() - thin_module_state(c)->watch->searched_usec));
 }
 
 /* --- asking one guest */
@@ -181,7 +181,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         f->n_writes -= MIN(f->n_writes, json_get_uint(asked, "writes", 0));
         f->is_blind = !row;
         if (!row) { /* it may be in the middle of a hot plug */
-                thin_look_at(d->guest, now_usec() + AFTER_FAILURE_USEC);
+                thin_poll_guest(d->guest, now_usec() + AFTER_FAILURE_USEC);
                 return;
         }
         end = f->highest = json_get_uint(row, "end", 0);
@@ -290,9 +290,9 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
                 refuse_if_unsafe(j, g);
         /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */
         if (has_grown || may_resume || str_eq(state, "inmigrate") || (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))
-                thin_look_at(g, now_usec() + AGAIN_USEC);
+                thin_poll_guest(g, now_usec() + AGAIN_USEC);
         else if (r < 0 || is_paused)
-                thin_look_at(g, now_usec() + AFTER_FAILURE_USEC);
+                thin_poll_guest(g, now_usec() + AFTER_FAILURE_USEC);
         if (r == -ESRCH)
                 thin_search_guests(c);
         g->is_being_asked = false;
@@ -322,7 +322,7 @@ static int run_lane(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static const Duty lane_duty = { .name = "ask", .run = run_lane };
+static const BackgroundTask lane_background_task = { .name = "ask", .run = run_lane };
 
 static void open_lane(Core *c, enum guest_agent agent)
 {
@@ -342,11 +342,11 @@ static void open_lane(Core *c, enum guest_agent agent)
                 return;
         idle->agent = agent;
         idle->is_busy = true;
-        if (duty_add(c, &lane_duty, "guests with thin disks", idle) < 0)
+        if (background_task_add(c, &lane_background_task, "guests with thin disks", idle) < 0)
                 idle->is_busy = false;
 }
 
-void thin_look(Core *c)
+void thin_poll(Core *c)
 {
         open_lane(c, AGENT_QEMU);
         open_lane(c, AGENT_LIBVIRT);

@@ -81,7 +81,7 @@ static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = membership_check_quorum(c->members, err) ?: job_aside(j, list_marks, &names, err);
+        int r = membership_check_quorum(c->members, err) ?: job_in_io_thread(j, list_marks, &names, err);
 
         for (size_t i = 0; r >= 0 && i < names.n; i++) {
                 const char *at = strchr(names.items[i], '@');
@@ -89,7 +89,7 @@ static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
 
                 if (!m || m->is_local)
                         continue;
-                r = m->is_online ? job_aside(j, is_overdue, names.items[i], err) : 1;
+                r = m->is_online ? job_in_io_thread(j, is_overdue, names.items[i], err) : 1;
                 if (r > 0 && strlist_adds(ret, names.items[i]) < 0)
                         return error_oom(err);
         }

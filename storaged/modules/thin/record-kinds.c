@@ -3,7 +3,7 @@
 
 #include "core/job/record-table.h"
 
-const RecordKind loan_record_kind = {
+const RecordKind temp_extension_record_kind = {
         .place = RECORD_ON_NODE,
         .path = "loans/*.json",
         ABOUT("0.3.0", "A temporary extension of a thin disk. Written before the extension, and around a "
@@ -14,6 +14,6 @@ const RecordKind loan_record_kind = {
 };
 
 const RecordKind *const thin_record_kinds[] = {
-        &loan_record_kind,
+        &temp_extension_record_kind,
         NULL,
 };

@@ -90,7 +90,7 @@ uint64_t thin_get_usec_left(const ThinFill *f)
         return (f->size - MIN(f->size, get_used(f))) / (f->rate / 1000 + 1) * USEC_PER_MSEC;
 }
 
-bool thin_needs_look(const ThinFill *f, const ThinPace *p)
+bool thin_needs_poll(const ThinFill *f, const ThinPace *p)
 {
         uint64_t threshold = thin_get_threshold(f, p), distance = threshold - MIN(threshold, f->end);
 

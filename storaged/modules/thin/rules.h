@@ -53,7 +53,7 @@ uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end);
 /* Until the guest would be paused. */
 uint64_t thin_get_usec_left(const ThinFill *f);
 /* Whether the writes since the last answer may have passed the threshold. */
-bool thin_needs_look(const ThinFill *f, const ThinPace *p);
+bool thin_needs_poll(const ThinFill *f, const ThinPace *p);
 /* Whether the next write may pass the end of a device that has its full size, as after clusters have leaked. */
 bool thin_may_overflow(const ThinFill *f);
 

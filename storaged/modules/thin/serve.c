@@ -52,7 +52,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
         }
         if (d->guest && (size != d->fill.size || limit != d->listed_limit)) {
                 d->fill.is_exact = false;
-                thin_look_at(d->guest, now_usec());
+                thin_poll_guest(d->guest, now_usec());
         }
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
         d->storage = s; /* of several on one group, any will do */
@@ -175,7 +175,7 @@ static void measure(Job *j, const ThinDisk *was)
         d->measured_end = end ?: d->measured_end;
         d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
         if (d->guest && d->measured_limit > d->fill.limit)
-                thin_look_at(d->guest, now_usec());
+                thin_poll_guest(d->guest, now_usec());
         thin_update_limit(d);
         d->is_measured = true;
         d->measured_usec = now_usec();
@@ -237,7 +237,7 @@ static void grow(Job *j, const ThinDisk *was)
         d->wanted_usec = 0;
         if (d->guest) {
                 d->guest->has_grown = true;
-                thin_look_at(d->guest, now_usec());
+                thin_poll_guest(d->guest, now_usec());
         }
 }
 
@@ -320,12 +320,12 @@ static int serve_once(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static const Duty serve_duty = { .name = "grow", .run = serve_once };
+static const BackgroundTask serve_background_task = { .name = "grow", .run = serve_once };
 
 void thin_serve(Core *c, ThinStorage *s)
 {
-        if (!duty_has(c, &serve_duty, s->id) &&
+        if (!background_task_has(c, &serve_background_task, s->id) &&
             (s->list_usec <= now_usec() || next_to_grow(thin_module_state(c)->watch, s) ||
              next_to_measure(thin_module_state(c)->watch, s)))
-                (void) duty_add(c, &serve_duty, s->id, s); /* the next tick tries again */
+                (void) background_task_add(c, &serve_background_task, s->id, s); /* the next tick tries again */
 }

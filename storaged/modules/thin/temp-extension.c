@@ -33,15 +33,15 @@
 /* Proxmox VE waits only 10 s for a guest's lock, so we must not keep it while somebody else has the storage's. */
 #define WAIT_UNDER_GUEST_LOCK_USEC USEC_PER_SEC
 
-typedef struct Loan {
+typedef struct TempExtension {
         Job *job;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
-        bool is_short;     /* it has less than the disk's full size */
-        bool is_borrower;  /* the request comes from the process that has activated the volume */
-        bool is_of_daemon; /* the borrower's process does not end with its copy */
-        bool is_surplus;   /* nothing was lent, so the record only stands for the pause */
-        uint64_t cut;      /* of a surplus: see thin_get_cut() */
+        bool is_short;       /* it has less than the disk's full size */
+        bool is_pool_client; /* the request comes from the process that has activated the volume */
+        bool is_of_daemon;   /* the borrower's process does not end with its copy */
+        bool is_surplus;     /* nothing was lent, so the record only stands for the pause */
+        uint64_t cut;        /* of a surplus: see thin_get_cut() */
         ClusterLock *lock;
         VolumeRecords *records;
         Worker *worker;
@@ -50,9 +50,9 @@ typedef struct Loan {
         QmpHold monitor;
         GuestControl control;
         struct storaged_error *err;
-} Loan;
+} TempExtension;
 
-static void loan_deinit(Loan *l)
+static void temp_extension_deinit(TempExtension *l)
 {
         guest_control_deinit(&l->control);
         qmp_hold_deinit(&l->monitor);
@@ -62,14 +62,14 @@ static void loan_deinit(Loan *l)
         inventory_deinit(&l->guests);
 }
 
-static int loan_init(Loan *l, Job *j, const char *volid, struct storaged_error *err)
+static int temp_extension_init(TempExtension *l, Job *j, const char *volid, struct storaged_error *err)
 {
-        *l = (Loan) { .job = j, .volid = volid, .err = err };
+        *l = (TempExtension) { .job = j, .volid = volid, .err = err };
         return volid ? volid_split(volid, l->storage, &l->volname, err) : error_oom(err);
 }
 
 /* `paused`: a guest that we are about to pause; or NULL. */
-static int save(Loan *l, const Guest *paused)
+static int save(TempExtension *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
 
@@ -78,11 +78,11 @@ static int save(Loan *l, const Guest *paused)
             json_add_bool01(record, "surplus", l->is_surplus) < 0 ||
             json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
                 return error_oom(l->err);
-        return job_record_write(l->job, &loan_record_kind, l->volid, record, NULL, l->err);
+        return job_record_write(l->job, &temp_extension_record_kind, l->volid, record, NULL, l->err);
 }
 
 /* -ESTALE: another node has the volume now. -EAGAIN: somebody is working on it. */
-static int check_lease(Loan *l)
+static int check_lease(TempExtension *l)
 {
         const char *here = job_get_core(l->job)->node;
         int r;
@@ -94,23 +94,23 @@ static int check_lease(Loan *l)
         if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
                 return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
         if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
-            (!l->is_borrower && volume_find_activator(l->records, here)))
+            (!l->is_pool_client && volume_find_activator(l->records, here)))
                 return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
         return 0;
 }
 
 /* Hangs for as long as the LUNs do, so no lock must be held. */
-static int await_luns(Loan *l)
+static int await_luns(TempExtension *l)
 {
         return job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
 }
 
-static int lock_storage(Loan *l, uint64_t wait_usec)
+static int lock_storage(TempExtension *l, uint64_t wait_usec)
 {
         return job_lock_volume(l->job, l->volid, LOCK_FOR_GUEST, wait_usec, &l->lock, l->err);
 }
 
-static int lock(Loan *l)
+static int lock(TempExtension *l)
 {
         int r = await_luns(l);
 
@@ -119,7 +119,7 @@ static int lock(Loan *l)
         return r < 0 ? r : check_lease(l);
 }
 
-static int act(Loan *l, const char *name, const char *key, const char *value, json_object **ret)
+static int act(TempExtension *l, const char *name, const char *key, const char *value, json_object **ret)
 {
         Core *c = job_get_core(l->job);
         const ThinCall call = { .worker = &l->worker, .storage = l->storage };
@@ -128,41 +128,41 @@ static int act(Loan *l, const char *name, const char *key, const char *value, js
 
         storage_touch(c, l->storage);
         if (r >= 0) /* the watcher has to learn the new size */
-                duties_notify(c, &(DutyEvent) { DUTY_ON_VOLUME, .storage = l->storage, .action = "resize",
-                                                .volname = l->volname });
+                background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = l->storage,
+                                                                .action = "resize", .volname = l->volname });
         return r;
 }
 
 /* --- under a running guest */
 
-static bool is_libvirt(const Loan *l)
+static bool is_libvirt(const TempExtension *l)
 {
         return l->guest && l->guest->owner == GUEST_LIBVIRT;
 }
 
-static int find_guest(Loan *l)
+static int find_guest(TempExtension *l)
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .volid = l->volid };
         int r = job_inventory_here(l->job, &query, &l->guests, l->err);
 
         l->guest = inventory_find_user(&l->guests, l->volid, NULL);
-        l->control = (GuestControl) { l->guest, PAUSE_LOAN, is_libvirt(l) ? NULL : &l->monitor };
+        l->control = (GuestControl) { l->guest, PAUSE_TEMP_EXTENSION, is_libvirt(l) ? NULL : &l->monitor };
         return r;
 }
 
-static int ask(Loan *l, const char *command, json_object **ret)
+static int ask(TempExtension *l, const char *command, json_object **ret)
 {
         return job_qmp(l->job, &l->monitor, l->guest, command, NULL, ret, l->err);
 }
 
-static int ask_libvirt(Loan *l, const Need *drive, const char *op, json_object **ret)
+static int ask_libvirt(TempExtension *l, const DiskRef *drive, const char *op, json_object **ret)
 {
         return job_guest_agent(l->job, l->guest, NULL, op,
                                TEXTS("disk", drive->slot, "volname", volid_get_file_name(l->volname)), ret, l->err);
 }
 
 /* Jobs and exports write while the guest is paused. */
-static int check_only_guest_writes(Loan *l, const Need *drive)
+static int check_only_guest_writes(TempExtension *l, const DiskRef *drive)
 {
         AUTO_JSON *jobs = NULL, *exports = NULL;
         int r = is_libvirt(l) ? ask_libvirt(l, drive, "stack-check", NULL) : ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports);
@@ -172,7 +172,7 @@ static int check_only_guest_writes(Loan *l, const Need *drive)
 }
 
 /* -EAGAIN: it does not know, or a backup script has just added an overlay. */
-static int read_written_of_libvirt(Loan *l, const Need *drive, uint64_t *ret)
+static int read_written_of_libvirt(TempExtension *l, const DiskRef *drive, uint64_t *ret)
 {
         AUTO_JSON *stack = NULL;
         int r = ask_libvirt(l, drive, "stack-show", &stack);
@@ -184,7 +184,7 @@ static int read_written_of_libvirt(Loan *l, const Need *drive, uint64_t *ret)
         return r;
 }
 
-static int read_written_of_qemu(Loan *l, const Need *drive, uint64_t *ret)
+static int read_written_of_qemu(TempExtension *l, const DiskRef *drive, uint64_t *ret)
 {
         AUTO_JSON *stats = NULL;
         int r = ask(l, "query-blockstats", &stats);
@@ -199,13 +199,13 @@ static int read_written_of_qemu(Loan *l, const Need *drive, uint64_t *ret)
         return r;
 }
 
-static int read_written(Loan *l, const Need *drive, uint64_t *ret)
+static int read_written(TempExtension *l, const DiskRef *drive, uint64_t *ret)
 {
         return (is_libvirt(l) ? read_written_of_libvirt : read_written_of_qemu)(l, drive, ret);
 }
 
 /* Pausing flushes the image's tables, but does not report if that has failed. So QEMU's own count is a lower bound. */
-static int trim_paused(Loan *l, const Need *drive)
+static int trim_paused(TempExtension *l, const DiskRef *drive)
 {
         uint64_t written = 0, later = 0;
         char offset[24];
@@ -218,14 +218,14 @@ static int trim_paused(Loan *l, const Need *drive)
         return r < 0 || later == written ? r : error_set(l->err, -EIO, "somebody has resumed its guest meanwhile");
 }
 
-static int resume(Loan *l)
+static int resume(TempExtension *l)
 {
         int r = job_guest_resume(l->job, &l->control, l->err);
         qmp_hold_deinit(&l->monitor);
         return r < 0 && r != -ESRCH && r != -EALREADY ? r : save(l, NULL);
 }
 
-static int trim_running(Loan *l, const Need *drive)
+static int trim_running(TempExtension *l, const DiskRef *drive)
 {
         uint64_t begun = now_usec();
         bool has_failed;
@@ -246,7 +246,7 @@ static int trim_running(Loan *l, const Need *drive)
 /* --- ending a loan */
 
 /* A task that we have waited for may go on under its `lock:`. It would wait only 5 s for the monitor that we hold. */
-static int lock_guest(Loan *l, const Guest *owner, int *ret_fd)
+static int lock_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
         int r = job_guest_lock(l->job, owner, ret_fd, l->err);
@@ -261,9 +261,9 @@ static int lock_guest(Loan *l, const Guest *owner, int *ret_fd)
 
 /*
  * Takes the guest's lock, which keeps a hot plug away, and then the storage's, in the same order as Proxmox VE.
- * -EAGAIN: the storage's lock is taken; the caller releases the guest's, and its duty tries again later.
+ * -EAGAIN: the storage's lock is taken; the caller releases the guest's, and its background task tries again later.
  */
-static int lock_with_guest(Loan *l, const Guest *owner, int *ret_fd)
+static int lock_with_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 {
         int r = await_luns(l);
 
@@ -277,9 +277,9 @@ static int lock_with_guest(Loan *l, const Guest *owner, int *ret_fd)
         return r < 0 ? r : check_lease(l);
 }
 
-static int trim(Loan *l)
+static int trim(TempExtension *l)
 {
-        const Need *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
+        const DiskRef *drive = l->guest ? guest_find_drive(l->guest, l->volid) : NULL;
         const Guest *owner = l->guest ?: inventory_find_configured(&l->guests, l->volid, NULL);
         AUTO(closep) int config_lock = -EBADF;
         int r;
@@ -294,23 +294,23 @@ static int trim(Loan *l)
 }
 
 /* -EIO is not tried again: the image is damaged, or each attempt would pause its guest. */
-static int conclude(Loan *l, int r)
+static int conclude(TempExtension *l, int r)
 {
         AUTO_JSON *record = NULL;
 
         if (r == -EAGAIN || r == -EBUSY)
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         if (r == -ESTALE || r == -EIO)
                 log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
         else if (r < 0 && r != -ENOENT)
                 return r;
-        r = job_record_read(l->job, &loan_record_kind, l->volid, &record, l->err);
+        r = job_record_read(l->job, &temp_extension_record_kind, l->volid, &record, l->err);
         if (r < 0 || json_get(record, "paused"))
-                return r ?: DUTY_E_AGAIN;
-        return job_record_remove(l->job, &loan_record_kind, l->volid, NULL, l->err);
+                return r ?: BACKGROUND_E_AGAIN;
+        return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
 }
 
-static int lend(Loan *l, json_object **ret)
+static int lend(TempExtension *l, json_object **ret)
 {
         bool was_short = l->is_short;
         int r = act(l, "thin-lend", NULL, NULL, ret);
@@ -320,20 +320,20 @@ static int lend(Loan *l, json_object **ret)
 }
 
 /* Whether the copy may go on, although no process stands for it: in pvedaemon, or into a guest that is arriving. */
-static bool is_being_filled(const Loan *l)
+static bool is_being_filled(const TempExtension *l)
 {
         return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
 }
 
 /* If it fails, the borrower keeps what it has. */
-static void lend_more(Loan *l)
+static void lend_more(TempExtension *l)
 {
         const Core *c = job_get_core(l->job);
         AUTO_JSON *answer = NULL;
 
-        l->is_borrower = l->is_short = true;
+        l->is_pool_client = l->is_short = true;
         /* The borrower may have returned it while we waited for the lock. */
-        if (lock(l) < 0 || record_exists(&c->paths, &loan_record_kind, l->volid) <= 0 ||
+        if (lock(l) < 0 || record_exists(&c->paths, &temp_extension_record_kind, l->volid) <= 0 ||
             !(volume_find_activator(l->records, c->node) || is_being_filled(l)) || lend(l, &answer) < 0)
                 log_debug("%s", l->err->text);
 }
@@ -341,8 +341,8 @@ static void lend_more(Loan *l)
 static int collect(Job *j, json_object *record, struct storaged_error *err)
 {
         const char *paused = json_get_string(record, "paused");
-        AUTO(loan_deinit) Loan l;
-        int r = loan_init(&l, j, json_get_string(record, "volume"), err);
+        AUTO(temp_extension_deinit) TempExtension l;
+        int r = temp_extension_init(&l, j, json_get_string(record, "volume"), err);
 
         l.is_of_daemon = json_get_bool(record, "daemon", false);
         l.is_surplus = json_get_bool(record, "surplus", false);
@@ -361,13 +361,13 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
 
 static int collect_all(Job *j, void *data, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList loans = { 0 };
-        int result = job_record_list(j, &loan_record_kind, &loans, err);
+        AUTO(record_list_deinit) RecordList temp_extensions = { 0 };
+        int result = job_record_list(j, &temp_extension_record_kind, &temp_extensions, err);
 
         (void) data;
-        VEC_EACH (loan, &loans) {
+        VEC_EACH (temp_extension, &temp_extensions) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                int r = collect(j, loan->data, &why);
+                int r = collect(j, temp_extension->data, &why);
 
                 if (r != 0 && result >= 0)
                         result = r < 0 ? error_set(err, r, "%s", why.text) : r;
@@ -388,13 +388,13 @@ static void surplus_free(void *data)
         free(data);
 }
 
-static int check_no_record(const Loan *l)
+static int check_no_record(const TempExtension *l)
 {
-        return record_exists(&job_get_core(l->job)->paths, &loan_record_kind, l->volid) == 0 ? 0 : -EAGAIN;
+        return record_exists(&job_get_core(l->job)->paths, &temp_extension_record_kind, l->volid) == 0 ? 0 : -EAGAIN;
 }
 
 /* The watcher's figures may be outdated by now, or be those of a layer that has become a snapshot. */
-static int find_cut(Loan *l, const Need *drive, const ThinPace *pace)
+static int find_cut(TempExtension *l, const DiskRef *drive, const ThinPace *pace)
 {
         AUTO_JSON *image = NULL;
         ThinFill fill = { 0 };
@@ -407,10 +407,10 @@ static int find_cut(Loan *l, const Need *drive, const ThinPace *pace)
         return r;
 }
 
-static int trim_surplus(Loan *l, const ThinPace *pace)
+static int trim_surplus(TempExtension *l, const ThinPace *pace)
 {
         Core *c = job_get_core(l->job);
-        const Need *drive = guest_find_drive(l->guest, l->volid);
+        const DiskRef *drive = guest_find_drive(l->guest, l->volid);
         AUTO(closep) int config_lock = -EBADF;
         int r;
 
@@ -424,7 +424,8 @@ static int trim_surplus(Loan *l, const ThinPace *pace)
         if (r < 0 || l->cut == 0)
                 return r;
         r = trim_running(l, drive);
-        duty_want(c, &loan_duty, 0);                /* it removes the record, and resumes the guest if we could not */
+        background_task_schedule(c, &temp_extension_background_task,
+                                 0);                /* it removes the record, and resumes the guest if we could not */
         if (r < 0 && r != -EAGAIN && r != -EBUSY) { /* each attempt would pause the guest */
                 log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
                 return 0;
@@ -435,15 +436,15 @@ static int trim_surplus(Loan *l, const ThinPace *pace)
 static int return_surplus(Job *j, void *data, struct storaged_error *err)
 {
         const Surplus *s = data;
-        AUTO(loan_deinit) Loan l;
-        int r = loan_init(&l, j, s->volid, err);
+        AUTO(temp_extension_deinit) TempExtension l;
+        int r = temp_extension_init(&l, j, s->volid, err);
 
         l.is_surplus = true;
         r = r ?: check_no_record(&l) ?: check_lease(&l) ?: find_guest(&l) ?: trim_surplus(&l, &s->pace);
-        return r >= 0 || r == -ESTALE || r == -ENOENT ? 0 : DUTY_E_AGAIN;
+        return r >= 0 || r == -ESTALE || r == -ENOENT ? 0 : BACKGROUND_E_AGAIN;
 }
 
-static const Duty surplus_duty = {
+static const BackgroundTask surplus_background_task = {
         .name = "reduce",
         .run = return_surplus,
         .free_data = surplus_free,
@@ -452,17 +453,18 @@ static const Duty surplus_duty = {
 };
 
 /* Without memory, the volume keeps its room. */
-void loan_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace)
+void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace)
 {
         Surplus *s = calloc(1, sizeof(*s));
 
         if (!s)
                 return;
         s->pace = *pace;
-        if (str_printf(&s->volid, "%s:%s", storage, volname) < 0 || duty_has(c, &surplus_duty, s->volid))
+        if (str_printf(&s->volid, "%s:%s", storage, volname) < 0 ||
+            background_task_has(c, &surplus_background_task, s->volid))
                 surplus_free(s);
         else
-                (void) duty_add(c, &surplus_duty, s->volid, s);
+                (void) background_task_add(c, &surplus_background_task, s->volid, s);
 }
 
 /*
@@ -489,7 +491,7 @@ static bool is_only_read(json_object *nodes, json_object *stats, const char *pat
         return is_open;
 }
 
-static int ask_with(Loan *l, const char *command, const char *flag, json_object **ret)
+static int ask_with(TempExtension *l, const char *command, const char *flag, json_object **ret)
 {
         AUTO_JSON *args = json_with(json_object_new_object(), flag, json_object_new_boolean(true));
 
@@ -497,7 +499,7 @@ static int ask_with(Loan *l, const char *command, const char *flag, json_object 
 }
 
 /* In the middle of the snapshot, the guest does not have the volume open. */
-static int find_unlocked_guest(Loan *l)
+static int find_unlocked_guest(TempExtension *l)
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .volid = l->volid, .part = INVENTORY_UNDER_LOCK };
         int r;
@@ -516,8 +518,8 @@ static int trim_snapshot(Job *j, void *id, struct storaged_error *err)
         const char *snapshot = strrchr(id, '@') + 1;
         AUTO(freep) char *volid = strndup(id, (size_t) (snapshot - 1 - (char *) id));
         AUTO_JSON *place = NULL, *nodes = NULL, *stats = NULL;
-        AUTO(loan_deinit) Loan l;
-        int r = loan_init(&l, j, volid, err) ?: find_unlocked_guest(&l);
+        AUTO(temp_extension_deinit) TempExtension l;
+        int r = temp_extension_init(&l, j, volid, err) ?: find_unlocked_guest(&l);
 
         r = r ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, TEXTS("snapshot", snapshot), &place, err);
         r = r ?: lock(&l) ?: find_unlocked_guest(&l);
@@ -526,13 +528,13 @@ static int trim_snapshot(Job *j, void *id, struct storaged_error *err)
         if (r >= 0 && is_only_read(nodes, stats, json_get_string(place, "path") ?: ""))
                 r = act(&l, "thin-trim", "snapshot", snapshot, NULL);
         if (r == -EAGAIN || r == -EBUSY || r == -ETIMEDOUT)
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         if (r < 0 && err->code < 0)
                 log_info("snapshot '%s' keeps its spare room until its guest's next start: %s", (char *) id, err->text);
         return 0;
 }
 
-static const Duty snapshot_room_duty = {
+static const BackgroundTask snapshot_room_background_task = {
         .name = "reduce-snapshot",
         .run = trim_snapshot,
         .free_data = free,
@@ -540,7 +542,7 @@ static const Duty snapshot_room_duty = {
         .retry_max_usec = 60 * USEC_PER_SEC,
 };
 
-static void on_volume(Core *c, const DutyEvent *e)
+static void on_volume(Core *c, const BackgroundEvent *e)
 {
         const StorageConfig *s = c->config ? config_find(c->config, e->storage) : NULL;
         char *id = NULL;
@@ -549,26 +551,26 @@ static void on_volume(Core *c, const DutyEvent *e)
             !type_find_action(s->type, "thin-trim") || !inventory_has_file(c, GUEST_QM) ||
             str_printf(&id, "%s:%s@%s", e->storage, e->volname, e->snapshot) < 0)
                 return;
-        if (duty_has(c, &snapshot_room_duty, id))
+        if (background_task_has(c, &snapshot_room_background_task, id))
                 free(id);
         else
-                (void) duty_add(c, &snapshot_room_duty, id, id);
+                (void) background_task_add(c, &snapshot_room_background_task, id, id);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
-        if (e->trigger == DUTY_ON_VOLUME)
+        if (e->trigger == WAKE_ON_VOLUME)
                 on_volume(c, e);
-        else if (record_list_names(&c->paths, &loan_record_kind, &names, NULL) < 0 || names.n > 0)
-                duty_want(c, &loan_duty, 0);
+        else if (record_list_names(&c->paths, &temp_extension_record_kind, &names, NULL) < 0 || names.n > 0)
+                background_task_schedule(c, &temp_extension_background_task, 0);
 }
 
-const Duty loan_duty = {
+const BackgroundTask temp_extension_background_task = {
         .name = "return",
         .id = "room",
-        .wake_on = DUTY_ON_START | DUTY_ON_VOLUME,
+        .wake_on = WAKE_ON_START | WAKE_ON_VOLUME,
         .on_event = on_event,
         .run = collect_all,
         .retry_first_usec = USEC_PER_SEC / 2,
@@ -578,7 +580,7 @@ const Duty loan_duty = {
 
 /* --- requests */
 
-static int describe(const Loan *l, json_object *answer, json_object **ret)
+static int describe(const TempExtension *l, json_object *answer, json_object **ret)
 {
         uint64_t size = json_get_uint(answer, "size", 0);
         AUTO(freep) char *warning = NULL;
@@ -595,12 +597,12 @@ static int describe(const Loan *l, json_object *answer, json_object **ret)
                        : 0;
 }
 
-static int open_request(Loan *l, Job *j, const char *volid, struct storaged_error *err)
+static int open_request(TempExtension *l, Job *j, const char *volid, struct storaged_error *err)
 {
         const StorageConfig *s =
-                loan_init(l, j, volid, err) < 0 ? NULL : core_find_usable(job_get_core(j), l->storage, err);
+                temp_extension_init(l, j, volid, err) < 0 ? NULL : core_find_usable(job_get_core(j), l->storage, err);
 
-        l->is_borrower = true;
+        l->is_pool_client = true;
         if (s && !type_find_action(s->type, "thin-lend"))
                 return error_set(err, -EOPNOTSUPP, "storage '%s' has no thin disks", s->id);
         return s ? lock(l) : err->code;
@@ -608,7 +610,7 @@ static int open_request(Loan *l, Job *j, const char *volid, struct storaged_erro
 
 static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
 {
-        AUTO(loan_deinit) Loan l;
+        AUTO(temp_extension_deinit) TempExtension l;
         AUTO_JSON *answer = NULL;
         Core *c = job_get_core(j);
         int r = open_request(&l, j, volid, err);
@@ -617,18 +619,18 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
         l.is_of_daemon = r >= 0 && !volume_find_activator(l.records, c->node);
         r = r ?: save(&l, NULL) ?: lend(&l, &answer);
-        duty_reset_pause(c, &loan_duty);
-        duty_want(c, &loan_duty, loan_duty.retry_first_usec);
+        background_task_reset_pause(c, &temp_extension_background_task);
+        background_task_schedule(c, &temp_extension_background_task, temp_extension_background_task.retry_first_usec);
         return r < 0 ? r : describe(&l, answer, ret);
 }
 
 static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
 {
-        AUTO(loan_deinit) Loan l;
+        AUTO(temp_extension_deinit) TempExtension l;
 
         (void) ret;
         return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL, NULL)
-                ?: job_record_remove(j, &loan_record_kind, volid, NULL, err);
+                ?: job_record_remove(j, &temp_extension_record_kind, volid, NULL, err);
 }
 
 static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)
@@ -641,12 +643,12 @@ static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void 
         job_begin(c, &spec, fn, userdata);
 }
 
-void loan_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
+void temp_extension_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
 {
         begin(c, (JobSpec) { .name = "lend", .id = storage, .run = begin_run }, volname, fn, userdata);
 }
 
-void loan_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
+void temp_extension_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata)
 {
         begin(c, (JobSpec) { .name = "return", .id = storage, .run = end_run }, volname, fn, userdata);
 }

@@ -8,10 +8,10 @@
 #include "modules/thin/rules.h"
 
 /* Lends it to the process that has activated the volume here. Reply: {"size", "warning"?}. Both copy their texts. */
-void loan_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
+void temp_extension_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
 /* That process is done with the volume. */
-void loan_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
+void temp_extension_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
 /* Applies thin_get_cut() to the disk of a running guest, as soon as nothing else works on it. */
-void loan_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace);
+void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace);
 /* Ends the loans of processes that have ended. */
-extern const Duty loan_duty;
+extern const BackgroundTask temp_extension_background_task;

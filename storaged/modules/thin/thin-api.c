@@ -11,9 +11,9 @@ static void room(Request *r)
         if (!volname)
                 request_fail(r, -EINVAL, &err);
         else if (str_eq(r->route->method, "POST"))
-                loan_begin(r->core, storage, volname, request_on_reply, r);
+                temp_extension_begin(r->core, storage, volname, request_on_reply, r);
         else
-                loan_end(r->core, storage, volname, request_on_reply, r);
+                temp_extension_end(r->core, storage, volname, request_on_reply, r);
 }
 
 static const ParamSpec volume_params[] = { VOLUME_PARAM, { 0 } };

@@ -3,7 +3,7 @@
 /* Thin disks: volumes whose devices start small, and that this node extends while its guests write (docs/thin.md). */
 #include "core/job/background-task.h"
 
-extern const Duty thin_duty;
+extern const BackgroundTask thin_background_task;
 /* After the jobs have ended, and before guest_agents_end(). */
 void thin_end_watch(Core *c);
 

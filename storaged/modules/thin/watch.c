@@ -84,7 +84,7 @@ static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
         written = guest_process_get_written((pid_t) g->process.pid);
         if ((written - g->written) / PAGE * THIN_WRITE_COST >= step && fault_point("thin.poll") == 0) {
                 g->written = written;
-                thin_look_at(g, now);
+                thin_poll_guest(g, now);
         }
 }
 
@@ -148,7 +148,7 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
  */
 static bool needs_trace(const ThinDisk *d, uint64_t now)
 {
-        uint64_t spacing = thin_needs_look(&d->fill, &d->storage->pace) ? THIN_POLL_USEC : SLOW_SPACING_USEC;
+        uint64_t spacing = thin_needs_poll(&d->fill, &d->storage->pace) ? THIN_POLL_USEC : SLOW_SPACING_USEC;
 
         if (!d->fill.is_blind || d->fill.size >= d->fill.limit)
                 return false;
@@ -169,7 +169,7 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
                 return;
         if ((d->has_shrunk || d->judged_pid != d->guest->process.pid) &&
             thin_get_cut(&d->fill, &s->pace, d->has_shrunk ? d->measured_end : d->fill.end) > 0)
-                loan_return_surplus(c, s->id, d->volname, &s->pace);
+                temp_extension_return_surplus(c, s->id, d->volname, &s->pace);
         d->has_shrunk = false;
         d->judged_pid = d->guest->process.pid;
         if (d->has_changed && d->fill.size > d->fill.highest + 2 * s->pace.step && now - d->measured_usec >= spacing)
@@ -197,13 +197,13 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
 
         if (g && (g->is_being_asked ? g->asked_usec : g->due_usec ?: now) + LATE_ANSWER_USEC < now)
                 d->fill.is_blind = true;
-        if (g && !g->is_being_asked && thin_needs_look(&d->fill, &d->storage->pace) && fault_point("thin.poll") == 0)
-                thin_look_at(g,
-                             MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
-                                                                                                  : THIN_POLL_USEC)));
+        if (g && !g->is_being_asked && thin_needs_poll(&d->fill, &d->storage->pace) && fault_point("thin.poll") == 0)
+                thin_poll_guest(
+                        g, MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
+                                                                                                : THIN_POLL_USEC)));
         /* No counter of the kernel shows a write beyond the end of the device. */
         if (g && !g->is_being_asked && thin_may_overflow(&d->fill))
-                thin_look_at(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
+                thin_poll_guest(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
         /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
         if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
                 d->is_measured = false;
@@ -220,7 +220,7 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
 
 void thin_plan(Core *c)
 {
-        duty_want(c, &thin_duty, 0);
+        background_task_schedule(c, &thin_background_task, 0);
 }
 
 /* Never waits. */
@@ -239,12 +239,14 @@ static int tick(Job *j, void *data, struct storaged_error *err)
         VEC_EACH (s, &w->storages) {
                 thin_serve(c, *s);
                 if ((*s)->list_usec != UINT64_MAX)
-                        duty_want(c, &thin_duty, MAX((*s)->list_usec, now + THIN_POLL_IDLE_USEC) - now);
+                        background_task_schedule(c, &thin_background_task,
+                                                 MAX((*s)->list_usec, now + THIN_POLL_IDLE_USEC) - now);
         }
-        thin_look(c);
+        thin_poll(c);
         thin_listen(c);
         if (w->disks.n > 0)
-                duty_want(c, &thin_duty, now - w->busy_usec < BUSY_USEC ? THIN_POLL_USEC : THIN_POLL_IDLE_USEC);
+                background_task_schedule(c, &thin_background_task,
+                                         now - w->busy_usec < BUSY_USEC ? THIN_POLL_USEC : THIN_POLL_IDLE_USEC);
         return r;
 }
 
@@ -299,12 +301,12 @@ static void list_again(Core *c, const char *id)
         thin_plan(c);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         if (!c->config || c->is_stopping)
                 return;
-        if (e->trigger == DUTY_ON_VOLUME || e->trigger == DUTY_ON_STATUS) {
-                if (e->trigger == DUTY_ON_VOLUME || !find_storage(c, e->storage))
+        if (e->trigger == WAKE_ON_VOLUME || e->trigger == WAKE_ON_STATUS) {
+                if (e->trigger == WAKE_ON_VOLUME || !find_storage(c, e->storage))
                         list_again(c, e->storage);
                 return;
         }
@@ -314,10 +316,10 @@ static void on_event(Core *c, const DutyEvent *e)
                 list_again(c, c->config->storages[i]->id);
 }
 
-const Duty thin_duty = {
+const BackgroundTask thin_background_task = {
         .name = "watch",
         .id = "thin disks",
-        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG | DUTY_ON_STATUS | DUTY_ON_VOLUME,
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG | WAKE_ON_STATUS | WAKE_ON_VOLUME,
         .on_event = on_event,
         .run = tick,
         .failure = "can't watch the thin disks",

@@ -114,8 +114,8 @@ bool thin_disk_is_for_guest(const ThinDisk *d);
 enum guest_agent thin_guest_get_agent(const ThinGuest *g);
 void thin_guest_free(ThinGuest *g);
 /* Asks it at that time, unless it is due earlier. */
-void thin_look_at(ThinGuest *g, uint64_t usec);
-void thin_look(Core *c);
+void thin_poll_guest(ThinGuest *g, uint64_t usec);
+void thin_poll(Core *c);
 /* Finds out which guests have the disks open. */
 void thin_search_guests(Core *c);
 

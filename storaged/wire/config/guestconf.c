@@ -37,28 +37,28 @@ typedef struct Key {
         const char *name;
         bool is_numbered;
         enum syntax syntax;
-        enum need_role role;
+        enum disk_ref_role role;
 } Key;
 
 static const Key keys[] = {
-        { "scsi", true, SYNTAX_DRIVE, NEED_DISK },
-        { "virtio", true, SYNTAX_DRIVE, NEED_DISK },
-        { "sata", true, SYNTAX_DRIVE, NEED_DISK },
-        { "ide", true, SYNTAX_DRIVE, NEED_DISK },
-        { "cdrom", false, SYNTAX_DRIVE, NEED_MEDIUM }, /* another name for ide2 */
-        { "efidisk0", false, SYNTAX_DRIVE, NEED_EFI },
-        { "tpmstate0", false, SYNTAX_DRIVE, NEED_TPM },
-        { "mp", true, SYNTAX_DRIVE, NEED_DISK },
-        { "rootfs", false, SYNTAX_DRIVE, NEED_DISK },
-        { "unused", true, SYNTAX_VOLUME, NEED_UNUSED },
-        { "vmstate", false, SYNTAX_VOLUME, NEED_MEMORY },
-        { "hookscript", false, SYNTAX_WORDS, NEED_HOOK },
-        { "cicustom", false, SYNTAX_WORDS, NEED_SNIPPET },
-        { "fleecing-images", false, SYNTAX_WORDS, NEED_SCRATCH },
-        { "args", false, SYNTAX_WORDS, NEED_ARGUMENT },
-        { "dev", true, SYNTAX_WORDS, NEED_FILE },
-        { "lxc.mount.entry", false, SYNTAX_WORDS, NEED_DIRECTORY },
-        { "virtiofs", true, SYNTAX_MAPPING, NEED_DIRECTORY },
+        { "scsi", true, SYNTAX_DRIVE, DISK_REF_DISK },
+        { "virtio", true, SYNTAX_DRIVE, DISK_REF_DISK },
+        { "sata", true, SYNTAX_DRIVE, DISK_REF_DISK },
+        { "ide", true, SYNTAX_DRIVE, DISK_REF_DISK },
+        { "cdrom", false, SYNTAX_DRIVE, DISK_REF_MEDIUM }, /* another name for ide2 */
+        { "efidisk0", false, SYNTAX_DRIVE, DISK_REF_EFI },
+        { "tpmstate0", false, SYNTAX_DRIVE, DISK_REF_TPM },
+        { "mp", true, SYNTAX_DRIVE, DISK_REF_DISK },
+        { "rootfs", false, SYNTAX_DRIVE, DISK_REF_DISK },
+        { "unused", true, SYNTAX_VOLUME, DISK_REF_UNUSED },
+        { "vmstate", false, SYNTAX_VOLUME, DISK_REF_MEMORY },
+        { "hookscript", false, SYNTAX_WORDS, DISK_REF_HOOK },
+        { "cicustom", false, SYNTAX_WORDS, DISK_REF_SNIPPET },
+        { "fleecing-images", false, SYNTAX_WORDS, DISK_REF_SCRATCH },
+        { "args", false, SYNTAX_WORDS, DISK_REF_ARGUMENT },
+        { "dev", true, SYNTAX_WORDS, DISK_REF_FILE },
+        { "lxc.mount.entry", false, SYNTAX_WORDS, DISK_REF_DIRECTORY },
+        { "virtiofs", true, SYNTAX_MAPPING, DISK_REF_DIRECTORY },
         { "name", false, SYNTAX_TEXT },
         { "hostname", false, SYNTAX_TEXT },
         { "description", false, SYNTAX_TEXT },
@@ -66,7 +66,7 @@ static const Key keys[] = {
         { "parent", false, SYNTAX_TEXT },
 };
 
-static const Key unknown_key = { "", false, SYNTAX_WORDS, NEED_UNKNOWN };
+static const Key unknown_key = { "", false, SYNTAX_WORDS, DISK_REF_UNKNOWN };
 
 /* Edits work on the file's own bytes, so they must skip the no-break spaces that textfile_read() turns into blanks. */
 static size_t blank_at_start(Text t)
@@ -261,34 +261,34 @@ bool guestconf_may_name_volume(const char *text)
 }
 
 /* Snapshots repeat the whole configuration: the first one that has a volume stands for all. */
-static bool is_repeated(const Guest *g, const Need *n)
+static bool is_repeated(const Guest *g, const DiskRef *n)
 {
-        GUEST_EACH_NEED (known, g)
+        GUEST_EACH_DISK_REF (known, g)
                 if (known->role == n->role && known->is_in_snapshot == n->is_in_snapshot &&
-                    (n->is_in_snapshot || n->role == NEED_BACKING) && str_eq(known->volid, n->volid) &&
+                    (n->is_in_snapshot || n->role == DISK_REF_BACKING) && str_eq(known->volid, n->volid) &&
                     str_eq(known->path, n->path))
                         return true;
         return false;
 }
 
 /* Completes and takes over a need that has its role, and its volume or path. */
-static int add_need(const Entry *e, Need *n, Guest *g)
+static int add_need(const Entry *e, DiskRef *n, Guest *g)
 {
         n->is_configured = true;
         n->is_in_snapshot = e->is_in_snapshot;
         if (is_repeated(g, n))
                 return 0;
-        if (g->needs.n >= GUESTCONF_NEEDS_MAX)
+        if (g->disk_refs.n >= GUESTCONF_NEEDS_MAX)
                 return -E2BIG;
         n->section = e->is_in_section ? copy_text(e->section) : NULL;
         n->slot = copy_text((Text) { e->key.p, strcspn(e->key.p, ": =\n") });
-        return (e->is_in_section && !n->section) || (!n->volid && !n->path) ? -ENOMEM : guest_add_need(g, n);
+        return (e->is_in_section && !n->section) || (!n->volid && !n->path) ? -ENOMEM : guest_add_disk_ref(g, n);
 }
 
 /* The id of a linked clone begins with that of its template. */
 static int add_template(const Entry *e, const char *volid, Guest *g)
 {
-        AUTO(need_deinit) Need n = { .role = NEED_BACKING, .is_readonly = true };
+        AUTO(disk_ref_deinit) DiskRef n = { .role = DISK_REF_BACKING, .is_readonly = true };
         const char *volname = strchr(volid, ':') + 1, *own = volname_canonical(volname);
 
         if (own == volname)
@@ -299,7 +299,7 @@ static int add_template(const Entry *e, const char *volid, Guest *g)
 
 static int read_volume(const Entry *e, const Key *key, Guest *g)
 {
-        AUTO(need_deinit) Need n = { .role = key->role, .is_drive = key->syntax == SYNTAX_DRIVE };
+        AUTO(disk_ref_deinit) DiskRef n = { .role = key->role, .is_drive = key->syntax == SYNTAX_DRIVE };
         Text volume = volume_of(e->value);
         AUTO(freep) char *text = copy_text(volume.len > 0 ? volume : e->value);
         bool is_id;
@@ -310,17 +310,17 @@ static int read_volume(const Entry *e, const Key *key, Guest *g)
         if (!text[0] || str_eq(text, "none"))
                 return 0;
         is_id = volume.len > 0 && is_volid(volume, text);
-        n.is_cdrom = key->role == NEED_MEDIUM || is_word(option_of(e->value, "media="), "cdrom");
+        n.is_cdrom = key->role == DISK_REF_MEDIUM || is_word(option_of(e->value, "media="), "cdrom");
         n.is_readonly = n.is_cdrom || is_word(option_of(e->value, "ro="), "1");
         n.never_pauses = !n.is_readonly && (is_word(option_of(e->value, "werror="), "report") ||
                                             is_word(option_of(e->value, "werror="), "ignore"));
         n.is_everywhere = is_word(option_of(e->value, "shared="), "1");
         if (!is_id && text[0] != '/' && !str_eq(text, "cdrom"))
-                n.role = NEED_UNKNOWN;
+                n.role = DISK_REF_UNKNOWN;
         else if (n.is_cdrom)
-                n.role = is_cloudinit(volume) ? NEED_CLOUDINIT : NEED_MEDIUM;
+                n.role = is_cloudinit(volume) ? DISK_REF_CLOUDINIT : DISK_REF_MEDIUM;
         else if (!is_id && str_eq(key->name, "mp") && !str_skip(text, "/dev/"))
-                n.role = NEED_DIRECTORY;
+                n.role = DISK_REF_DIRECTORY;
         *(is_id ? &n.volid : &n.path) = strdup(text);
         /* A file outside the storages can have any name, and still have layers. */
         if (!is_id && option_of(e->value, "format=").len > 0 && !(n.format = copy_text(option_of(e->value, "format="))))
@@ -329,15 +329,15 @@ static int read_volume(const Entry *e, const Key *key, Guest *g)
         return r >= 0 && is_id ? add_template(e, text, g) : r;
 }
 
-static int read_word(const Entry *e, enum need_role role, const char *word, Guest *g)
+static int read_word(const Entry *e, enum disk_ref_role role, const char *word, Guest *g)
 {
-        AUTO(need_deinit) Need n = { .role = role };
-        bool takes_ids = role == NEED_HOOK || role == NEED_SNIPPET || role == NEED_SCRATCH;
+        AUTO(disk_ref_deinit) DiskRef n = { .role = role };
+        bool takes_ids = role == DISK_REF_HOOK || role == DISK_REF_SNIPPET || role == DISK_REF_SCRATCH;
 
         if (takes_ids && is_volid((Text) { word, strlen(word) }, word)) {
                 n.volid = strdup(word);
         } else if (word[0] == '/' || guestconf_may_name_volume(word)) {
-                n.role = word[0] == '/' ? role : NEED_UNKNOWN;
+                n.role = word[0] == '/' ? role : DISK_REF_UNKNOWN;
                 n.path = strdup(word);
         } else {
                 return 0;
@@ -362,7 +362,7 @@ static int read_words(const Entry *e, const Key *key, Guest *g)
 
 static int read_mapping(const Entry *e, Guest *g)
 {
-        AUTO(need_deinit) Need n = { .role = NEED_DIRECTORY };
+        AUTO(disk_ref_deinit) DiskRef n = { .role = DISK_REF_DIRECTORY };
         Text rest = e->value, id = option_of(e->value, "dirid=");
         AUTO(freep) char *name = copy_text(id.len > 0 ? id : trim(cut(&rest, ',')));
 
@@ -487,8 +487,8 @@ int guestconf_disks(const char *text, size_t len, StrList *ret)
         AUTO(guest_deinit) Guest g = { 0 };
         int r = guestconf_read(text, len, &g);
 
-        GUEST_EACH_NEED (n, &g)
-                if (r >= 0 && n->is_drive && !n->section && n->volid && n->role != NEED_MEDIUM &&
+        GUEST_EACH_DISK_REF (n, &g)
+                if (r >= 0 && n->is_drive && !n->section && n->volid && n->role != DISK_REF_MEDIUM &&
                     !strlist_has(ret, n->volid))
                         r = ret->n >= GUESTCONF_DISKS_MAX ? -E2BIG : strlist_adds(ret, n->volid);
         return r;
@@ -532,7 +532,7 @@ static Text find_volume(const Entry *e, const char *volid, const char *from)
 
         if (key->syntax == SYNTAX_DRIVE || key->syntax == SYNTAX_VOLUME)
                 return volume.p >= from && is_volume(volume, volid) ? volume : (Text) { 0 };
-        while ((key->role == NEED_HOOK || key->role == NEED_SNIPPET) && rest.len > 0) {
+        while ((key->role == DISK_REF_HOOK || key->role == DISK_REF_SNIPPET) && rest.len > 0) {
                 volume = cut(&rest, ',');
                 if (memchr(volume.p, '=', volume.len))
                         (void) cut(&volume, '=');
@@ -549,7 +549,7 @@ static enum guestconf_role role_of(const Entry *e, const char *volid)
                 return GUESTCONF_ABSENT;
         if (e->is_in_snapshot)
                 return GUESTCONF_SNAPSHOT;
-        return find_key(e->key)->role == NEED_UNUSED ? GUESTCONF_UNUSED : GUESTCONF_CURRENT;
+        return find_key(e->key)->role == DISK_REF_UNUSED ? GUESTCONF_UNUSED : GUESTCONF_CURRENT;
 }
 
 enum guestconf_role guestconf_role(const char *text, size_t len, const char *volid)

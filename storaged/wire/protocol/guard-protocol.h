@@ -10,9 +10,9 @@
 #define GUARD_DIRECTORY "/run/storaged-guard"
 #define GUARD_SOCKET GUARD_DIRECTORY "/socket"
 #define GUARD_STATE GUARD_DIRECTORY "/state.json"
-#define GUARD_PULSE GUARD_DIRECTORY "/pulse" /* HaGuard.pulse_usec */
-#define GUARD_NOTE "disks-%s.json"           /* in that directory, for each UUID */
-#define GUARD_CURRENT ".current"             /* after the name of a note: its sender has not been seen to end */
+#define GUARD_QUORUM_CHECK GUARD_DIRECTORY "/pulse" /* HaGuard.quorum_check_usec */
+#define GUARD_NOTE "disks-%s.json"                  /* in that directory, for each UUID */
+#define GUARD_CURRENT ".current"                    /* after the name of a note: its sender has not been seen to end */
 #define GUARD_STATE_SIZE_MAX (16u << 20)
 
 /* A guest is a process, or a whole control group. */

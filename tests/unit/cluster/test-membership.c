@@ -21,11 +21,11 @@
 int __wrap_member_source_new(MemberSource **ret, const MemberEvents *e, sd_event *event);
 MemberSource *__wrap_member_source_free(MemberSource *s);
 void __wrap_member_source_reread(MemberSource *s);
-int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn,
-                     void *userdata);
-Pulse *__wrap_pulse_free(Pulse *p);
+int __wrap_quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec,
+                            quorum_check_fn fn, void *userdata);
+QuorumCheck *__wrap_quorum_check_free(QuorumCheck *p);
 
-static pulse_fn beat; /* NULL: no pulse runs */
+static quorum_check_fn beat; /* NULL: no pulse runs */
 static MemberList rules;
 static MemberEvents events;
 static int source_error;
@@ -54,8 +54,8 @@ void __wrap_member_source_reread(MemberSource *s)
         n_rereads++;
 }
 
-int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec, pulse_fn fn,
-                     void *userdata)
+int __wrap_quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec,
+                            quorum_check_fn fn, void *userdata)
 {
         (void) interval_usec, (void) event, (void) silence_usec;
         beat = fn;
@@ -63,7 +63,7 @@ int __wrap_pulse_new(Pulse **ret, sd_event *event, uint64_t interval_usec, uint6
         return 0;
 }
 
-Pulse *__wrap_pulse_free(Pulse *p)
+QuorumCheck *__wrap_quorum_check_free(QuorumCheck *p)
 {
         (void) p;
         beat = NULL;
@@ -263,7 +263,7 @@ static void quorum_that_both_sides_can_have_is_no_majority(void **state)
 {
         static const struct {
                 unsigned n_nodes, n_online, device_votes;
-                PulseBeat beat;
+                QuorumCheckResult beat;
                 bool is_majority;
         } rows[] = {
                 { 3, 2, 0, { 7, true, 2, 2 }, true },
@@ -281,7 +281,7 @@ static void quorum_that_both_sides_can_have_is_no_majority(void **state)
 
         configure(f, "totem {}");
         for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-                PulseBeat b = rows[i].beat;
+                QuorumCheckResult b = rows[i].beat;
 
                 b.usec += i;
                 events.lost(events.userdata);
@@ -297,7 +297,7 @@ static void quorum_that_both_sides_can_have_is_no_majority(void **state)
         rules.device_votes = 0;
         give_list(3);
         events.quorum(events.userdata, true, online, 2);
-        beat(f->m, &(PulseBeat) { 99, true, 2, 1 });
+        beat(f->m, &(QuorumCheckResult) { 99, true, 2, 1 });
         events.quorum(events.userdata, true, online, 1); /* the votes of that beat are outdated at once */
         assert_false(membership_is_majority(f->m));
         membership_set_confirmed_off(f->m, "n1", true);
@@ -349,7 +349,7 @@ static void silent_corosync_is_lost_quorum(void **state)
         assert_int_equal(membership_check_quorum(f->m, NULL), -EROFS);
         assert_false(membership_find(f->m, "n1")->is_online);
         assert_int_equal(membership_find(f->m, "n3")->gone_usec, 0);
-        beat(f->m, &(PulseBeat) { 1, true, 2, 2 });
+        beat(f->m, &(QuorumCheckResult) { 1, true, 2, 2 });
         assert_true(membership_is_majority(f->m) && membership_find(f->m, "n1")->is_online);
 }
 

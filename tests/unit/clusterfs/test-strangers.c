@@ -27,7 +27,7 @@ static void expect(const char *want, MemberState a, MemberState b, MemberState c
         enum stranger found[SYNC_MEMBERS_MAX];
 
         for (size_t first = 0; first < 3; first++) {
-                assert_int_equal(strangers_find(states + first, 3, found), want != NULL);
+                assert_int_equal(foreign_nodes_find(states + first, 3, found), want != NULL);
                 for (size_t i = 0; want && i < 3; i++)
                         assert_int_equal("-FR"[found[i]], want[(first + i) % 3]);
         }

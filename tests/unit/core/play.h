@@ -283,7 +283,7 @@ static int play_teardown(void **state)
 {
         Core *c = &play->core;
 
-        duties_end(c);
+        background_tasks_end(c);
         inventory_end(c);
         json_object_put(c->first_seen);
         (void) task_store_free(c->tasks);

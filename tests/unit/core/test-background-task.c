@@ -81,11 +81,11 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
 static void on_done(Core *c);
 
-static const Duty duty = {
+static const BackgroundTask background_task = {
         .name = "try",
         .id = "it",
-        .wake_on = DUTY_ON_START | DUTY_ON_MEMBERS,
-        .files = DUTY_FILES("a.cfg", "priv/b*"),
+        .wake_on = WAKE_ON_START | WAKE_ON_MEMBERS,
+        .files = WATCHED_FILES("a.cfg", "priv/b*"),
         .run = run,
         .on_done = on_done,
         .retry_first_usec = HOUR_USEC,
@@ -95,7 +95,7 @@ static const Duty duty = {
 
 static void on_done(Core *c)
 {
-        seen.n_done += !duty_is_running(c, &duty);
+        seen.n_done += !background_task_is_running(c, &background_task);
 }
 
 static int setup(void **state)
@@ -109,7 +109,7 @@ static void end_daemon(void)
 {
         play->core.is_stopping = true;
         jobs_end(&play->core);
-        duties_end(&play->core);
+        background_tasks_end(&play->core);
 }
 
 static int teardown(void **state)
@@ -150,11 +150,11 @@ static void end_run(void)
         (void) settle();
 }
 
-static bool wakes(DutyEvent e)
+static bool wakes(BackgroundEvent e)
 {
         unsigned before = seen.n_runs;
 
-        duties_notify(&play->core, &e);
+        background_tasks_notify(&play->core, &e);
         return settle() > before;
 }
 
@@ -163,22 +163,22 @@ static bool wakes(DutyEvent e)
 static void only_its_own_events_wake_it(void **state)
 {
         (void) state;
-        play->core.duties = (const Duty *const[]) { &duty, NULL };
-        assert_true(wakes((DutyEvent) { DUTY_ON_START }));
-        assert_true(wakes((DutyEvent) { DUTY_ON_MEMBERS }));
-        assert_false(wakes((DutyEvent) { DUTY_ON_CONFIG }));
-        assert_false(wakes((DutyEvent) { DUTY_ON_STATUS, .storage = "a.cfg" }));
-        assert_true(wakes((DutyEvent) { DUTY_ON_FILE, .path = "a.cfg" }));
-        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "a.cfg.tmp" }));
-        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "a" }));
-        assert_true(wakes((DutyEvent) { DUTY_ON_FILE, .path = "priv/b" }));
-        assert_true(wakes((DutyEvent) { DUTY_ON_FILE, .path = "priv/b/c" }));
-        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "priv" }));
-        assert_true(wakes((DutyEvent) { DUTY_ON_FILE })); /* any file */
+        play->core.background_tasks = (const BackgroundTask *const[]) { &background_task, NULL };
+        assert_true(wakes((BackgroundEvent) { WAKE_ON_START }));
+        assert_true(wakes((BackgroundEvent) { WAKE_ON_MEMBERS }));
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_CONFIG }));
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_STATUS, .storage = "a.cfg" }));
+        assert_true(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "a.cfg" }));
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "a.cfg.tmp" }));
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "a" }));
+        assert_true(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "priv/b" }));
+        assert_true(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "priv/b/c" }));
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "priv" }));
+        assert_true(wakes((BackgroundEvent) { WAKE_ON_FILE })); /* any file */
         assert_int_equal(hours_until_due(), NEVER);
 }
 
-static void note_event(Core *c, const DutyEvent *e)
+static void note_event(Core *c, const BackgroundEvent *e)
 {
         (void) c;
         seen.n_events++;
@@ -187,28 +187,29 @@ static void note_event(Core *c, const DutyEvent *e)
 
 static void its_own_function_gets_each_event_once_instead(void **state)
 {
-        const Duty decides = { "try", .files = DUTY_FILES("a*", "ab"), .on_event = note_event, .run = run };
-        const Duty without_files = { "try", .wake_on = DUTY_ON_START, .run = run };
+        const BackgroundTask decides = { "try", .files = WATCHED_FILES("a*", "ab"), .on_event = note_event,
+                                         .run = run };
+        const BackgroundTask without_files = { "try", .wake_on = WAKE_ON_START, .run = run };
 
         (void) state;
-        play->core.duties = (const Duty *const[]) { &without_files, &decides, NULL };
-        assert_false(wakes((DutyEvent) { DUTY_ON_FILE }));
-        assert_false(wakes((DutyEvent) { DUTY_ON_FILE, .path = "ab" }));
+        play->core.background_tasks = (const BackgroundTask *const[]) { &without_files, &decides, NULL };
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_FILE }));
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_FILE, .path = "ab" }));
         assert_int_equal(seen.n_events, 2);
         assert_string_equal(seen.path, "ab");
 }
 
-static void the_earliest_wish_wins(void **state)
+static void the_earliest_requested_target_wins(void **state)
 {
         (void) state;
-        duty_want(&play->core, &duty, 3 * HOUR_USEC);
-        duty_want(&play->core, &duty, 2 * HOUR_USEC);
-        duty_want(&play->core, &duty, 4 * HOUR_USEC);
+        background_task_schedule(&play->core, &background_task, 3 * HOUR_USEC);
+        background_task_schedule(&play->core, &background_task, 2 * HOUR_USEC);
+        background_task_schedule(&play->core, &background_task, 4 * HOUR_USEC);
         assert_int_equal(hours_until_due(), 2);
-        duty_cancel(&play->core, &duty);
+        background_task_cancel(&play->core, &background_task);
         assert_int_equal(hours_until_due(), NEVER);
-        duty_want(&play->core, &duty, 0);
-        duty_want(&play->core, &duty, 0);
+        background_task_schedule(&play->core, &background_task, 0);
+        background_task_schedule(&play->core, &background_task, 0);
         assert_int_equal(settle(), 1);
         assert_string_equal(play->calls.data, "try it\n");
 }
@@ -217,13 +218,13 @@ static void wakeups_during_a_run_lead_to_one_more(void **state)
 {
         (void) state;
         seen.waits = true;
-        duty_begin(&play->core, &duty);
-        assert_true(duty_is_running(&play->core, &duty));
+        background_task_begin(&play->core, &background_task);
+        assert_true(background_task_is_running(&play->core, &background_task));
         for (unsigned i = 0; i < 3; i++) {
-                duty_want(&play->core, &duty, 0);
+                background_task_schedule(&play->core, &background_task, 0);
                 assert_int_equal(settle(), 1);
         }
-        duty_begin(&play->core, &duty);
+        background_task_begin(&play->core, &background_task);
         assert_int_equal(settle(), 1);
         seen.result = -EIO; /* no pause after it */
         end_run();
@@ -236,20 +237,20 @@ static void wakeups_during_a_run_lead_to_one_more(void **state)
 }
 
 /* Plays one run, and returns how many ms the next one has to wait. They have passed then. */
-static uint64_t rest_after(const Duty *d, uint64_t run_ms)
+static uint64_t rest_after(const BackgroundTask *d, uint64_t run_ms)
 {
-        duty_begin(&play->core, d);
+        background_task_begin(&play->core, d);
         (void) settle();
         seen.now_usec += run_ms * USEC_PER_MSEC;
         end_run();
-        duty_want(&play->core, d, 0);
+        background_task_schedule(&play->core, d, 0);
         seen.now_usec += seen.wait_usec;
         return seen.wait_usec / USEC_PER_MSEC;
 }
 
-static void a_paced_duty_rests_only_in_a_long_burst(void **state)
+static void a_paced_background_task_rests_only_in_a_long_burst(void **state)
 {
-        static const Duty paced = { "try", .run = run, .is_paced = true };
+        static const BackgroundTask paced = { "try", .run = run, .is_paced = true };
 
         (void) state;
         seen.waits = true;
@@ -259,20 +260,20 @@ static void a_paced_duty_rests_only_in_a_long_burst(void **state)
         assert_int_equal(rest_after(&paced, 60000), 1000);
         seen.now_usec += 2 * USEC_PER_SEC;
         assert_int_equal(rest_after(&paced, 100), 0);
-        assert_int_equal(rest_after(&duty, 60000), 0);
+        assert_int_equal(rest_after(&background_task, 60000), 0);
         assert_int_equal(rest_after(&paced, 60000), 1000);
-        duty_hurry(&play->core, &paced);
+        background_task_hurry(&play->core, &paced);
         assert_int_equal(rest_after(&paced, 400), 0);
 }
 
 static void a_delay_and_a_period(void **state)
 {
-        static const Duty periodic = { "try", .wake_on = DUTY_ON_START, .delay_usec = HOUR_USEC,
-                                       .period_usec = 2 * HOUR_USEC, .run = run };
+        static const BackgroundTask periodic = { "try", .wake_on = WAKE_ON_START, .delay_usec = HOUR_USEC,
+                                                 .period_usec = 2 * HOUR_USEC, .run = run };
 
         (void) state;
-        play->core.duties = (const Duty *const[]) { &periodic, NULL };
-        assert_false(wakes((DutyEvent) { DUTY_ON_START }));
+        play->core.background_tasks = (const BackgroundTask *const[]) { &periodic, NULL };
+        assert_false(wakes((BackgroundEvent) { WAKE_ON_START }));
         assert_int_equal(hours_until_due(), 1);
         let_time_pass();
         assert_int_equal(hours_until_due(), 2);
@@ -289,38 +290,38 @@ static void check_pauses_grow(int result)
         static const uint64_t hours[] = { 1, 2, 4, 5, 5 };
 
         seen.result = result;
-        duty_want(&play->core, &duty, HOUR_USEC);
+        background_task_schedule(&play->core, &background_task, HOUR_USEC);
         for (size_t i = 0; i < ELEMENTSOF(hours); i++) {
                 let_time_pass();
                 assert_int_equal(hours_until_due(), hours[i]);
-                assert_int_equal(duty_get_pause(&play->core, &duty), hours[i] * HOUR_USEC);
+                assert_int_equal(background_task_get_pause(&play->core, &background_task), hours[i] * HOUR_USEC);
         }
-        duty_reset_pause(&play->core, &duty);
+        background_task_reset_pause(&play->core, &background_task);
         assert_int_equal(hours_until_due(), 5);
         let_time_pass();
         assert_int_equal(hours_until_due(), 1);
         seen.result = 1; /* the answer of some module */
         let_time_pass();
         assert_int_equal(hours_until_due(), NEVER);
-        assert_int_equal(duty_get_pause(&play->core, &duty), 0);
+        assert_int_equal(background_task_get_pause(&play->core, &background_task), 0);
 }
 
 static void pauses_double_until_a_run_succeeds(void **state)
 {
         (void) state;
         check_pauses_grow(-EIO);
-        check_pauses_grow(DUTY_E_AGAIN);
+        check_pauses_grow(BACKGROUND_E_AGAIN);
 }
 
 static void a_job_that_is_refused_is_retried(void **state)
 {
-        static const Duty without_pauses = { "try", .run = run };
-        const Duty *const both[] = { &duty, &without_pauses };
+        static const BackgroundTask without_pauses = { "try", .run = run };
+        const BackgroundTask *const both[] = { &background_task, &without_pauses };
 
         (void) state;
         for (unsigned i = 0; i < ELEMENTSOF(both); i++) {
                 play->core.n_jobs = JOBS_MAX;
-                duty_want(&play->core, both[i], 0);
+                background_task_schedule(&play->core, both[i], 0);
                 assert_int_equal(hours_until_due(), 0);
                 let_time_pass();
                 assert_int_equal(hours_until_due(), 0);
@@ -331,13 +332,13 @@ static void a_job_that_is_refused_is_retried(void **state)
         }
 }
 
-static void a_vital_duty_runs_at_the_limit_of_jobs(void **state)
+static void a_vital_background_task_runs_at_the_limit_of_jobs(void **state)
 {
-        static const Duty vital = { .name = "probe", .run = run, .is_vital = true };
+        static const BackgroundTask vital = { .name = "probe", .run = run, .is_vital = true };
 
         (void) state;
         play->core.n_jobs = JOBS_MAX;
-        duty_want(&play->core, &vital, 0);
+        background_task_schedule(&play->core, &vital, 0);
         let_time_pass();
         play->core.n_jobs = 0;
         assert_int_equal(seen.n_runs, 1);
@@ -357,22 +358,22 @@ static int end_scan(Core *c, void *fd, struct storaged_error *err)
 
 static int run_aside(Job *j, void *fd, struct storaged_error *err)
 {
-        int r = job_aside(j, job_is_vital(j) ? end_scan : scan, fd, err);
+        int r = job_in_io_thread(j, job_is_vital(j) ? end_scan : scan, fd, err);
 
         seen.n_runs += r == 0;
         return 0;
 }
 
-static void a_vital_duty_does_not_wait_for_a_scan(void **state)
+static void a_vital_background_task_does_not_wait_for_a_scan(void **state)
 {
-        static const Duty slow = { "doctor", .run = run_aside },
-                          vital = { "probe", .run = run_aside, .is_vital = true };
+        static const BackgroundTask slow = { "doctor", .run = run_aside },
+                                    vital = { "probe", .run = run_aside, .is_vital = true };
         AUTO(closep) int fd = eventfd(0, EFD_CLOEXEC);
 
         (void) state;
         assert_int_equal(guard_set(play->core.paths.cluster), 0);
-        assert_int_equal(duty_add(&play->core, &slow, "a", &fd), 0);
-        assert_int_equal(duty_add(&play->core, &vital, "b", &fd), 0);
+        assert_int_equal(background_task_add(&play->core, &slow, "a", &fd), 0);
+        assert_int_equal(background_task_add(&play->core, &vital, "b", &fd), 0);
         while (play->core.n_jobs > 0)
                 assert_true(sd_event_run(play->core.event, UINT64_MAX) >= 0);
         assert_true(aside_end(&play->core));
@@ -385,15 +386,15 @@ static void a_reason_is_logged_once_while_it_lasts(void **state)
         static const struct {
                 int result;
                 const char *reason;
-        } runs[] = { { -EIO, "a" }, { -EIO, "a" },       { -EIO, "b" },   { 0 },
-                     { -EIO, "b" }, { -ECANCELED, "c" }, { DUTY_E_AGAIN } };
+        } runs[] = { { -EIO, "a" }, { -EIO, "a" },       { -EIO, "b" },         { 0 },
+                     { -EIO, "b" }, { -ECANCELED, "c" }, { BACKGROUND_E_AGAIN } };
 
         (void) state;
         log_set_max_level(LOG_WARNING);
         for (size_t i = 0; i < ELEMENTSOF(runs); i++) {
                 seen.result = runs[i].result;
                 seen.reason = runs[i].reason;
-                duty_begin(&play->core, &duty);
+                background_task_begin(&play->core, &background_task);
                 assert_int_equal(settle(), i + 1);
         }
         assert_string_equal(seen.log.data, "can't try it: a\ncan't try it: b\ncan't try it: b\n");
@@ -407,27 +408,27 @@ static void free_data(void *data)
         free(data);
 }
 
-static const Duty each = { "try", .run = run, .free_data = free_data, .retry_first_usec = HOUR_USEC };
+static const BackgroundTask each = { "try", .run = run, .free_data = free_data, .retry_first_usec = HOUR_USEC };
 
 static void each_object_is_repeated_until_it_is_done(void **state)
 {
         Core *c = &play->core;
 
         (void) state;
-        seen.result = DUTY_E_AGAIN;
-        assert_int_equal(duty_add(c, &each, "a", strdup("first")), 0);
+        seen.result = BACKGROUND_E_AGAIN;
+        assert_int_equal(background_task_add(c, &each, "a", strdup("first")), 0);
         assert_int_equal(settle(), 1);
-        assert_int_equal(duty_add(c, &each, "b", strdup("second")), 0);
+        assert_int_equal(background_task_add(c, &each, "b", strdup("second")), 0);
         assert_int_equal(hours_until_due(), 1);
         seen.result = 0;
         let_time_pass();
         assert_string_equal(play->calls.data, "try a: first\ntry b: second\ntry b: second\n");
-        assert_true(duty_has(c, &each, "a"));
-        assert_false(duty_has(c, &each, "b"));
+        assert_true(background_task_has(c, &each, "a"));
+        assert_false(background_task_has(c, &each, "b"));
         assert_int_equal(seen.n_freed, 1);
         end_daemon();
         assert_int_equal(seen.n_freed, 2);
-        assert_int_equal(duty_add(c, &each, "c", strdup("third")), -ECANCELED);
+        assert_int_equal(background_task_add(c, &each, "c", strdup("third")), -ECANCELED);
         assert_int_equal(seen.n_freed, 3);
 }
 
@@ -436,20 +437,20 @@ static void each_object_is_repeated_until_it_is_done(void **state)
 static void nothing_runs_once_storaged_ends(void **state)
 {
         (void) state;
-        duty_begin(&play->core, &duty);
+        background_task_begin(&play->core, &background_task);
         end_daemon();
-        duty_want(&play->core, &duty, 0);
-        duty_begin(&play->core, &duty);
+        background_task_schedule(&play->core, &background_task, 0);
+        background_task_begin(&play->core, &background_task);
         assert_int_equal(settle(), 0);
-        assert_true(LIST_EMPTY(&play->core.duty_states));
+        assert_true(LIST_EMPTY(&play->core.background_task_states));
 }
 
 static void nothing_runs_in_a_passive_core(void **state)
 {
         (void) state;
         play->core.is_passive = true;
-        duty_want(&play->core, &duty, 0);
-        duty_begin(&play->core, &duty);
+        background_task_schedule(&play->core, &background_task, 0);
+        background_task_begin(&play->core, &background_task);
         assert_int_equal(settle(), 0);
 }
 
@@ -460,14 +461,14 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 TEST(only_its_own_events_wake_it),
                 TEST(its_own_function_gets_each_event_once_instead),
-                TEST(the_earliest_wish_wins),
+                TEST(the_earliest_requested_target_wins),
                 TEST(wakeups_during_a_run_lead_to_one_more),
-                TEST(a_paced_duty_rests_only_in_a_long_burst),
+                TEST(a_paced_background_task_rests_only_in_a_long_burst),
                 TEST(a_delay_and_a_period),
                 TEST(pauses_double_until_a_run_succeeds),
                 TEST(a_job_that_is_refused_is_retried),
-                TEST(a_vital_duty_runs_at_the_limit_of_jobs),
-                TEST(a_vital_duty_does_not_wait_for_a_scan),
+                TEST(a_vital_background_task_runs_at_the_limit_of_jobs),
+                TEST(a_vital_background_task_does_not_wait_for_a_scan),
                 TEST(a_reason_is_logged_once_while_it_lasts),
                 TEST(each_object_is_repeated_until_it_is_done),
                 TEST(nothing_runs_once_storaged_ends),

@@ -203,7 +203,7 @@ static int undo(Job *j, void *data, struct storaged_error *err)
         int r = job_sleep(j, LONG_USEC, err);
 
         job_undo(j);
-        (void) job_aside(j, note_undone, data, &why);
+        (void) job_in_io_thread(j, note_undone, data, &why);
         if (job_sleep(j, USEC_PER_MSEC, &why) >= 0)
                 seen.n_undone++;
         return r;
@@ -246,7 +246,7 @@ static int wait_in_thread(Core *c, void *data, struct storaged_error *err)
 static int run_in_thread(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         (void) ret;
-        return job_aside(j, wait_in_thread, data, err);
+        return job_in_io_thread(j, wait_in_thread, data, err);
 }
 
 /* --- tests */

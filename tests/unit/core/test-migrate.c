@@ -36,7 +36,7 @@ void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdat
                        str_eq(step, "prepare") ? "prepared" : "done", str_eq(volid, renewed)) < 0)
                 abort();
         if (how == LOOK_NEWS)
-                recovery_duty.on_event(c, &(DutyEvent) { DUTY_ON_MEMBERS });
+                recovery_background_task.on_event(c, &(BackgroundEvent) { WAKE_ON_MEMBERS });
         how = LOOK_WELL;
         play_reply(fn, userdata, json, "%s %s to %s", step, volid, target ? target : "-");
 }
@@ -65,7 +65,7 @@ static int read_nothing(Core *c, void *data, struct storaged_error *err)
 int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
-        (void) job_aside(j, read_nothing, NULL, err);
+        (void) job_in_io_thread(j, read_nothing, NULL, err);
         if (str_eq(volid, "unreadable"))
                 return error_set(err, -EBADMSG, "can't be read");
         *ret = calloc(1, sizeof(**ret));
@@ -197,7 +197,7 @@ static void recover(const char *calls)
         strbuf_deinit(&play->calls);
         if (!c->recovery)
                 assert_int_equal(recovery_new(&c->recovery, c), 0);
-        recovery_duty.on_event(c, &(DutyEvent) { DUTY_ON_MEMBERS });
+        recovery_background_task.on_event(c, &(BackgroundEvent) { WAKE_ON_MEMBERS });
         while (sd_event_run(c->event, 0) > 0)
                 ;
         if (c->is_stopping)

@@ -197,11 +197,11 @@ static void each_kind_of_work_is_described(void **state)
         (void) state;
         put(&move_record_kind, "m",
             "{\"version\":1,\"id\":\"m\",\"state\":\"copying\",\"disks\":[{\"id\":\"d\",\"from\":\"s:1/v\"}]}");
-        put(&mark_record_kind, "s:1/v",
+        put(&volume_move_state_record_kind, "s:1/v",
             "{\"volume\":\"s:1/v\",\"state\":\"moving\",\"from\":\"s:1/v\",\"node\":\"n1\",\"id\":\"m\"}");
-        put(&mark_record_kind, "s:3/v",
+        put(&volume_move_state_record_kind, "s:3/v",
             "{\"volume\":\"s:3/v\",\"state\":\"moving\",\"from\":\"s:3/v\",\"node\":\"n2\",\"id\":\"o\"}");
-        put(&mark_record_kind, "s:4/v",
+        put(&volume_move_state_record_kind, "s:4/v",
             "{\"volume\":\"s:4/v\",\"state\":\"moved\",\"from\":\"s:4/v\",\"node\":\"n2\",\"id\":\"p\"}");
         put(&join_record_kind, NULL, "{\"corosync_conf\":\"\",\"step\":\"start\"}");
         put(&ticket_record_kind, "s:2/v", "{\"volume\":\"s:2/v\",\"source\":\"n1\",\"state\":\"prepared\"}");

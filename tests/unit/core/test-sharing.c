@@ -63,7 +63,7 @@ static void a_node_without_the_lun_is_named(void **state)
         assert_string_equal(judge("{'id': 'a', 'san': 1, 'shared': 1}", FAILS).unreached, "");
 }
 
-static void local_disks_and_namesakes_stay_local(void **state)
+static void local_disks_and_name_conflicts_stay_local(void **state)
 {
         (void) state;
         assert_false(judge(DISK, NULL).is_meant);
@@ -97,7 +97,7 @@ int main(void)
                 cmocka_unit_test(a_group_on_a_san_is_shared),
                 cmocka_unit_test(a_san_does_not_share_a_storage_that_is_limited_to_one_node),
                 cmocka_unit_test(a_node_without_the_lun_is_named),
-                cmocka_unit_test(local_disks_and_namesakes_stay_local),
+                cmocka_unit_test(local_disks_and_name_conflicts_stay_local),
                 cmocka_unit_test(the_clone_of_a_node_has_a_group_of_its_own),
                 cmocka_unit_test(one_uuid_without_wwids_is_only_a_warning),
         };

@@ -34,17 +34,17 @@ static bool set_state(unsigned n)
                 { .node = "n1", .partner = "n2", .generation = 7 },
                 { .node = "n1", .partner = "n2", .generation = 7, .is_split = true },
         };
-        unsigned hold = pick(&n, HOLD_KIND_MAX + 1);
+        unsigned hold = pick(&n, OP_LOCK_KIND_MAX + 1);
 
-        v.holds = (Holds) { 0 };
-        if (hold < HOLD_KIND_MAX)
+        v.holds = (OpLocks) { 0 };
+        if (hold < OP_LOCK_KIND_MAX)
                 (void) snprintf(v.holds.of[hold].node, NODE_NAME_MAX, "n1");
         v.lease = leases[pick(&n, ELEMENTSOF(leases))];
         v.ticket = (Ticket) { .source = "n1", .target = "n2", .state = pick(&n, TICKET_ABORTING + 1) };
         v.ticket.generation = 6 + pick(&n, 2);
         v.ticket.expires = NOW + pick(&n, 2);
-        v.mark.state = pick(&n, MARK_UNKNOWN + 1);
-        (void) snprintf(v.mark.node, NODE_NAME_MAX, "n1");
+        v.move_state.state = pick(&n, MOVE_PHASE_UNKNOWN + 1);
+        (void) snprintf(v.move_state.node, NODE_NAME_MAX, "n1");
         v.rival.code = pick(&n, 2) ? -EBUSY : 0;
         v.is_shared_disk = pick(&n, 2);
         v.is_fenced = pick(&n, 2);
@@ -58,7 +58,7 @@ static int ask(enum volume_intent intent, const char *node)
         return volume_access_next(&v, &(VolumeAccess) { intent, node, NOW, .needs_lease = needs_lease }, NULL);
 }
 
-static bool has_hold(enum hold_kind kind)
+static bool has_hold(enum op_lock_kind kind)
 {
         return v.holds.of[kind].node[0] != '\0';
 }
@@ -87,20 +87,21 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
         if (step == ACCESS_GRANT && (starts || intent == TO_RESUME || intent == TO_GROW || intent == TO_CHANGE_LIVE))
                 assert_true(lease_holds(&v.lease, node) || v.is_shared_disk);
         if (starts || changes) {
-                assert_false(v.is_fenced || v.rival.code < 0 || has_hold(HOLD_SNAPSHOTS));
-                assert_true(v.mark.state == MARK_NONE || v.mark.state == MARK_MOVING ||
-                            (changes && (v.mark.state == MARK_MOVED || v.mark.state == MARK_ROLLING_BACK)));
-                assert_true(!has_hold(HOLD_READ) || (voided & 1u << HOLD_READ));
-                assert_true(!has_hold(HOLD_REWRITE) || (voided & 1u << HOLD_REWRITE));
+                assert_false(v.is_fenced || v.rival.code < 0 || has_hold(OP_LOCK_SNAPSHOTS));
+                assert_true(v.move_state.state == MOVE_PHASE_NONE || v.move_state.state == MOVE_PHASE_MOVING ||
+                            (changes && (v.move_state.state == MOVE_PHASE_MOVED ||
+                                         v.move_state.state == MOVE_PHASE_ROLLING_BACK)));
+                assert_true(!has_hold(OP_LOCK_READ) || (voided & 1u << OP_LOCK_READ));
+                assert_true(!has_hold(OP_LOCK_REWRITE) || (voided & 1u << OP_LOCK_REWRITE));
                 assert_true(!v.lease.is_split || intent == TO_TAKE_OVER);
         }
         if (changes) {
                 assert_true(!lease_is_held(&v.lease) || str_eq(v.lease.node, node));
                 assert_false(lease_is_shared(&v.lease) || ticket_is_for(&v.ticket, &v.lease));
-                assert_false(has_hold(HOLD_READ_CONSTANT));
+                assert_false(has_hold(OP_LOCK_READ_CONSTANT));
         }
         if (intent == TO_COPY)
-                assert_false(has_hold(HOLD_REWRITE) || has_hold(HOLD_SNAPSHOTS));
+                assert_false(has_hold(OP_LOCK_REWRITE) || has_hold(OP_LOCK_SNAPSHOTS));
 }
 
 static void nothing_unsafe_is_granted(void **state)
@@ -133,11 +134,12 @@ static void a_guest_is_never_kept_down_without_a_reason(void **state)
 
                         if (is_holder)
                                 assert_true(ask(TO_RESUME, nodes[i]) == 0 && ask(TO_GROW, nodes[i]) == 0);
-                        if (v.is_fenced || v.rival.code < 0 || v.mark.state != MARK_NONE || has_hold(HOLD_SNAPSHOTS))
+                        if (v.is_fenced || v.rival.code < 0 || v.move_state.state != MOVE_PHASE_NONE ||
+                            has_hold(OP_LOCK_SNAPSHOTS))
                                 continue;
-                        if (!has_hold(HOLD_REWRITE) || i > 0)
+                        if (!has_hold(OP_LOCK_REWRITE) || i > 0)
                                 assert_true(ask(TO_TAKE_OVER, nodes[i]) >= 0);
-                        if (!has_hold(HOLD_REWRITE) && !v.lease.is_split && (is_holder || !lease_is_held(&v.lease)))
+                        if (!has_hold(OP_LOCK_REWRITE) && !v.lease.is_split && (is_holder || !lease_is_held(&v.lease)))
                                 assert_true(ask(TO_RUN, nodes[i]) >= 0);
                 }
 }
@@ -147,7 +149,7 @@ static void a_guest_resumes_without_a_lease_only_if_something_else_vouches(void 
         const VolumeAccess vouched = { TO_RESUME, "n1" };
 
         (void) state;
-        assert_true(set_state(HOLD_KIND_MAX));
+        assert_true(set_state(OP_LOCK_KIND_MAX));
         assert_int_equal(ask(TO_RESUME, "n1"), -ENOLCK);
         assert_int_equal(volume_access_next(&v, &vouched, NULL), ACCESS_GRANT);
         v.lease = (Lease) { .node = "n2" };
@@ -161,12 +163,12 @@ static void a_snapshot_is_added_while_another_is_exported(void **state)
         VolumeAccess a = { TO_CHANGE, "n2", .keeps_snapshots = true };
 
         (void) state;
-        assert_true(set_state(HOLD_READ));
+        assert_true(set_state(OP_LOCK_READ));
         assert_int_equal(volume_access_next(&v, &a, NULL), -EBUSY);
-        assert_true(set_state(HOLD_READ_CONSTANT));
+        assert_true(set_state(OP_LOCK_READ_CONSTANT));
         assert_int_equal(volume_access_next(&v, &a, NULL), ACCESS_GRANT);
         a.has_hold = true;
-        assert_int_equal(volume_access_get_voided(&a), 1u << HOLD_READ);
+        assert_int_equal(volume_access_get_voided(&a), 1u << OP_LOCK_READ);
 }
 
 int main(void)

@@ -26,8 +26,8 @@ int __wrap_job_node_call(Job *j, const NodeCall *call, json_object **ret, struct
         return play_step(err, "list %s", call->node);
 }
 
-int __wrap_job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err);
-int __wrap_job_move_survey(Job *j, const char *storage, MoveSurvey *s, struct storaged_error *err)
+int __wrap_job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_error *err);
+int __wrap_job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_error *err)
 {
         (void) j, (void) storage, (void) s, (void) err;
         return 0;

@@ -26,7 +26,7 @@ static Guest make_guest(const char *conf, enum state state)
                     .is_unasked = state == UNASKED };
 
         assert_int_equal(guestconf_read(conf, strlen(conf), &g), 0);
-        GUEST_EACH_NEED (n, &g)
+        GUEST_EACH_DISK_REF (n, &g)
                 n->is_attached = state == ATTACHED;
         return g;
 }
@@ -59,8 +59,8 @@ static void every_kind_of_reference_is_read(void **state)
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         (void) state;
-        GUEST_EACH_NEED (n, &g)
-                strbuf_addf(&b, "%s %s %s [%s]\n", n->slot, need_role_to_string(n->role), n->volid ?: n->path,
+        GUEST_EACH_DISK_REF (n, &g)
+                strbuf_addf(&b, "%s %s %s [%s]\n", n->slot, disk_ref_role_to_string(n->role), n->volid ?: n->path,
                             n->section ?: "");
         assert_string_equal(b.data, "args argument /srv/a.img []\n"
                                     "args unknown vm-100-disk-9.raw []\n"
@@ -83,8 +83,8 @@ static void every_kind_of_reference_is_read(void **state)
                                     "fleecing-images scratch st:100/f1.raw [special:fleecing]\n"
                                     "vmstate memory st:100/state.raw [one]\n"
                                     "scsi1 disk st:100/past.raw [one]\n");
-        assert_int_equal(need_get_formats(&g, guest_find_need(&g, "st:100/tpm.raw")), STORAGED_FORMAT_RAW);
-        assert_int_equal(need_get_formats(&g, guest_find_need(&g, "st:snippets/hook.pl")), 0);
+        assert_int_equal(disk_ref_get_formats(&g, guest_find_disk_ref(&g, "st:100/tpm.raw")), STORAGED_FORMAT_RAW);
+        assert_int_equal(disk_ref_get_formats(&g, guest_find_disk_ref(&g, "st:snippets/hook.pl")), 0);
 }
 
 static void a_mapping_has_a_path_for_each_node(void **state)

@@ -49,8 +49,8 @@ static void only_whole_names_are_skipped(void **state)
 
 static int check_storage(enum storage_state state, uint64_t avail, uint64_t total, char *io_status)
 {
-        return resume_check_storage(&(ResumeStorage) { "s", state, avail, total }, &(Need) { .io_status = io_status },
-                                    &err);
+        return resume_check_storage(&(ResumeStorage) { "s", state, avail, total },
+                                    &(DiskRef) { .io_status = io_status }, &err);
 }
 
 static void a_full_storage_stops_only_a_disk_that_lacked_space(void **state)
@@ -68,7 +68,7 @@ static void a_disk_migrates_only_with_a_lease_to_hand_over(void **state)
 {
         static VolumeRecords v = { .volid = "s:vm-100-disk-0" };
         const Guest qemu = { .node = "n1" }, pve = { .node = "n1", .owner = GUEST_PVE };
-        const Need disk = { .is_attached = true }, medium = { .is_attached = true, .is_cdrom = true };
+        const DiskRef disk = { .is_attached = true }, medium = { .is_attached = true, .is_cdrom = true };
 
         (void) state;
         assert_int_equal(migrate_check_lease(&qemu, &disk, &v, "n3", &err), -ENOLCK);
@@ -107,12 +107,12 @@ static void a_name_of_two_guests_is_refused_whether_they_run_or_not(void **state
         for (unsigned running = 0; running < 4; running++) {
                 guests[0].is_running = running & 1;
                 guests[1].is_running = running & 2;
-                assert_int_equal(namesake_check(&v, inventory_find_named(&v, "web"), "web", &err), -ENOTUNIQ);
+                assert_int_equal(name_conflict_check(&v, inventory_find_named(&v, "web"), "web", &err), -ENOTUNIQ);
                 assert_true(strstr(err.text, "n1") && strstr(err.text, "n2"));
         }
-        assert_int_equal(namesake_check(&v, &guests[1], "b", &err), 0);
+        assert_int_equal(name_conflict_check(&v, &guests[1], "b", &err), 0);
         guests[0] = (Guest) { .id = "web", .name = "web", .node = "n1", .uuid = "b" }; /* an old definition */
-        assert_int_equal(namesake_check(&v, &guests[1], "web", &err), 0);
+        assert_int_equal(name_conflict_check(&v, &guests[1], "web", &err), 0);
 }
 
 static size_t count_after_look(Core *c, Guest *g, const char *why, bool is_resumed)
@@ -128,8 +128,8 @@ static size_t count_after_look(Core *c, Guest *g, const char *why, bool is_resum
 
 static void only_a_pause_that_lasts_is_a_problem(void **state)
 {
-        Need disk = { .volid = "san:vm-1-disk-0.qcow2", .io_status = "nospace" };
-        Guest g = { .id = "1", .is_running = true, .state = "io-error", .needs = { .items = &disk, .n = 1 } };
+        DiskRef disk = { .volid = "san:vm-1-disk-0.qcow2", .io_status = "nospace" };
+        Guest g = { .id = "1", .is_running = true, .state = "io-error", .disk_refs = { .items = &disk, .n = 1 } };
         Core c = { .node = "n1", .thin = (void *) state };
 
         assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0); /* it is about to grow */

@@ -16,10 +16,10 @@
 #define LAST 2 /* the node, and the resource on it */
 
 /* Decides, and writes the records. */
-static void decide_with_pulse(Fixture *f, uint64_t now_usec, uint64_t pulse_usec)
+static void decide_with_quorum_check(Fixture *f, uint64_t now_usec, uint64_t quorum_check_usec)
 {
         f->c.now_usec = f->c.wall_usec = now_usec;
-        f->c.pulse_usec = pulse_usec;
+        f->c.quorum_check_usec = quorum_check_usec;
         ha_decision_deinit(&f->d);
         assert_int_equal(ha_decide(&f->c, &f->d), 0);
         memcpy(f->node_records, f->d.nodes, (size_t) f->policy.n_nodes * sizeof(*f->d.nodes));
@@ -28,7 +28,7 @@ static void decide_with_pulse(Fixture *f, uint64_t now_usec, uint64_t pulse_usec
 
 static void decide(Fixture *f, uint64_t now_usec)
 {
-        decide_with_pulse(f, now_usec, now_usec);
+        decide_with_quorum_check(f, now_usec, now_usec);
 }
 
 static const HaAction *find_action(const Fixture *f, enum ha_action_kind kind)
@@ -174,7 +174,7 @@ static void a_failover_takes_the_delay_the_wait_and_both_proofs(void **state)
 
         (void) state;
         decide(f, T0 + 13 * S - 1);
-        assert_true(f->d.actions.n == 0 && f->d.wake_usec == T0 + 13 * S + HA_PULSE_INTERVAL_USEC);
+        assert_true(f->d.actions.n == 0 && f->d.wake_usec == T0 + 13 * S + HA_QUORUM_CHECK_INTERVAL_USEC);
         decide(f, T0 + 13 * S);
         assert_non_null(find_action(f, HA_ACTION_FENCE));
         decide(f, T0 + 17 * S - 1);
@@ -199,13 +199,13 @@ static void timers_do_not_run_before_membership_events(void **state)
         AUTO(fixture_freep) Fixture *f = with_fenced_node();
 
         (void) state;
-        decide_with_pulse(f, T0 + 18 * S, T0 + 17 * S - 1);
+        decide_with_quorum_check(f, T0 + 18 * S, T0 + 17 * S - 1);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
         /* The pulse is late enough, but older than the record that was read. */
         f->node_facts[LAST].record_usec = T0 + 18 * S;
-        decide_with_pulse(f, T0 + 18 * S, T0 + 17 * S);
+        decide_with_quorum_check(f, T0 + 18 * S, T0 + 17 * S);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
-        decide_with_pulse(f, T0 + 20 * S, T0 + 18 * S);
+        decide_with_quorum_check(f, T0 + 20 * S, T0 + 18 * S);
         assert_int_equal(f->d.statuses[LAST].reason, HA_REASON_NO_QUORUM);
         /* It was back for a moment. */
         f->node_facts[LAST].lost_usec = T0 + 16 * S;
@@ -483,7 +483,7 @@ static void maintenance_waits_for_a_backup_and_can_be_repeated(void **state)
         AUTO(fixture_freep) Fixture *f = fixture_new(3, "vm: web\n", "", "");
 
         (void) state;
-        f->c.now_usec = f->c.pulse_usec = T0;
+        f->c.now_usec = f->c.quorum_check_usec = T0;
         f->node_records[0].is_in_maintenance = f->records[0].is_evacuating = true;
         f->records[0].failed_moves = 1;
         for (int is_busy = 1; is_busy >= 0; is_busy--) {
@@ -501,7 +501,7 @@ static void migrations_take_turns(void **state)
         AUTO(fixture_freep) Fixture *f = fixture_new(2, "vm: a\n\nvm: b\n\nvm: c\n", "", "");
 
         (void) state;
-        f->c.now_usec = f->c.pulse_usec = T0;
+        f->c.now_usec = f->c.quorum_check_usec = T0;
         f->c.max_migrations = 1;
         f->node_records[0].shutdown = HA_SHUTDOWN_MIGRATE;
         assert_int_equal(ha_decide(&f->c, &f->d), 0);

@@ -19,7 +19,7 @@ static HaGuard in_cluster(void)
 
         g.timeout_s = 15;
         assert_false(ha_guard_resume(&g, T0, T0));
-        ha_guard_note_pulse(&g, T0);
+        ha_guard_note_quorum_check(&g, T0);
         assert_false(ha_guard_consents(&g, T0, T0));
         assert_true(ha_guard_resume(&g, T0, T0));
         return g;
@@ -30,13 +30,13 @@ static HaGuardVerdict judge(HaGuard *g, uint64_t now_usec, bool are_guests_pause
         return ha_guard_judge(g, &(HaGuardFacts) { now_usec, are_guests_paused, can_be_fenced });
 }
 
-static void it_feeds_with_a_pulse_or_with_harmless_guests(void **state)
+static void it_feeds_with_a_quorum_check_or_with_harmless_guests(void **state)
 {
         HaGuard g = in_cluster();
 
         (void) state;
-        assert_true(judge(&g, T0 + HA_PULSE_AGE_MAX_USEC, false, false).may_feed);
-        assert_false(judge(&g, T0 + HA_PULSE_AGE_MAX_USEC + 1, true, true).may_feed);
+        assert_true(judge(&g, T0 + HA_QUORUM_CHECK_AGE_MAX_USEC, false, false).may_feed);
+        assert_false(judge(&g, T0 + HA_QUORUM_CHECK_AGE_MAX_USEC + 1, true, true).may_feed);
         assert_false(judge(&g, T0 + 12 * S - 1, false, true).must_pause);
         assert_true(judge(&g, T0 + 12 * S, false, true).must_pause);
         assert_false(judge(&g, T0 + 13 * S, false, true).may_feed);
@@ -50,7 +50,7 @@ static void it_never_thaws_by_itself_or_on_an_old_word(void **state)
 
         (void) state;
         (void) judge(&g, T0 + 12 * S, true, true);
-        ha_guard_note_pulse(&g, T0 + 60 * S);
+        ha_guard_note_quorum_check(&g, T0 + 60 * S);
         assert_true(judge(&g, T0 + 60 * S, false, true).must_pause);
         assert_false(ha_guard_resume(&g, T0, T0 + 60 * S));
         assert_false(ha_guard_resume(&g, T0 + 60 * S, T0 + 62 * S));
@@ -128,7 +128,7 @@ static void a_soft_reboot_counts_as_a_boot(void **state)
         assert_false(ha_node_is_stopping(&n));
 }
 
-static void a_held_guest_goes_on_only_with_a_pulse(void **state)
+static void a_held_guest_goes_on_only_with_a_quorum_check(void **state)
 {
         HaGuard g = in_cluster();
 
@@ -136,19 +136,19 @@ static void a_held_guest_goes_on_only_with_a_pulse(void **state)
         assert_false(ha_guard_ends_hold(&g, T0, false, T0));
         assert_true(ha_guard_ends_hold(&g, T0, true, T0));
         assert_false(ha_guard_ends_hold(&g, T0, true, T0 + 7 * S));
-        ha_guard_note_pulse(&g, T0 + 7 * S);
+        ha_guard_note_quorum_check(&g, T0 + 7 * S);
         assert_true(ha_guard_ends_hold(&g, T0, false, T0 + 7 * S));
 }
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(it_feeds_with_a_pulse_or_with_harmless_guests),
+                cmocka_unit_test(it_feeds_with_a_quorum_check_or_with_harmless_guests),
                 cmocka_unit_test(it_never_thaws_by_itself_or_on_an_old_word),
                 cmocka_unit_test(disarmed_it_pauses_nothing_and_condemned_it_kills),
                 cmocka_unit_test(the_timeout_must_outlast_corosync_by_four_seconds),
                 cmocka_unit_test(the_gate_admits_only_the_owner_and_the_target),
-                cmocka_unit_test(a_held_guest_goes_on_only_with_a_pulse),
+                cmocka_unit_test(a_held_guest_goes_on_only_with_a_quorum_check),
                 cmocka_unit_test(a_soft_reboot_counts_as_a_boot),
         };
 

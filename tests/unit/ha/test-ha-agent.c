@@ -13,17 +13,19 @@
 #include "wire/domain-xml.h"
 #include "core/volume/lease.h"
 
-#define DISK(id) { .role = NEED_DISK, .slot = "vda", .volid = (id), .is_drive = true }
+#define DISK(id) { .role = DISK_REF_DISK, .slot = "vda", .volid = (id), .is_drive = true }
 #define XML(source, more) "<disk device='disk'><source " source "/>" more "</disk>"
 
 static const StrList shared = { .items = (char *[]) { "san", "filer", NULL }, .n = 2 };
 
 /* The reason why it is refused, or "". */
-static const char *check(const char *xml, Need need)
+static const char *check(const char *xml, DiskRef disk_ref)
 {
         static struct storaged_error err;
-        Need needs[] = { DISK("san:vm-1-disk-0"), need };
-        const Portable p = { { .xml = (char *) xml, .is_persistent = true }, { .needs = { needs, 2 } }, shared };
+        DiskRef disk_refs[] = { DISK("san:vm-1-disk-0"), disk_ref };
+        const Portable p = { { .xml = (char *) xml, .is_persistent = true },
+                             { .disk_refs = { disk_refs, 2 } },
+                             shared };
 
         return portable_check(&p, &err) < 0 ? err.text : "";
 }
@@ -31,26 +33,30 @@ static const char *check(const char *xml, Need need)
 static void disks_must_be_shared(void **state)
 {
         (void) state;
-        assert_string_equal(check("", (Need) DISK("filer:1/vm-1-disk-1.raw")), "");
-        assert_string_equal(check("", (Need) DISK("local:1/vm-1-disk-1.raw")),
+        assert_string_equal(check("", (DiskRef) DISK("filer:1/vm-1-disk-1.raw")), "");
+        assert_string_equal(check("", (DiskRef) DISK("local:1/vm-1-disk-1.raw")),
                             "'local:1/vm-1-disk-1.raw' of its device vda is not on a shared storage: move it to one");
-        assert_non_null(strstr(check("", (Need) DISK("sandbox:1/a.raw")), "not on a shared storage"));
-        assert_non_null(strstr(check("", (Need) { NEED_DISK, "vdb", .path = "/srv/a", .is_drive = true }), "'/srv/a'"));
-        assert_non_null(strstr(check("", (Need) { NEED_BACKING, "vda", .path = "/srv/base", .is_readonly = true }),
-                               "'/srv/base'"));
+        assert_non_null(strstr(check("", (DiskRef) DISK("sandbox:1/a.raw")), "not on a shared storage"));
         assert_non_null(
-                strstr(check("", (Need) { NEED_DISK, "hdc", .path = "/dev/sr0", .is_cdrom = true }), "eject it"));
-        assert_string_equal(check("", (Need) { NEED_DISK, "hdc", .path = "/a.iso", .is_cdrom = true }), "");
-        assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .path = "/boot/vmlinuz" }), "");
-        assert_string_equal(check("", (Need) { NEED_FILE, "kernel", .volid = "local:snippets/vmlinuz" }), "");
-        assert_non_null(strstr(check("", (Need) { NEED_FILE, "kernel", .volid = "local:1/vmlinuz" }), "move it"));
-        assert_non_null(strstr(check("", (Need) { NEED_ARGUMENT, "arg", .volid = "local:1/a.raw" }), "move it"));
-        assert_string_equal(check("", (Need) { NEED_DISK, "vdb", "old", .path = "/srv/a", .is_drive = true }), "");
+                strstr(check("", (DiskRef) { DISK_REF_DISK, "vdb", .path = "/srv/a", .is_drive = true }), "'/srv/a'"));
+        assert_non_null(
+                strstr(check("", (DiskRef) { DISK_REF_BACKING, "vda", .path = "/srv/base", .is_readonly = true }),
+                       "'/srv/base'"));
+        assert_non_null(strstr(check("", (DiskRef) { DISK_REF_DISK, "hdc", .path = "/dev/sr0", .is_cdrom = true }),
+                               "eject it"));
+        assert_string_equal(check("", (DiskRef) { DISK_REF_DISK, "hdc", .path = "/a.iso", .is_cdrom = true }), "");
+        assert_string_equal(check("", (DiskRef) { DISK_REF_FILE, "kernel", .path = "/boot/vmlinuz" }), "");
+        assert_string_equal(check("", (DiskRef) { DISK_REF_FILE, "kernel", .volid = "local:snippets/vmlinuz" }), "");
+        assert_non_null(
+                strstr(check("", (DiskRef) { DISK_REF_FILE, "kernel", .volid = "local:1/vmlinuz" }), "move it"));
+        assert_non_null(strstr(check("", (DiskRef) { DISK_REF_ARGUMENT, "arg", .volid = "local:1/a.raw" }), "move it"));
+        assert_string_equal(check("", (DiskRef) { DISK_REF_DISK, "vdb", "old", .path = "/srv/a", .is_drive = true }),
+                            "");
 }
 
 static void local_state_and_devices_are_refused(void **state)
 {
-        const Need none = DISK("san:vm-1-disk-1"), nvram = { NEED_NVRAM, "nvram", .volid = "filer:1/vars.raw" };
+        const DiskRef none = DISK("san:vm-1-disk-1"), nvram = { DISK_REF_NVRAM, "nvram", .volid = "filer:1/vars.raw" };
 
         (void) state;
         assert_non_null(strstr(check("<hostdev mode='subsystem'>", none), "device of its host"));
@@ -66,13 +72,15 @@ static void local_state_and_devices_are_refused(void **state)
 
 static void a_profile_names_each_storage_once(void **state)
 {
-        Need needs[] = { DISK("san:a"), DISK("san:b"), DISK("filer:1/c.raw"), { NEED_DISK, "vdb", "snap", "old:d" } };
+        DiskRef disk_refs[] = {
+                DISK("san:a"), DISK("san:b"), DISK("filer:1/c.raw"), { DISK_REF_DISK, "vdb", "snap", "old:d" }
+        };
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
 
         (void) state;
-        needs[2].is_configured = true;
-        assert_int_equal(portable_make_profile(&(Portable) { { .memory = 5 }, { .needs = { needs, 4 } } }, &profile),
-                         0);
+        disk_refs[2].is_configured = true;
+        assert_int_equal(
+                portable_make_profile(&(Portable) { { .memory = 5 }, { .disk_refs = { disk_refs, 4 } } }, &profile), 0);
         assert_int_equal(profile.storages.n, 2);
         assert_true(strlist_has(&profile.storages, "san") && strlist_has(&profile.storages, "filer"));
         assert_true(profile.n_optional == 1 && str_eq(profile.storages.items[1], "san")); /* only hot-plugged */
@@ -81,7 +89,7 @@ static void a_profile_names_each_storage_once(void **state)
 
 static void a_profile_shows_what_was_added_after_the_check(void **state)
 {
-        Need disk = { NEED_DISK, "vdb", .path = "/srv/a", .is_drive = true, .is_configured = true };
+        DiskRef disk = { DISK_REF_DISK, "vdb", .path = "/srv/a", .is_drive = true, .is_configured = true };
         Portable p = { { .xml = "<os firmware='efi'>" } };
         AUTO(ha_profile_deinit) HaProfile beside_older = { 0 }, tied = { 0 };
 
@@ -89,7 +97,7 @@ static void a_profile_shows_what_was_added_after_the_check(void **state)
         assert_int_equal(portable_make_profile(&p, &beside_older), 0);
         assert_true(strlist_has(&beside_older.storages, HA_FIRMWARE_STORAGE) && !beside_older.tie);
         p.carries_firmware = true;
-        p.guest = (Guest) { .needs = { &disk, 1 } };
+        p.guest = (Guest) { .disk_refs = { &disk, 1 } };
         assert_int_equal(portable_make_profile(&p, &tied), 0);
         assert_true(tied.storages.n == 0 && strstr(tied.tie, "/srv/a"));
 }
@@ -183,7 +191,7 @@ static void a_copy_writes_to_a_shared_volume_of_the_guest(void **state)
                                  rows[i].is_copy);
 }
 
-static void a_namesake_replaces_only_a_guest_that_is_known_to_be_gone(void **state)
+static void a_name_conflict_replaces_only_a_guest_that_is_known_to_be_gone(void **state)
 {
         (void) state;
         assert_true(ha_may_be_reinstalled(&(HaRecord) { .owner = 0 }, 07, 3));
@@ -202,7 +210,7 @@ static const char *judge(uint64_t published_s, const StrList *mirrors, const cha
         const KnownLayers known = {
                 .mirrors = mirrors, .published_s = published_s, .lost_s = 1000, .override = "say so"
         };
-        const Need disk = { .slot = "vda", .volid = "filer:1/a.raw", .path = "/filer/a.raw" };
+        const DiskRef disk = { .slot = "vda", .volid = "filer:1/a.raw", .path = "/filer/a.raw" };
         AUTO_JSON *o = json_tokener_parse(found);
 
         return newest_judge(&disk, &known, o, "n2", &err) < 0 ? err.text : "";
@@ -231,7 +239,7 @@ static void a_snapshot_under_way_needs_a_complete_search(void **state)
                                     .lost_s = 1000,
                                     .override = "",
                                     .was_taking_snapshot = true };
-        const Need disk = { .slot = "vda", .path = "/filer/a.raw" };
+        const DiskRef disk = { .slot = "vda", .path = "/filer/a.raw" };
         AUTO_JSON *found = json_tokener_parse("{'unsearched': '/nas', 'written': 1000}");
 
         (void) state;
@@ -272,7 +280,7 @@ int main(void)
                 cmocka_unit_test(the_clients_of_a_target_behind_the_same_address_are_ambiguous),
                 cmocka_unit_test(only_a_unit_that_was_clearly_removed_is_forgotten),
                 cmocka_unit_test(a_copy_writes_to_a_shared_volume_of_the_guest),
-                cmocka_unit_test(a_namesake_replaces_only_a_guest_that_is_known_to_be_gone),
+                cmocka_unit_test(a_name_conflict_replaces_only_a_guest_that_is_known_to_be_gone),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

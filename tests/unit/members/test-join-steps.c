@@ -136,7 +136,7 @@ static const char *restart(void)
         crash_at = play->fails[0] = NULL;
         play->core.is_stopping = false;
         strbuf_deinit(&play->calls);
-        bootstrap_duty.on_event(&play->core, &(DutyEvent) { DUTY_ON_START });
+        bootstrap_background_task.on_event(&play->core, &(BackgroundEvent) { WAKE_ON_START });
         while (play->core.n_jobs > 0)
                 assert_true(sd_event_run(play->core.event, 30 * USEC_PER_SEC) > 0);
         return play->calls.data ?: "";

@@ -86,7 +86,7 @@ static void commit_counts_after_qemu_unless_the_source_was_used(void **state)
 
 static void libvirt_never_goes_back_to_the_source(void **state)
 {
-        const Need attached = { .is_attached = true }, defined = { .is_configured = true };
+        const DiskRef attached = { .is_attached = true }, defined = { .is_configured = true };
 
         (void) state;
         assert_int_equal(outcome_of_libvirt(&disk, &attached, NULL, &err), SIDE_FROM);
@@ -138,14 +138,15 @@ static void lease_stays_only_where_somebody_will_end_it(void **state)
 
 static void source_switches_only_under_its_own_mark(void **state)
 {
-        const Mark none = { 0 }, ours = { MARK_MOVING, .id = "ours" }, theirs = { MARK_MOVED, .node = "n2", .id = "x" };
+        const VolumeMoveState none = { 0 }, ours = { MOVE_PHASE_MOVING, .id = "ours" },
+                              theirs = { MOVE_PHASE_MOVED, .node = "n2", .id = "x" };
 
         (void) state;
-        assert_int_equal(outcome_check_mark(&move, &disk, SIDE_FROM, MARK_MOVING, &none, &err), 0);
-        assert_int_equal(outcome_check_mark(&move, &disk, SIDE_FROM, MARK_MOVING, &theirs, &err), -EBUSY);
-        assert_int_equal(outcome_check_mark(&move, &disk, SIDE_FROM, MARK_SWITCHING, &ours, &err), 0);
-        assert_int_equal(outcome_check_mark(&move, &disk, SIDE_FROM, MARK_SWITCHING, &none, &err), -ESTALE);
-        assert_int_equal(outcome_check_mark(&move, &disk, SIDE_TO, MARK_INCOMPLETE, &theirs, &err), 0);
+        assert_int_equal(outcome_check_move_state(&move, &disk, SIDE_FROM, MOVE_PHASE_MOVING, &none, &err), 0);
+        assert_int_equal(outcome_check_move_state(&move, &disk, SIDE_FROM, MOVE_PHASE_MOVING, &theirs, &err), -EBUSY);
+        assert_int_equal(outcome_check_move_state(&move, &disk, SIDE_FROM, MOVE_PHASE_SWITCHING, &ours, &err), 0);
+        assert_int_equal(outcome_check_move_state(&move, &disk, SIDE_FROM, MOVE_PHASE_SWITCHING, &none, &err), -ESTALE);
+        assert_int_equal(outcome_check_move_state(&move, &disk, SIDE_TO, MOVE_PHASE_INCOMPLETE, &theirs, &err), 0);
 }
 
 static void marks_keep_their_members(void **state)
@@ -161,25 +162,25 @@ static void marks_keep_their_members(void **state)
         (void) state;
         for (size_t i = 0; i < ELEMENTSOF(stored); i++) {
                 AUTO_JSON *o = json_tokener_parse(stored[i]), *written = NULL;
-                AUTO(mark_deinit) Mark mark = { 0 };
+                AUTO(volume_move_state_deinit) VolumeMoveState move_state = { 0 };
 
-                assert_int_equal(mark_from_json(o, &mark), 0);
-                written = mark_to_json(&mark);
+                assert_int_equal(volume_move_state_from_json(o, &move_state), 0);
+                written = volume_move_state_to_json(&move_state);
                 assert_true(json_object_equal(o, written));
-                assert_int_equal(mark_is_stale(&mark, 3), i == 2);
+                assert_int_equal(volume_move_state_is_stale(&move_state, 3), i == 2);
         }
 }
 
 static void a_lost_nodes_switch_needs_a_configuration_that_tells(void **state)
 {
         (void) state;
-        assert_int_equal(outcome_without_journal(MARK_MOVING, GUEST_NONE, GUEST_NONE), SIDE_FROM);
-        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_QEMU, GUEST_NONE), SIDE_FROM);
-        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_NONE, GUEST_QEMU), SIDE_TO);
-        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_PVE, GUEST_PVE), SIDE_TO);
-        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_PVE, GUEST_NONE), SIDE_UNKNOWN);
-        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_NONE, GUEST_NONE), SIDE_UNKNOWN);
-        assert_int_equal(outcome_without_journal(MARK_SWITCHING, GUEST_QEMU, GUEST_QEMU), SIDE_UNKNOWN);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_MOVING, GUEST_NONE, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_QEMU, GUEST_NONE), SIDE_FROM);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_NONE, GUEST_QEMU), SIDE_TO);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_PVE, GUEST_PVE), SIDE_TO);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_PVE, GUEST_NONE), SIDE_UNKNOWN);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_NONE, GUEST_NONE), SIDE_UNKNOWN);
+        assert_int_equal(outcome_without_journal(MOVE_PHASE_SWITCHING, GUEST_QEMU, GUEST_QEMU), SIDE_UNKNOWN);
 }
 
 int main(void)

@@ -39,8 +39,8 @@ static const char **mark_of(const char *volid)
         return is_source(volid) ? &world.from_mark : &world.to_mark;
 }
 
-int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
-int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err)
+int __wrap_move_states_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err);
+int __wrap_move_states_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err)
 {
         (void) j, (void) m;
         if (++play->n_calls == play->fail_at)
@@ -48,12 +48,12 @@ int __wrap_marks_is_ours(Job *j, const Move *m, const char *volid, struct storag
         return *mark_of(volid) && !str_eq(*mark_of(volid), "moved");
 }
 
-int __wrap_marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
-                     struct storaged_error *err);
-int __wrap_marks_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum mark_state state,
-                     struct storaged_error *err)
+int __wrap_move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
+                           struct storaged_error *err);
+int __wrap_move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
+                           struct storaged_error *err)
 {
-        const char *name = state == MARK_NONE ? NULL : state == MARK_MOVED ? "moved" : "other";
+        const char *name = state == MOVE_PHASE_NONE ? NULL : state == MOVE_PHASE_MOVED ? "moved" : "other";
         int r = play_step(err, "mark %s %s", side == SIDE_TO ? "to" : "from", name ?: "none");
 
         (void) j, (void) m;
@@ -158,7 +158,7 @@ int __wrap_move_find_use(Job *j, const char *volid, GuestUse *ret, struct storag
 static int settle(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         (void) data, (void) ret;
-        return move_settle(j, move, err);
+        return move_reconcile(j, move, err);
 }
 
 /* Returns a copy that was cut off in this state. `more` are members of its disk. */

@@ -21,26 +21,27 @@ static void a_guest_leaves_space_for_the_others(void **state)
 static void a_disk_that_fits_well_borrows_its_full_size(void **state)
 {
         (void) state;
-        assert_int_equal(share_for_loan(20, 0, 720, 800), 720);
-        assert_int_equal(share_for_loan(20, 0, 721, 800), 410);
+        assert_int_equal(share_for_temp_extension(20, 0, 720, 800), 720);
+        assert_int_equal(share_for_temp_extension(20, 0, 721, 800), 410);
 }
 
-static void a_short_loan_grows_only_as_it_is_used(void **state)
+static void a_short_temp_extension_grows_only_as_it_is_used(void **state)
 {
         (void) state;
-        assert_int_equal(share_for_loan(410, 100, 5000, 410), 410);
-        assert_int_equal(share_for_loan(410, 400, 5000, 410), 610);
+        assert_int_equal(share_for_temp_extension(410, 100, 5000, 410), 410);
+        assert_int_equal(share_for_temp_extension(410, 400, 5000, 410), 610);
         assert_int_equal(share_ahead(320, 160, 320), 320);
         assert_int_equal(share_ahead(320, 161, 320), 481);
 }
 
-static void a_loan_stays_within_the_spare_space_and_the_limit(void **state)
+static void a_temp_extension_stays_within_the_spare_space_and_the_limit(void **state)
 {
         (void) state;
         for (uint64_t end = 0; end <= 40; end++)
                 for (uint64_t limit = 32; limit < 100; limit++)
                         for (uint64_t spare = 0; spare < 100; spare++)
-                                assert_in_range(share_for_loan(32, end, limit, spare), 32, MIN(limit, 32 + spare));
+                                assert_in_range(share_for_temp_extension(32, end, limit, spare), 32,
+                                                MIN(limit, 32 + spare));
 }
 
 static void only_large_disks_get_their_tables_at_once(void **state)
@@ -60,8 +61,8 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_guest_leaves_space_for_the_others),
                 cmocka_unit_test(a_disk_that_fits_well_borrows_its_full_size),
-                cmocka_unit_test(a_short_loan_grows_only_as_it_is_used),
-                cmocka_unit_test(a_loan_stays_within_the_spare_space_and_the_limit),
+                cmocka_unit_test(a_short_temp_extension_grows_only_as_it_is_used),
+                cmocka_unit_test(a_temp_extension_stays_within_the_spare_space_and_the_limit),
                 cmocka_unit_test(only_large_disks_get_their_tables_at_once),
         };
 

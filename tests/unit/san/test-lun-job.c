@@ -467,10 +467,10 @@ static void remove_resumed_by_storaged(void **state)
         write_journal("3600c", "{\"wwid\":\"3600c\",\"node\":\"n2\",\"step\":\"flush\"}");
         write_journal(WWID, "{\"wwid\":\"" WWID "\",\"user\":\"admin@pam\",\"force\":0,\"gone\":0,\"places\":"
                             "{\"n1\":\"1:0:0:5\",\"n2\":\"2:0:0:5\"},\"step\":\"flush\",\"node\":\"n1\"}");
-        duty_want(&play->core, &lun_remove_duty, 0);
+        background_task_schedule(&play->core, &lun_remove_background_task, 0);
         while (!str_eq(journal_step(), "unmap") || play->core.n_jobs > 0)
                 assert_true(sd_event_run(play->core.event, 30 * USEC_PER_SEC) > 0);
-        duties_end(&play->core);
+        background_tasks_end(&play->core);
         assert_string_equal(play->calls.data, TAKEN);
         assert_null(broken);
 }

@@ -14,7 +14,7 @@
 #define OTHER "36000000000000000000000000ab00005"
 #define PV(vg, uuid, pv) "'vg':'" vg "','vg_uuid':'" uuid "','pv_uuid':'" pv "'"
 
-static enum vg_kin judge(const char *wwid, const char *members)
+static enum vg_match judge(const char *wwid, const char *members)
 {
         static const char text[] =
                 "{\"version\":1,\"vg\":\"ibm\",\"uuid\":\"V\",\"pvs\":[{\"uuid\":\"A\",\"lun\":\"" OURS
@@ -33,32 +33,33 @@ static enum vg_kin judge(const char *wwid, const char *members)
 static void only_the_recorded_lun_is_the_storages(void **state)
 {
         (void) state;
-        assert_int_equal(judge(OURS, PV("ibm", "V", "A")), VG_KIN_OWN);
-        assert_int_equal(judge(OTHER, PV("ibm", "V", "A")), VG_KIN_COPY);
-        assert_int_equal(judge(OTHER, PV("", "", "A")), VG_KIN_COPY);
-        assert_int_equal(judge(OTHER, PV("ibm", "W", "C")), VG_KIN_NAMESAKE);
-        assert_int_equal(judge(OURS, PV("ibm", "W", "C")), VG_KIN_NAMESAKE);
-        assert_int_equal(judge(OTHER, PV("hp", "W", "C")), VG_KIN_NONE);
-        assert_int_equal(judge(OTHER, "'names':['" OURS "']," PV("ibm", "V", "A")), VG_KIN_OWN);
+        assert_int_equal(judge(OURS, PV("ibm", "V", "A")), VG_MATCH_OWN);
+        assert_int_equal(judge(OTHER, PV("ibm", "V", "A")), VG_MATCH_COPY);
+        assert_int_equal(judge(OTHER, PV("", "", "A")), VG_MATCH_COPY);
+        assert_int_equal(judge(OTHER, PV("ibm", "W", "C")), VG_MATCH_NAME_CONFLICT);
+        assert_int_equal(judge(OURS, PV("ibm", "W", "C")), VG_MATCH_NAME_CONFLICT);
+        assert_int_equal(judge(OTHER, PV("hp", "W", "C")), VG_MATCH_NONE);
+        assert_int_equal(judge(OTHER, "'names':['" OURS "']," PV("ibm", "V", "A")), VG_MATCH_OWN);
 }
 
 static void what_is_not_known_counts_as_used(void **state)
 {
         (void) state;
-        assert_int_equal(judge(OURS, "'content':'unknown'"), VG_KIN_OWN);
-        assert_int_equal(judge(OURS, "'content':'other'"), VG_KIN_OWN);
-        assert_int_equal(judge(OURS, "'content':'none'"), VG_KIN_NONE);
-        assert_int_equal(judge(OTHER, "'content':'unknown'"), VG_KIN_NONE);
-        assert_int_equal(judge(OTHER, PV("ibm", "V", "new")), VG_KIN_OWN);
-        assert_int_equal(judge(OTHER, PV("ibm", "V", "B")), VG_KIN_OWN); /* recorded without a WWID */
+        assert_int_equal(judge(OURS, "'content':'unknown'"), VG_MATCH_OWN);
+        assert_int_equal(judge(OURS, "'content':'other'"), VG_MATCH_OWN);
+        assert_int_equal(judge(OURS, "'content':'none'"), VG_MATCH_NONE);
+        assert_int_equal(judge(OTHER, "'content':'unknown'"), VG_MATCH_NONE);
+        assert_int_equal(judge(OTHER, PV("ibm", "V", "new")), VG_MATCH_OWN);
+        assert_int_equal(judge(OTHER, PV("ibm", "V", "B")), VG_MATCH_OWN); /* recorded without a WWID */
 }
 
 static void partitions_count(void **state)
 {
         (void) state;
-        assert_int_equal(judge(OURS, "'partitions':[{" PV("ibm", "W", "C") "},{" PV("ibm", "V", "A") "}]"), VG_KIN_OWN);
+        assert_int_equal(judge(OURS, "'partitions':[{" PV("ibm", "W", "C") "},{" PV("ibm", "V", "A") "}]"),
+                         VG_MATCH_OWN);
         assert_int_equal(judge(OTHER, "'partitions':[{" PV("hp", "W", "C") "},{" PV("ibm", "V", "A") "}]"),
-                         VG_KIN_COPY);
+                         VG_MATCH_COPY);
 }
 
 static void check_merged(const char *views, const char *storages, bool is_lookalike)

@@ -175,10 +175,10 @@ static void luns_count_as_unmapped_only_by_a_scan_of_the_leaving_node(void **sta
 
 static void probe_finds_the_data_by_its_mark_or_else_by_its_identity(void **state)
 {
-        const SeparateProbe marked = { "directory", .mark = PROBE_MARK_WRITTEN }, group = { "vg", "uuid" };
+        const SeparateProbe marked = { "directory", .mark = PROBE_FILE_WRITTEN }, group = { "vg", "uuid" };
 
         (void) state;
-        assert_true(probe_is_same(&marked, &(SeparateProbe) { "nfs", .mark = PROBE_MARK_FOUND }));
+        assert_true(probe_is_same(&marked, &(SeparateProbe) { "nfs", .mark = PROBE_FILE_FOUND }));
         assert_false(probe_is_same(&marked, &(SeparateProbe) { "directory" }));
         assert_true(probe_is_same(&group, &group));
         assert_false(probe_is_same(&group, &(SeparateProbe) { "vg", "other" }));

@@ -138,9 +138,9 @@ static void small_writes_count_as_whole_clusters(void **state)
 
         (void) state;
         f.n_writes = 1000;
-        assert_false(thin_needs_look(&f, &pace));
+        assert_false(thin_needs_poll(&f, &pace));
         f.n_writes = 4096;
-        assert_true(thin_needs_look(&f, &pace));
+        assert_true(thin_needs_poll(&f, &pace));
 }
 
 static void without_an_answer_all_writes_count_as_new(void **state)

@@ -155,7 +155,7 @@ static void replacing_skips_no_break_spaces(void **state)
         (void) state;
         assert_int_equal(guestconf_role(text, strlen(text), change.from), GUESTCONF_CURRENT);
         assert_int_equal(guestconf_read(text, strlen(text), &g), 0);
-        assert_true(g.needs.items[2].is_in_snapshot && need_is_on(&g.needs.items[2], change.from));
+        assert_true(g.disk_refs.items[2].is_in_snapshot && disk_ref_is_on(&g.disk_refs.items[2], change.from));
         assert_int_equal(guestconf_role(text, strlen(text), "st:vm-1à"), GUESTCONF_CURRENT);
         assert_int_equal(guestconf_replace(text, strlen(text), &change, &b), 0);
         assert_string_equal(b.data, "scsi0:\xc2\xa0to:new\xa0,size=1G\nscsi1: st:vm-1\xc3\xa0\n"

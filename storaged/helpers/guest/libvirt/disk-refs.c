@@ -41,24 +41,24 @@ static const struct {
 
 typedef struct Walk {
         virConnect *connection;
-        json_object *places, *needs;
+        json_object *places, *disk_refs;
         const char *flag;     /* "attached" or "configured" */
         const char *snapshot; /* or NULL */
         const char *role, *key;
 } Walk;
 
-static json_object *find_same(const Walk *w, json_object *need)
+static json_object *find_same(const Walk *w, json_object *disk_ref)
 {
         static const char *const members[] = { "role", "key", "path" };
 
-        for (size_t i = 0; i < json_count_rows(w->needs); i++) {
-                json_object *known = json_get_row(w->needs, i);
+        for (size_t i = 0; i < json_count_rows(w->disk_refs); i++) {
+                json_object *known = json_get_row(w->disk_refs, i);
                 bool is_same = !json_get(known, "snapshot") == !w->snapshot;
 
                 if (str_eq(w->role, "disk")) /* it may contain each of those snapshots */
                         is_same &= str_eq(json_get_string(known, "section") ?: "", w->snapshot ?: "");
                 for (size_t k = 0; k < sizeof(members) / sizeof(members[0]); k++)
-                        is_same &= str_eq(json_get_string(known, members[k]), json_get_string(need, members[k]));
+                        is_same &= str_eq(json_get_string(known, members[k]), json_get_string(disk_ref, members[k]));
                 if (is_same)
                         return known;
         }
@@ -66,24 +66,24 @@ static json_object *find_same(const Walk *w, json_object *need)
 }
 
 /* `need` is what place_describe() has made of `text`. */
-static int add_need(const Walk *w, const char *text, json_object *need)
+static int add_need(const Walk *w, const char *text, json_object *disk_ref)
 {
-        bool is_ours = json_get(need, "volume");
+        bool is_ours = json_get(disk_ref, "volume");
         const char *role = is_ours || text[0] == '/' ? w->role : "unknown";
         json_object *known;
 
         if (!is_ours && !guestconf_may_name_volume(text) && (str_eq(role, "unknown") || str_eq(role, "argument")))
                 return 0;
-        if (json_add_string(need, "role", role) < 0 || json_add_string(need, "key", w->key) < 0 ||
-            (!json_get(need, "path") && json_add_string(need, "path", text) < 0) ||
-            json_add_bool01(need, "readonly", str_eq(role, "backing")) < 0 ||
-            json_add_string(need, "section", w->snapshot) < 0 ||
-            (w->snapshot && json_add_bool01(need, "snapshot", true) < 0))
+        if (json_add_string(disk_ref, "role", role) < 0 || json_add_string(disk_ref, "key", w->key) < 0 ||
+            (!json_get(disk_ref, "path") && json_add_string(disk_ref, "path", text) < 0) ||
+            json_add_bool01(disk_ref, "readonly", str_eq(role, "backing")) < 0 ||
+            json_add_string(disk_ref, "section", w->snapshot) < 0 ||
+            (w->snapshot && json_add_bool01(disk_ref, "snapshot", true) < 0))
                 return -ENOMEM;
-        known = find_same(w, need);
-        if (json_add_bool01(known ?: need, w->flag, true) < 0)
+        known = find_same(w, disk_ref);
+        if (json_add_bool01(known ?: disk_ref, w->flag, true) < 0)
                 return -ENOMEM;
-        return known ? 0 : json_push(w->needs, json_object_get(need));
+        return known ? 0 : json_push(w->disk_refs, json_object_get(disk_ref));
 }
 
 static int add_text(const Walk *w, const char *text)
@@ -93,12 +93,12 @@ static int add_text(const Walk *w, const char *text)
         int r = is_path ? strlist_adds(&words, text) : strlist_split(&words, text, " \t\n,;='\"");
 
         for (size_t i = 0; r >= 0 && i < words.n; i++) {
-                AUTO_JSON *need = json_object_new_object();
+                AUTO_JSON *disk_ref = json_object_new_object();
 
                 if (words.items[i][0] == '/')
-                        r = place_describe(w->places, words.items[i], need);
+                        r = place_describe(w->places, words.items[i], disk_ref);
                 if (r >= 0)
-                        r = add_need(w, words.items[i], need);
+                        r = add_need(w, words.items[i], disk_ref);
         }
         return r;
 }
@@ -106,13 +106,13 @@ static int add_text(const Walk *w, const char *text)
 /* The disks of the domain itself are listed already, unless their pool or volume was not found. */
 static int add_source(const Walk *w, const xmlNode *source)
 {
-        AUTO_JSON *need = json_object_new_object();
-        int r = disk_xml_locate_source(w->connection, source, w->places, need);
-        const char *path = json_get_string(need, "path"), *text = path ?: xml_get(source, "volume");
+        AUTO_JSON *disk_ref = json_object_new_object();
+        int r = disk_xml_locate_source(w->connection, source, w->places, disk_ref);
+        const char *path = json_get_string(disk_ref, "path"), *text = path ?: xml_get(source, "volume");
 
         if (r < 0 || !text || (path && str_eq(w->role, "disk") && !w->snapshot))
                 return r;
-        return add_need(w, text, need);
+        return add_need(w, text, disk_ref);
 }
 
 static bool is_disk_source(const xmlNode *node)
@@ -187,15 +187,16 @@ static int add_backup(Walk w, virDomain *domain, json_object *guest)
         return r;
 }
 
-int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
-              struct storaged_error *err)
+int disk_refs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *places, json_object *guest,
+                  struct storaged_error *err)
 {
-        json_object *disks = json_get(guest, "disks"), *needs = json_ensure(guest, "needs", json_object_new_array);
-        Walk w = { virDomainGetConnect(domain), places, needs, .flag = "attached", .role = "unknown", .key = "domain" };
-        int r = needs ? 0 : -ENOMEM;
+        json_object *disks = json_get(guest, "disks"), *disk_refs = json_ensure(guest, "needs", json_object_new_array);
+        Walk w = { virDomainGetConnect(domain), places,         disk_refs, .flag = "attached",
+                   .role = "unknown",           .key = "domain" };
+        int r = disk_refs ? 0 : -ENOMEM;
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++)
-                r = json_push(needs, json_object_get(json_get_row(disks, i)));
+                r = json_push(disk_refs, json_object_get(json_get_row(disks, i)));
         if (r >= 0 && live)
                 r = walk(w, xmlDocGetRootElement(live)) ?: add_backup(w, domain, guest);
         w.flag = "configured";
@@ -204,8 +205,9 @@ int needs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *plac
         return r < 0 ? r : add_snapshots(&w, domain, err);
 }
 
-int needs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places, json_object *needs)
+int disk_refs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places,
+                         json_object *disk_refs)
 {
-        return walk((Walk) { NULL, places, needs, flag, snapshot, .role = "unknown", .key = "domain" },
+        return walk((Walk) { NULL, places, disk_refs, flag, snapshot, .role = "unknown", .key = "domain" },
                     xmlDocGetRootElement(doc));
 }

@@ -253,7 +253,7 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
              add_saved_disks(domain, places, disks) < 0) ||
             (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
                 return -ENOMEM;
-        r = needs_add(domain, is_running ? live : NULL, stored, places, guest, err);
+        r = disk_refs_add(domain, is_running ? live : NULL, stored, places, guest, err);
         if (r >= 0)
                 *ret = TAKE(guest);
         return r;

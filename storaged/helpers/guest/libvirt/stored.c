@@ -111,7 +111,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
 
 static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *needs)
 {
-        return needs_add_stored(doc, "configured", name, rd->places, needs);
+        return disk_refs_add_stored(doc, "configured", name, rd->places, needs);
 }
 
 /* `flag`: "configured" or "attached". */
@@ -127,7 +127,7 @@ static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char
             json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0)
                 return -ENOMEM;
         return domain_add_disks(NULL, doc, flag, rd->places, needs)
-                       ?: needs_add_stored(doc, flag, NULL, rd->places, needs);
+                       ?: disk_refs_add_stored(doc, flag, NULL, rd->places, needs);
 }
 
 int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object *places, json_object *guest)

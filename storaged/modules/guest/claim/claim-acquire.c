@@ -188,7 +188,7 @@ static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *
         InventoryQuery q = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(freep) VolumeRecords *marked = NULL, *records = NULL;
-        int r = job_read_mark(j, c->volid, &marked, err);
+        int r = job_read_move_state(j, c->volid, &marked, err);
 
         if (r < 0 || !marked->is_moving)
                 return r;
@@ -329,7 +329,7 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
                 return r;
         partner = find_lost_partner(c, v);
         if (partner)
-                return volume_access_check_holds(&v->holds, c->volid, &change, err)
+                return volume_access_check_op_locks(&v->holds, c->volid, &change, err)
                                ?: check_lost_partner(j, c, partner, err);
         if (may_have_obstacle(c, v)) {
                 free(TAKE(v));

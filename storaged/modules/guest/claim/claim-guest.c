@@ -17,28 +17,28 @@
 static bool is_running_on(const Inventory *running, const char *guest, const char *volid)
 {
         INVENTORY_EACH (g, running) {
-                const Need *n = str_eq(g->id, guest) ? guest_find_need(g, volid) : NULL;
+                const DiskRef *n = str_eq(g->id, guest) ? guest_find_disk_ref(g, volid) : NULL;
 
-                if (n && need_is_in_use(g, n))
+                if (n && disk_ref_is_in_use(g, n))
                         return true;
         }
         return false;
 }
 
 /* Appends the other guests of this node that must not run on the volume together with `guest`. */
-static int find_rivals(Job *j, const Claim *c, const char *guest, StrList *ret, struct storaged_error *err)
+static int find_conflicts(Job *j, const Claim *c, const char *guest, StrList *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        const Need *own = NULL;
+        const DiskRef *own = NULL;
         int r = job_inventory_of_configs(j, c->volid, &configs, err);
 
         if (r < 0)
                 return r;
         INVENTORY_EACH (g, &configs)
                 if (str_eq(g->id, guest))
-                        own = guest_find_need(g, c->volid);
+                        own = guest_find_disk_ref(g, c->volid);
         INVENTORY_EACH (g, &configs) {
-                const Need *theirs = guest_find_need(g, c->volid);
+                const DiskRef *theirs = guest_find_disk_ref(g, c->volid);
 
                 if (!theirs || str_eq(g->id, guest) || !str_eq(g->node, c->core->node) ||
                     !double_use_conflicts(own, theirs))
@@ -52,7 +52,7 @@ static int find_rivals(Job *j, const Claim *c, const char *guest, StrList *ret, 
         return 0;
 }
 
-static int check_rivals(Job *j, const Claim *c, const StrList *rivals, struct storaged_error *err)
+static int check_rivals(Job *j, const Claim *c, const StrList *conflicts, struct storaged_error *err)
 {
         const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory running = { 0 };
@@ -60,14 +60,14 @@ static int check_rivals(Job *j, const Claim *c, const StrList *rivals, struct st
         int r = 0;
 
         /* The tasks come first: one that ends in between has left a process. */
-        VEC_EACH (rival, rivals)
+        VEC_EACH (rival, conflicts)
                 if (claim_is_starting(c, strtoull(*rival, NULL, 10)))
                         user = *rival;
         if (!user)
                 r = job_inventory_here(j, &query, &running, err);
         if (r < 0)
                 return r;
-        VEC_EACH (rival, rivals)
+        VEC_EACH (rival, conflicts)
                 if (is_running_on(&running, *rival, c->volid))
                         user = *rival;
         return claim_check_release(&(ReleaseFacts) { .user = user }, c->volid, c->core->node, err);
@@ -75,7 +75,7 @@ static int check_rivals(Job *j, const Claim *c, const StrList *rivals, struct st
 
 int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        AUTO(strlist_deinit) StrList rivals = STRLIST_INIT;
+        AUTO(strlist_deinit) StrList conflicts = STRLIST_INIT;
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *records = NULL;
         const Claim *c = data;
@@ -84,15 +84,15 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
 
         (void) ret;
         (void) snprintf(guest, sizeof(guest), "%" PRIu64, c->options.guest);
-        r = find_rivals(j, c, guest, &rivals, err);
-        if (r < 0 || rivals.n == 0)
+        r = find_conflicts(j, c, guest, &conflicts, err);
+        if (r < 0 || conflicts.n == 0)
                 return r;
         r = job_lock_volume(j, c->volid, LOCK_ACTIVATION, LOCK_WAIT_USEC, &lock, err);
         if (r >= 0)
                 r = job_read_records(j, c->volid, &records, err);
         if (r < 0 || records->is_shared_disk)
                 return r;
-        r = check_rivals(j, c, &rivals, err);
+        r = check_rivals(j, c, &conflicts, err);
         if (r < 0)
                 return r;
         /* The next guest must find this start as soon as it has the lock. */

@@ -60,7 +60,7 @@ enum ha_verdict job_claim_judge_ha(Job *j, const char *node)
         HaFacts f = { .node = node, .left_s = (clock_usec(CLOCK_REALTIME) - (now_usec() - gone_usec)) / USEC_PER_SEC };
         enum ha_verdict verdict = HA_UNARMED;
 
-        if (gone_usec > 0 && job_aside(j, read_facts, &f, &ignored) >= 0 &&
+        if (gone_usec > 0 && job_in_io_thread(j, read_facts, &f, &ignored) >= 0 &&
             get_gone_usec(job_get_core(j), node) == gone_usec)
                 verdict = claim_judge_ha(&f);
         json_object_put(f.agent);
@@ -118,7 +118,7 @@ static bool has_ha(const Core *c)
 }
 
 /* Several jobs may watch one node, if the members change again meanwhile. DLM ignores all but the first report. */
-static void on_members(Core *c, const DutyEvent *e)
+static void on_members(Core *c, const BackgroundEvent *e)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
@@ -139,4 +139,4 @@ static void on_members(Core *c, const DutyEvent *e)
         }
 }
 
-const Duty claim_ha_duty = { .wake_on = DUTY_ON_MEMBERS, .on_event = on_members };
+const BackgroundTask claim_ha_background_task = { .wake_on = WAKE_ON_MEMBERS, .on_event = on_members };

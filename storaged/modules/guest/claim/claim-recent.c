@@ -111,13 +111,13 @@ static int run_postponed(Job *j, void *volid, struct storaged_error *err)
 
         (void) err;
         if (is_awaited_by_other(volid, 0))
-                return DUTY_E_AGAIN;
+                return BACKGROUND_E_AGAIN;
         if (take_postponed(volid) && job_claim_deactivate(j, volid, &(ClaimOptions) { .settle = true }, &why) < 0)
                 log_info("volume '%s' keeps its lease: %s", (const char *) volid, why.text);
-        return is_postponed(volid) ? DUTY_E_AGAIN : 0;
+        return is_postponed(volid) ? BACKGROUND_E_AGAIN : 0;
 }
 
-static const Duty postponed_duty = {
+static const BackgroundTask postponed_background_task = {
         .name = "deactivate-later",
         .run = run_postponed,
         .free_data = free,
@@ -138,11 +138,11 @@ int claim_postpone_deactivation(const Claim *c)
 
         if (!is_postponed(c->volid) && strlist_adds(&postponed, c->volid) < 0)
                 return -ENOMEM;
-        if (duty_has(c->core, &postponed_duty, c->volid))
+        if (background_task_has(c->core, &postponed_background_task, c->volid))
                 return 0;
         log_info("volume '%s' stays active for now, because another process has just activated it", c->volid);
         volid = strdup(c->volid);
         if (!volid)
                 return -ENOMEM;
-        return duty_add(c->core, &postponed_duty, c->volid, volid) == -ENOMEM ? -ENOMEM : 0;
+        return background_task_add(c->core, &postponed_background_task, c->volid, volid) == -ENOMEM ? -ENOMEM : 0;
 }

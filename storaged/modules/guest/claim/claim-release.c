@@ -30,7 +30,7 @@ static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
 /* While storaged itself works on the volume, as in a merge, the deactivation is refused as usual. */
 static int postpone(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
-        int r = volume_access_check_holds(&v->holds, c->volid, &(VolumeAccess) { TO_CHANGE, c->core->node }, err);
+        int r = volume_access_check_op_locks(&v->holds, c->volid, &(VolumeAccess) { TO_CHANGE, c->core->node }, err);
 
         if (r < 0)
                 return r;
@@ -122,7 +122,7 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         const char *here = c->core->node;
         const Guest *user, *configured;
         ReleaseFacts facts = { 0 };
-        Holds holds = { 0 };
+        OpLocks holds = { 0 };
         int r = claim_view_open(j, c, &v, err);
 
         (void) ret;
@@ -150,9 +150,9 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         facts.is_moving = v.records->is_moving;
         r = claim_check_release(&facts, c->volid, here, err);
         if (r >= 0)
-                r = holds_find_here(c->core, c->volid, &holds) < 0 ? error_oom(err) : 0;
+                r = op_locks_find_here(c->core, c->volid, &holds) < 0 ? error_oom(err) : 0;
         if (r >= 0)
-                r = volume_access_check_holds(&holds, c->volid, &(VolumeAccess) { TO_CHANGE, here }, err);
+                r = volume_access_check_op_locks(&holds, c->volid, &(VolumeAccess) { TO_CHANGE, here }, err);
         if (r >= 0)
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err);
         if (r >= 0 && volume_is_held_by(v.records, here))

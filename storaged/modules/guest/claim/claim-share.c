@@ -81,7 +81,8 @@ static int list_run(Job *j, void *storage, json_object **ret, struct storaged_er
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         AUTO_JSON *rows = json_object_new_array();
-        int r = rows && storage ? job_aside(j, read_list, &volumes, err) : error_set(err, -ENOMEM, "out of memory");
+        int r = rows && storage ? job_in_io_thread(j, read_list, &volumes, err)
+                                : error_set(err, -ENOMEM, "out of memory");
 
         for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
                 const char *rest = str_skip(volumes.items[i], storage);

@@ -36,4 +36,4 @@ void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata
 /* Where the guest of a ticket is, by the configurations that name its volume. */
 int job_claim_locate(Job *j, const Ticket *t, enum ticket_guest *ret, struct storaged_error *err);
 /* Tells DLM when Proxmox VE's HA has fenced a node that was lost. */
-extern const Duty claim_ha_duty;
+extern const BackgroundTask claim_ha_background_task;

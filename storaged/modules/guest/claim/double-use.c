@@ -16,25 +16,25 @@
 #define PERIOD_USEC (10 * USEC_PER_SEC) /* while any guests are recorded */
 #define SECOND_LOOK_USEC USEC_PER_SEC
 
-bool double_use_conflicts(const Need *a, const Need *b)
+bool double_use_conflicts(const DiskRef *a, const DiskRef *b)
 {
-        return !a || !b || need_is_unshared(a) || need_is_unshared(b);
+        return !a || !b || disk_ref_is_unshared(a) || disk_ref_is_unshared(b);
 }
 
-static bool is_own_drive(const Guest *g, const Need *n)
+static bool is_own_drive(const Guest *g, const DiskRef *n)
 {
-        return g->vmid > 0 && !g->is_template && n->volid && n->is_configured && need_is_drive(n);
+        return g->vmid > 0 && !g->is_template && n->volid && n->is_configured && disk_ref_is_drive(n);
 }
 
-const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const Need *drive)
+const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const DiskRef *drive)
 {
         if (!is_own_drive(g, drive))
                 return NULL;
         for (const Guest *other = g + 1; other < guests->guests.items + guests->guests.n; other++) {
                 if (!str_eq(other->node, g->node) || other->vmid == g->vmid)
                         continue;
-                GUEST_EACH_NEED (n, other)
-                        if (is_own_drive(other, n) && need_is_on(n, drive->volid) && double_use_conflicts(drive, n))
+                GUEST_EACH_DISK_REF (n, other)
+                        if (is_own_drive(other, n) && disk_ref_is_on(n, drive->volid) && double_use_conflicts(drive, n))
                                 return other;
         }
         return NULL;
@@ -50,7 +50,7 @@ static bool has_record(const RecordList *records, const char *node)
 
 static int add_guests(json_object *volumes, const Inventory *configs, const Guest *g)
 {
-        GUEST_EACH_NEED (n, g) {
+        GUEST_EACH_DISK_REF (n, g) {
                 const Guest *other = double_use_find_next(configs, g, n);
                 json_object *ids = other ? json_ensure(volumes, n->volid, json_object_new_array) : NULL;
 
@@ -86,7 +86,7 @@ static int write_record_once(Job *j, struct storaged_error *err)
 static bool has_volume(const Inventory *configs, const char *guest, const char *volid)
 {
         INVENTORY_EACH (g, configs)
-                if (str_eq(g->id, guest) && guest_find_need(g, volid))
+                if (str_eq(g->id, guest) && guest_find_disk_ref(g, volid))
                         return true;
         return false;
 }
@@ -167,7 +167,7 @@ static int update_records(Job *j, void *data, struct storaged_error *err)
 
                 if (!json_object_is_type(volumes, json_type_object) || json_object_object_length(volumes) == 0)
                         continue;
-                duty_want(c, &double_use_duty, PERIOD_USEC);
+                background_task_schedule(c, &double_use_background_task, PERIOD_USEC);
                 r = prune_record(j, record->name, volumes, err);
                 if (r < 0)
                         return r;
@@ -175,10 +175,10 @@ static int update_records(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-const Duty double_use_duty = {
+const BackgroundTask double_use_background_task = {
         .name = "record",
         .id = "double-use",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
         .run = update_records,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,
@@ -207,7 +207,7 @@ int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, con
                                struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = write_record_once(j, err); /* the first start after the upgrade may come before the duty */
+        int r = write_record_once(j, err); /* the first start after the upgrade may come before the background task */
 
         if (r >= 0)
                 r = job_record_list(j, &double_use_record_kind, &records, err);

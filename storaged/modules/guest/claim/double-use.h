@@ -6,12 +6,12 @@
  */
 #include "modules/guest/inventory.h"
 
-extern const Duty double_use_duty;
+extern const BackgroundTask double_use_background_task;
 
 /* Whether both guests may not have the volume at once, because one of them writes to it. NULL: that is not known. */
-bool double_use_conflicts(const Need *a, const Need *b);
+bool double_use_conflicts(const DiskRef *a, const DiskRef *b);
 /* The next guest after `g` on the same node that has this drive of `g`, too. Borrowed, or NULL. Pure. */
-const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const Need *drive);
+const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const DiskRef *drive);
 /* 1 if the two guests already had the volume at the upgrade, else 0. */
 int job_double_use_is_recorded(Job *j, const char *volid, const char *guest, const char *other,
                                struct storaged_error *err);

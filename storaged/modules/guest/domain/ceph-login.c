@@ -54,7 +54,7 @@ int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storag
                 return 0;
         r = job_inventory(j, &query, &guests, err);
         INVENTORY_EACH (g, &guests)
-                VEC_EACH (n, &g->needs)
+                VEC_EACH (n, &g->disk_refs)
                         if (g->owner == GUEST_LIBVIRT && n->volid && volid_is_on(n->volid, next->id) && n->path &&
                             path_is_local(n->path))
                                 return error_set(err, -EBUSY,
@@ -176,18 +176,18 @@ int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *er
         return r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (has_secrets(c))
-                duty_want(c, &ceph_login_duty, 0);
+                background_task_schedule(c, &ceph_login_background_task, 0);
 }
 
-const Duty ceph_login_duty = {
+const BackgroundTask ceph_login_background_task = {
         .name = "renew",
         .id = "ceph-logins",
-        .wake_on = DUTY_ON_READY | DUTY_ON_CONFIG,
-        .files = DUTY_FILES("priv/ceph*"),
+        .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG,
+        .files = WATCHED_FILES("priv/ceph*"),
         .on_event = on_event,
         .run = renew_all,
         .retry_first_usec = USEC_PER_SEC,

@@ -13,4 +13,4 @@ int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err);
 /* Removes the storage's key from this node's libvirt, unless a guest needs it to start. */
 int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *err);
 /* Passes a storage's new key, user or monitors on to libvirt. */
-extern const Duty ceph_login_duty;
+extern const BackgroundTask ceph_login_background_task;

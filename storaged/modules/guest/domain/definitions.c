@@ -64,25 +64,25 @@ static int add_row(json_object *rows, const Guest *g)
         json_object *row = json_push_object(rows);
         int r = json_add_text(row, "id", g->id) ?: json_add_text(row, "name", g->name) ?: json_add_string(row, "uuid", g->uuid);
 
-        GUEST_EACH_NEED (n, g) {
-                const Need kept = { n->role,
-                                    n->slot,
-                                    n->section,
-                                    n->volid,
-                                    n->aliases,
-                                    n->path,
-                                    n->format,
-                                    .is_drive = n->is_drive,
-                                    .is_configured = n->is_configured,
-                                    .is_in_snapshot = n->is_in_snapshot,
-                                    .is_readonly = n->is_readonly,
-                                    .is_cdrom = n->is_cdrom,
-                                    .is_shareable = n->is_shareable,
-                                    .has_fixed_chain = n->has_fixed_chain };
+        GUEST_EACH_DISK_REF (n, g) {
+                const DiskRef kept = { n->role,
+                                       n->slot,
+                                       n->section,
+                                       n->volid,
+                                       n->aliases,
+                                       n->path,
+                                       n->format,
+                                       .is_drive = n->is_drive,
+                                       .is_configured = n->is_configured,
+                                       .is_in_snapshot = n->is_in_snapshot,
+                                       .is_readonly = n->is_readonly,
+                                       .is_cdrom = n->is_cdrom,
+                                       .is_shareable = n->is_shareable,
+                                       .has_fixed_chain = n->has_fixed_chain };
 
                 if (r >= 0 &&
-                    (n->is_configured || (n->volid && (n->role == NEED_BACKING || n->role == NEED_DATA_FILE))))
-                        r = json_push(json_ensure(row, "needs", json_object_new_array), need_to_json(g, &kept));
+                    (n->is_configured || (n->volid && (n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE))))
+                        r = json_push(json_ensure(row, "needs", json_object_new_array), disk_ref_to_json(g, &kept));
         }
         return r;
 }
@@ -92,9 +92,9 @@ static int recall(Guest *g, size_t index, const Guest *old)
 {
         int r = 0, is_known = 0;
 
-        GUEST_EACH_NEED (then, old) {
-                Need *now = &g->needs.items[index];
-                AUTO(need_deinit) Need layer = { 0 };
+        GUEST_EACH_DISK_REF (then, old) {
+                DiskRef *now = &g->disk_refs.items[index];
+                AUTO(disk_ref_deinit) DiskRef layer = { 0 };
                 AUTO_JSON *row = NULL;
 
                 if (r < 0 || !str_eq(then->slot, now->slot))
@@ -102,9 +102,9 @@ static int recall(Guest *g, size_t index, const Guest *old)
                 if (str_eq(then->path, now->path)) {
                         is_known = 1;
                         r = then->volid ? str_set(&now->volid, then->volid) : 0;
-                } else if (then->volid && !then->is_configured && !guest_find_need(g, then->volid)) {
-                        row = need_to_json(old, then);
-                        r = row ? need_from_json(row, &layer) ?: guest_add_need(g, &layer) : -ENOMEM;
+                } else if (then->volid && !then->is_configured && !guest_find_disk_ref(g, then->volid)) {
+                        row = disk_ref_to_json(old, then);
+                        r = row ? disk_ref_from_json(row, &layer) ?: guest_add_disk_ref(g, &layer) : -ENOMEM;
                 }
         }
         return r < 0 ? r : is_known;
@@ -121,13 +121,13 @@ static int recall_guest(Guest *g, const Inventory *published, const char *doomed
 {
         const Guest *old = g->is_persistent && g->uuid ? inventory_find_named(published, g->uuid) : NULL;
 
-        for (size_t i = 0; i < g->needs.n; i++) {
-                int r = old && g->needs.items[i].is_unresolved ? recall(g, i, old) : 0;
-                Need *n = &g->needs.items[i];
+        for (size_t i = 0; i < g->disk_refs.n; i++) {
+                int r = old && g->disk_refs.items[i].is_unresolved ? recall(g, i, old) : 0;
+                DiskRef *n = &g->disk_refs.items[i];
 
                 if (r < 0)
                         return error_oom(err);
-                if (r == 0 && n->is_unresolved && doomed && g->owner == GUEST_LIBVIRT && n->role == NEED_DISK &&
+                if (r == 0 && n->is_unresolved && doomed && g->owner == GUEST_LIBVIRT && n->role == DISK_REF_DISK &&
                     !n->is_attached && !is_on_same_storage(n->volid, doomed))
                         return error_set(err, -EBUSY,
                                          "can't tell whether guest %s needs '%s', because the storage of its disk %s "
@@ -146,7 +146,7 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
         int r;
 
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         v->lacks_layers |= n->is_unresolved;
         if (!v->lacks_layers)
                 return 0;
@@ -161,7 +161,8 @@ static int on_change(sd_event_source *source, const struct inotify_event *event,
 {
         (void) source;
         if (event->len == 0 || (event->mask & IN_ISDIR) || str_ends_with(event->name, ".xml"))
-                duty_want(core, &definitions_duty, 0); /* if this node dies first, nothing protects the new disks */
+                background_task_schedule(core, &definitions_background_task,
+                                         0); /* if this node dies first, nothing protects the new disks */
         return 0;
 }
 
@@ -186,7 +187,7 @@ static int watch(Core *c, struct storaged_error *err)
 
 static bool has_volume(const Guest *g)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (n->volid && !n->is_cdrom)
                         return true;
         return false;
@@ -198,7 +199,7 @@ static void note_unleased_guests(const Core *c, const Inventory *v)
         AUTO_JSON *record = json_object_new_object(), *old = NULL;
 
         INVENTORY_EACH (g, v)
-                GUEST_EACH_NEED (n, g)
+                GUEST_EACH_DISK_REF (n, g)
                         if (g->is_persistent && g->uuid && n->is_drive && n->path && !has_volume(g))
                                 (void) json_push_unique(json_ensure(record, g->uuid, json_object_new_array), n->path);
         (void) record_load(&c->paths, &unleased_guests_record_kind, NULL, &old, NULL);
@@ -221,7 +222,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         (void) data;
         r = watch(c, err);
         if (r >= 0 && definitions_find(c, file)) {
-                duties_notify(c, &(DutyEvent) { DUTY_ON_DOMAINS });
+                background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_DOMAINS });
                 r = job_inventory_here(j, &query, &v, err);
         }
         INVENTORY_EACH (g, &v)
@@ -230,7 +231,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (r >= 0 && !v.lacks_layers && !c->is_config_unknown)
                 note_unleased_guests(c, &v);
         if (r >= 0 && v.lacks_layers)
-                duty_want(c, &definitions_duty, SILENCE_USEC);
+                background_task_schedule(c, &definitions_background_task, SILENCE_USEC);
         if (r < 0 || !membership_is_cluster(c->members) || !membership_is_quorate(c->members))
                 return r;
         r = job_record_read(j, &definitions_record_kind, c->node, &old, err);
@@ -241,7 +242,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
                         r = job_domain_withdraw(j, uuid, err);
         }
         if (r >= 0 && json_count_rows(rows) > 0)
-                duty_want(c, &publish_domains_duty, 0);
+                background_task_schedule(c, &publish_domains_background_task, 0);
         if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
                 return r;
         if (json_count_rows(rows) > 0)
@@ -249,17 +250,17 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         return old ? job_record_remove(j, &definitions_record_kind, c->node, NULL, err) : 0;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (!c->is_stopping)
-                duty_want(c, &definitions_duty, DELAY_USEC);
+                background_task_schedule(c, &definitions_background_task, DELAY_USEC);
 }
 
-const Duty definitions_duty = {
+const BackgroundTask definitions_background_task = {
         .name = "publish",
         .id = "definitions",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
         .on_event = on_event,
         .run = publish,
         .is_paced = true, /* a script may define many guests */
@@ -324,7 +325,7 @@ static int drop_other_nodes(Core *c, void *search, struct storaged_error *err)
 
 int job_keep_nodes_that_define(Job *j, const char *uuid, StrList *nodes, struct storaged_error *err)
 {
-        return job_aside(j, drop_other_nodes, &(Search) { uuid, nodes }, err);
+        return job_in_io_thread(j, drop_other_nodes, &(Search) { uuid, nodes }, err);
 }
 
 int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged_error *err)
@@ -357,7 +358,7 @@ int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
         return job_add_members_domains(j, !own, v, err);
 }
 
-bool job_has_other_clone(Job *j, const Guest *g, const Need *layer)
+bool job_has_other_clone(Job *j, const Guest *g, const DiskRef *layer)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(record_list_deinit) RecordList records = { 0 };
@@ -367,8 +368,8 @@ bool job_has_other_clone(Job *j, const Guest *g, const Need *layer)
         VEC_EACH (record, &records)
                 (void) inventory_add_json(&all, json_get(record->data, "guests"));
         INVENTORY_EACH (other, &all) {
-                const Need *n = guest_find_need(other, layer->volid);
-                const Need *overlay = n && n->role == NEED_BACKING ? guest_find_slot(other, n) : NULL;
+                const DiskRef *n = guest_find_disk_ref(other, layer->volid);
+                const DiskRef *overlay = n && n->role == DISK_REF_BACKING ? guest_find_slot(other, n) : NULL;
 
                 if (overlay && !str_eq(other->uuid, g->uuid) && !guest_find_drive(g, overlay->path))
                         return true;

@@ -6,7 +6,7 @@
 
 #define DEFINITION_PATH_SIZE 320
 
-extern const Duty definitions_duty;
+extern const BackgroundTask definitions_background_task;
 
 /*
  * Whether libvirt has a definition on this node, and where; also true if that can't be found out. Empty files don't
@@ -28,4 +28,4 @@ int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged
 /* Appends the domains of all members: ours from libvirt's files, the others as their nodes have published them. */
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err);
 /* Whether another guest is defined, on any node, with an overlay of its own on this layer of `g`. */
-bool job_has_other_clone(Job *j, const Guest *g, const Need *layer);
+bool job_has_other_clone(Job *j, const Guest *g, const DiskRef *layer);

@@ -31,7 +31,7 @@ void domain_deinit(Domain *d)
         json_struct_deinit(domain_fields, d);
 }
 
-FsSeen domain_look(const Core *c, const char *top, const char *name)
+FsSeen domain_query(const Core *c, const char *top, const char *name)
 {
         AUTO(freep) char *path = NULL;
         FsSeen seen = { 0 };
@@ -41,7 +41,7 @@ FsSeen domain_look(const Core *c, const char *top, const char *name)
         return seen;
 }
 
-FsSeen domain_look_history(const Core *c, const char *folder, const char *name)
+FsSeen domain_query_history(const Core *c, const char *folder, const char *name)
 {
         AUTO(freep) char *path = NULL;
         FsSeen seen = { 0 };
@@ -51,13 +51,13 @@ FsSeen domain_look_history(const Core *c, const char *folder, const char *name)
         return seen;
 }
 
-FsSeen domain_look_all(const Core *c, const char *name)
+FsSeen domain_query_all(const Core *c, const char *name)
 {
         static const char *const folders[] = { "snapshot", "checkpoint" };
-        FsSeen all = domain_look(c, "etc", name);
+        FsSeen all = domain_query(c, "etc", name);
 
         for (size_t i = 0; all.inode != 0 && i < ELEMENTSOF(folders); i++)
-                all.mtime_ns += domain_look_history(c, folders[i], name).mtime_ns;
+                all.mtime_ns += domain_query_history(c, folders[i], name).mtime_ns;
         return all;
 }
 

@@ -39,11 +39,11 @@ typedef struct Domain {
 
 void domain_deinit(Domain *d);
 /* The state of its definition (`top` is "etc") or of its status file ("run"); all 0 if there is none. */
-FsSeen domain_look(const Core *c, const char *top, const char *name);
+FsSeen domain_query(const Core *c, const char *top, const char *name);
 /* That of its `folder` "snapshot" or "checkpoint". */
-FsSeen domain_look_history(const Core *c, const char *folder, const char *name);
+FsSeen domain_query_history(const Core *c, const char *folder, const char *name);
 /* That of its definition, but it also changes with its snapshots and checkpoints. */
-FsSeen domain_look_all(const Core *c, const char *name);
+FsSeen domain_query_all(const Core *c, const char *name);
 /* Appends the names of those that are defined ("etc") or active ("run"), by libvirt's files. */
 int domain_list_names(const Core *c, const char *top, StrList *ret, struct storaged_error *err);
 /* Whether its next start would restore its memory. */

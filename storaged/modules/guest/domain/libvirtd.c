@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Nothing polls a healthy libvirtd: the lists that others ask for show its state. A duty runs while it is silent. */
+/* Nothing polls a healthy libvirtd: the lists that others ask for show its state. A background task runs while it is
+ * silent. */
 #include "modules/guest/domain/libvirtd.h"
 
 #include "base/macro.h"
@@ -10,7 +11,7 @@
 #define URGENT_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (90 * USEC_PER_SEC)
 
-/* The ids of that duty. */
+/* The ids of that background task. */
 #define DOWN "libvirtd-down"
 #define HUNG "libvirtd-hung"
 
@@ -21,10 +22,10 @@ static int probe(Job *j, void *error, struct storaged_error *err)
 
         if (r != *(int *) error || (r == -ECONNREFUSED && !definitions_find(job_get_core(j), file)))
                 return 0;
-        return DUTY_E_AGAIN;
+        return BACKGROUND_E_AGAIN;
 }
 
-static const Duty silence_duty = {
+static const BackgroundTask silence_background_task = {
         .name = "watch",
         .run = probe,
         .retry_first_usec = USEC_PER_SEC,
@@ -39,7 +40,7 @@ static int await_answer(Job *j, void *data, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-static const Duty lateness_duty = { .name = "await", .id = "libvirtd", .run = await_answer };
+static const BackgroundTask lateness_background_task = { .name = "await", .id = "libvirtd", .run = await_answer };
 
 int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience, json_object **ret,
                       struct storaged_error *err)
@@ -49,15 +50,15 @@ int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience
         Core *c = job_get_core(j);
         int r;
 
-        if ((patience != LIBVIRTD_PATIENT && duty_has(c, &silence_duty, HUNG)) ||
-            (patience == LIBVIRTD_BRIEF && duty_is_running(c, &lateness_duty)))
+        if ((patience != LIBVIRTD_PATIENT && background_task_has(c, &silence_background_task, HUNG)) ||
+            (patience == LIBVIRTD_BRIEF && background_task_is_running(c, &lateness_background_task)))
                 return error_set(err, -ETIMEDOUT, "libvirtd does not answer on node '%s'", c->node);
         r = job_libvirt_within(j, timeouts[patience], "list", args, ret, err);
         if (r == hung && patience == LIBVIRTD_BRIEF)
-                duty_begin(c, &lateness_duty);
-        else if ((r == down || r == hung) && !duty_has(c, &silence_duty, r == down ? DOWN : HUNG))
-                (void) duty_add(c, &silence_duty, r == down ? DOWN : HUNG,
-                                r == down ? &down : &hung); /* else the next list does */
+                background_task_begin(c, &lateness_background_task);
+        else if ((r == down || r == hung) && !background_task_has(c, &silence_background_task, r == down ? DOWN : HUNG))
+                (void) background_task_add(c, &silence_background_task, r == down ? DOWN : HUNG,
+                                           r == down ? &down : &hung); /* else the next list does */
         return r;
 }
 
@@ -68,7 +69,8 @@ void problems_of_libvirtd(Problems *list)
         const Problem p = { "LIBVIRT_SILENT", SEVERITY_ERROR, .member = c->node,
                             .remedy = "start or restart libvirtd; its guests keep running",
                             .alarm.name = "libvirt-silent" };
-        bool is_silent = duty_has(c, &silence_duty, DOWN) || duty_has(c, &silence_duty, HUNG);
+        bool is_silent = background_task_has(c, &silence_background_task, DOWN) ||
+                         background_task_has(c, &silence_background_task, HUNG);
         char file[DEFINITION_PATH_SIZE];
 
         if (list->use == PROBLEMS_EXAMINED && definitions_find(c, file)) {

@@ -35,7 +35,7 @@ static bool is_accounted_for(const KnownLayers *known, json_object *found)
 }
 
 /* The image to which the disk may have been switched. Borrowed, or NULL. */
-static const char *find_mirror(const KnownLayers *known, const Need *disk)
+static const char *find_mirror(const KnownLayers *known, const DiskRef *disk)
 {
         for (size_t i = 0; i + 1 < known->mirrors->n; i += 2)
                 if (str_eq(known->mirrors->items[i], disk->volid) || str_eq(known->mirrors->items[i], disk->path))
@@ -101,7 +101,8 @@ static bool may_have_unknown_copy(const KnownLayers *known)
 }
 
 /* If its node was publishing until the end, only the last seconds are in doubt, and a quick search will do. */
-static int find_newer(Job *j, const Need *disk, const KnownLayers *known, json_object **ret, struct storaged_error *err)
+static int find_newer(Job *j, const DiskRef *disk, const KnownLayers *known, json_object **ret,
+                      struct storaged_error *err)
 {
         const uint64_t silent_s = known->published_s - MIN(known->published_s, PUBLISH_S);
         AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format, "mirror", find_mirror(known, disk));
@@ -131,16 +132,16 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
         if (strlist_adds(&paths, file) < 0 || mounts_list_aliases(file, &paths) == -ENOMEM)
                 return error_oom(err);
         VEC_EACH (path, &paths) {
-                AUTO(need_deinit) Need place = { 0 };
+                AUTO(disk_ref_deinit) DiskRef place = { 0 };
                 int r = job_guest_locate(j, *path, &place, err);
 
                 if (r < 0)
                         return r;
-                if (guest_find_drive(g, *path) || (place.volid && guest_find_need(g, place.volid)))
+                if (guest_find_drive(g, *path) || (place.volid && guest_find_disk_ref(g, place.volid)))
                         return 1;
                 INVENTORY_EACH (other, all)
-                        if (!str_eq(other->uuid, g->uuid) &&
-                            (guest_find_drive(other, *path) || (place.volid && guest_find_need(other, place.volid))))
+                        if (!str_eq(other->uuid, g->uuid) && (guest_find_drive(other, *path) ||
+                                                              (place.volid && guest_find_disk_ref(other, place.volid))))
                                 return 1;
         }
         return 0;
@@ -162,7 +163,7 @@ static bool is_among_backups(const Core *c, const char *file)
 }
 
 /* Drops backups and other guests' disks from answer["copies"]. A move's mark says which of its volumes counts. */
-static int drop_foreign_copies(Job *j, const Guest *g, const Need *disk, json_object *answer,
+static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, json_object *answer,
                                struct storaged_error *err)
 {
         json_object *copies = json_get(answer, "copies");
@@ -192,7 +193,7 @@ static int refuse_overlay(const char *overlay, const char *slot, const char *nod
                          overlay, slot, node);
 }
 
-int newest_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
+int newest_judge(const DiskRef *disk, const KnownLayers *known, json_object *found, const char *node,
                  struct storaged_error *err)
 {
         const char *mirror = json_get_bool(found, "older-mirror", false) ? NULL : find_mirror(known, disk);
@@ -229,11 +230,11 @@ int newest_judge(const Need *disk, const KnownLayers *known, json_object *found,
 
 int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_object *tops, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (disk, g) {
+        GUEST_EACH_DISK_REF (disk, g) {
                 AUTO_JSON *found = NULL;
                 int r;
 
-                if (!need_is_drive(disk) || !need_is_unshared(disk) || !disk->path)
+                if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
                 r = find_newer(j, disk, known, &found, err) ?: drop_foreign_copies(j, g, disk, found, err) ?: newest_judge(disk, known, found, job_get_core(j)->node, err);
                 if (r < 0)
@@ -251,14 +252,14 @@ int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct st
 
         if (r < 0)
                 return r;
-        GUEST_EACH_NEED (disk, g)
+        GUEST_EACH_DISK_REF (disk, g)
                 if (json_get(tops, disk->slot))
                         return refuse_overlay(json_get_string(tops, disk->slot), disk->slot, job_get_core(j)->node,
                                               err);
         return 0;
 }
 
-static int check_beside(Job *j, const Need *disk, const KnownLayers *known, struct storaged_error *err)
+static int check_beside(Job *j, const DiskRef *disk, const KnownLayers *known, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format), *found = NULL;
         int r;
@@ -280,8 +281,8 @@ int job_newest_check_beside(Job *j, const Guest *g, uint64_t time_s, bool are_ba
         const KnownLayers known = { time_s, .mirrors = &STRLIST_INIT, .are_bases_idle = are_bases_idle };
         int r = 0;
 
-        GUEST_EACH_NEED (disk, g)
-                if (r >= 0 && need_is_drive(disk) && need_is_unshared(disk) && path_is_local(disk->path) &&
+        GUEST_EACH_DISK_REF (disk, g)
+                if (r >= 0 && disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && path_is_local(disk->path) &&
                     !path_is_device(disk->path))
                         r = check_beside(j, disk, &known, err);
         return r;

@@ -24,7 +24,7 @@ typedef struct KnownLayers {
  * then, or the search was complete; during a snapshot, only the last will do. -ENOTUNIQ: only an administrator can
  * tell.
  */
-int newest_judge(const Need *disk, const KnownLayers *known, json_object *found, const char *node,
+int newest_judge(const DiskRef *disk, const KnownLayers *known, json_object *found, const char *node,
                  struct storaged_error *err);
 /* Searches, and judges each disk. `tops` gets {SLOT: the overlay on which it has to continue}. */
 int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_object *tops, struct storaged_error *err);

@@ -98,7 +98,7 @@ static int restore_definition(Job *j, void *name, struct storaged_error *err)
         return r;
 }
 
-static const Duty restore_duty = {
+static const BackgroundTask restore_background_task = {
         .name = "define",
         .run = restore_definition,
         .free_data = free,
@@ -109,10 +109,10 @@ static const Duty restore_duty = {
 
 static void restore_soon(Core *c, const char *name)
 {
-        char *copy = duty_has(c, &restore_duty, name) ? NULL : strdup(name);
+        char *copy = background_task_has(c, &restore_background_task, name) ? NULL : strdup(name);
 
         if (copy)
-                (void) duty_add(c, &restore_duty, name, copy); /* the next refusal tries again */
+                (void) background_task_add(c, &restore_background_task, name, copy); /* the next refusal tries again */
 }
 
 int outdated_check_start(Core *c, const StartAttempt *start, struct storaged_error *err)
@@ -187,7 +187,7 @@ void outdated_note_refusal(Core *c, const StartAttempt *start, const char *store
                 return;
         run.revert = start->clock;
         if (run.doubted_ns == 0) /* restoring the definition renews the time of its file */
-                run.doubted_ns = domain_look(c, "etc", start->name).mtime_ns;
+                run.doubted_ns = domain_query(c, "etc", start->name).mtime_ns;
         store(c, start->uuid, &run);
         restore_soon(c, start->name);
 }

@@ -49,7 +49,7 @@ static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_
                 if (c->config->storages[i]->is_shared && strlist_adds(&ret->shared, c->config->storages[i]->id) < 0)
                         return error_oom(err);
         ret->carries_firmware = releases_are_announced(c);
-        GUEST_EACH_NEED (n, &ret->guest)
+        GUEST_EACH_DISK_REF (n, &ret->guest)
                 if (n->is_unresolved && n->is_drive && !n->is_cdrom)
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
                                          n->path);
@@ -89,7 +89,7 @@ int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret,
 
 /* --- what ties it to its node */
 
-static bool is_shared(const Need *n, const StrList *shared)
+static bool is_shared(const DiskRef *n, const StrList *shared)
 {
         for (size_t i = 0; i < shared->n; i++)
                 if (volid_is_on(n->volid, shared->items[i]))
@@ -97,10 +97,10 @@ static bool is_shared(const Need *n, const StrList *shared)
         return false;
 }
 
-static bool has_shared(const Guest *g, enum need_role role, const StrList *shared)
+static bool has_shared(const Guest *g, enum disk_ref_role role, const StrList *shared)
 {
-        GUEST_EACH_NEED (n, g)
-                if (n->role == role && need_is_current(n) && is_shared(n, shared))
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->role == role && disk_ref_is_current(n) && is_shared(n, shared))
                         return true;
         return false;
 }
@@ -124,20 +124,20 @@ bool portable_is_interchangeable(const char *volid)
 }
 
 /* The installer's image, typically. On a node that lacks it, the guest starts with an empty drive. */
-static bool is_dispensable(const Need *n)
+static bool is_dispensable(const DiskRef *n)
 {
         return n->is_cdrom && n->path && path_is_local(n->path) && !path_is_device(n->path) &&
                (!n->volid || portable_is_interchangeable(n->volid));
 }
 
 /* Firmware, kernels and other files that are only read come from packages, so every node may have them. */
-static int check_need(const Need *n, const StrList *shared, struct storaged_error *err)
+static int check_need(const DiskRef *n, const StrList *shared, struct storaged_error *err)
 {
         const char *what = n->volid ?: n->path;
-        bool has_data = n->role == NEED_BACKING || n->role == NEED_DATA_FILE || n->role == NEED_DIRECTORY ||
+        bool has_data = n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE || n->role == DISK_REF_DIRECTORY ||
                         (n->is_drive && !n->is_readonly);
 
-        if (!need_is_current(n) || is_shared(n, shared) || is_dispensable(n))
+        if (!disk_ref_is_current(n) || is_shared(n, shared) || is_dispensable(n))
                 return 0;
         if (n->is_cdrom)
                 return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
@@ -160,12 +160,12 @@ static bool has_local_nvram(const Portable *p)
         bool has_flash =
                 (strstr(xml, " firmware='efi'") || strstr(xml, " type='pflash'")) && !strstr(xml, " stateless='yes'");
 
-        return (has_flash || strstr(xml, "<nvram")) && !has_shared(&p->guest, NEED_NVRAM, &p->shared);
+        return (has_flash || strstr(xml, "<nvram")) && !has_shared(&p->guest, DISK_REF_NVRAM, &p->shared);
 }
 
 static bool has_local_tpm(const Portable *p)
 {
-        return strstr(p->domain.xml ?: "", "<tpm ") && !has_shared(&p->guest, NEED_TPM, &p->shared);
+        return strstr(p->domain.xml ?: "", "<tpm ") && !has_shared(&p->guest, DISK_REF_TPM, &p->shared);
 }
 
 /* libvirt has formatted the XML, and has escaped the user's texts in it. */
@@ -181,7 +181,7 @@ int portable_check(const Portable *p, struct storaged_error *err)
                 return error_set(err, -EINVAL, "its NVRAM is local: put it on a volume of a shared storage");
         if (has_local_tpm(p) && !(p->carries_firmware && has_default_tpm(xml)))
                 return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
-        GUEST_EACH_NEED (n, &p->guest)
+        GUEST_EACH_DISK_REF (n, &p->guest)
                 if (check_need(n, &p->shared, err) < 0)
                         return -EINVAL;
         return 0;
@@ -190,8 +190,8 @@ int portable_check(const Portable *p, struct storaged_error *err)
 /* Another node would start the guest all the same, on a file of its own or with blank firmware. Borrowed, or NULL. */
 static const char *find_local_data(const Portable *p)
 {
-        GUEST_EACH_NEED (n, &p->guest)
-                if (need_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
+        GUEST_EACH_DISK_REF (n, &p->guest)
+                if (disk_ref_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
                     path_is_local(n->path) && !str_skip(n->path, "/dev/disk/by-id/"))
                         return n->path;
         if (has_local_nvram(p) && !has_default_nvram(p->domain.xml))
@@ -200,20 +200,20 @@ static const char *find_local_data(const Portable *p)
 }
 
 /* A start does without it. */
-static bool is_optional(const Portable *p, const Need *n)
+static bool is_optional(const Portable *p, const DiskRef *n)
 {
-        if (n->role == NEED_SCRATCH)
+        if (n->role == DISK_REF_SCRATCH)
                 return true;
         return n->is_drive && (!n->is_configured || n->is_optional || (is_dispensable(n) && !is_shared(n, &p->shared)));
 }
 
 static int add_storages(const Portable *p, bool of_optional, StrList *storages)
 {
-        GUEST_EACH_NEED (n, &p->guest) {
+        GUEST_EACH_DISK_REF (n, &p->guest) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
-                if (n->volid && need_is_current(n) && is_optional(p, n) == of_optional &&
+                if (n->volid && disk_ref_is_current(n) && is_optional(p, n) == of_optional &&
                     volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage) &&
                     strlist_adds(storages, storage) < 0)
                         return -ENOMEM;
@@ -229,8 +229,8 @@ int portable_make_profile(const Portable *p, HaProfile *ret)
 
         ret->is_known = ret->can_migrate = true;
         ret->memory = strstr(p->domain.xml ?: "", "<hugepages") ? 0 : p->domain.memory; /* each node checks its pool */
-        GUEST_EACH_NEED (n, &p->guest)
-                if (r >= 0 && n->volid && n->is_configured && need_is_current(n))
+        GUEST_EACH_DISK_REF (n, &p->guest)
+                if (r >= 0 && n->volid && n->is_configured && disk_ref_is_current(n))
                         r = strlist_adds(&ret->volumes, n->volid);
         if (r >= 0 && local)
                 r = str_printf(&ret->tie, "'%s' is not on a shared storage: move it to one", local);
@@ -261,8 +261,8 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
         AUTO(strbuf_deinit) StrBuf snapshots = STRBUF_INIT;
         AUTO_JSON *all = NULL;
         const Core *c = job_get_core(j);
-        int r = domain_look(c, "etc", name).inode == 0 ? -ESRCH
-                                                       : job_domain_call(j, "domain-read-all", name, NULL, &all, err);
+        int r = domain_query(c, "etc", name).inode == 0 ? -ESRCH
+                                                        : job_domain_call(j, "domain-read-all", name, NULL, &all, err);
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
@@ -324,14 +324,14 @@ static int replace_definition(Job *j, const char *id, const char *name, const ch
 static int define_running(Job *j, const char *name, const char *copy, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        const uint64_t status_ns = domain_look(c, "run", name).mtime_ns;
+        const uint64_t status_ns = domain_query(c, "run", name).mtime_ns;
         AUTO(freep) char *status = domain_read_file(c, "run", name);
         AUTO(domain_deinit) Domain d = { 0 };
         int r = job_domain_read(j, name, &d, err);
 
         if (r < 0 || d.is_persistent)
                 return r;
-        if (domain_look(c, "run", name).mtime_ns != status_ns ||
+        if (domain_query(c, "run", name).mtime_ns != status_ns ||
             (status && (domain_xml_is_taking_snapshot(status) || strstr(status, "<mirror "))))
                 return error_set(err, -EAGAIN, "guest %s is transient: define it with virsh define", name);
         r = domain_xml_has_switched(copy, d.xml);
@@ -365,7 +365,7 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
                                              : record_store_text(paths, &ha_synced_record_kind, id, copy, NULL, err);
 }
 
-static bool is_silent(Core *c, const Need *n)
+static bool is_silent(Core *c, const DiskRef *n)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
                 if (volid_is_on(n->volid, c->config->storages[i]->id))
@@ -379,11 +379,11 @@ int job_portable_make_media_optional(Job *j, const char *name, Portable *p, stru
 {
         AUTO_JSON *args = json_object_new_object();
 
-        GUEST_EACH_NEED (n, &p->guest) {
+        GUEST_EACH_DISK_REF (n, &p->guest) {
                 const bool ejects =
                         n->is_cdrom && n->is_optional && !p->domain.is_active && is_silent(job_get_core(j), n);
 
-                if (!need_is_current(n) || !n->is_configured ||
+                if (!disk_ref_is_current(n) || !n->is_configured ||
                     (!ejects && (!is_dispensable(n) || n->is_unresolved || is_shared(n, &p->shared))))
                         continue;
                 if (ejects)
@@ -415,7 +415,7 @@ static int look_at_copy(Core *c, void *data, struct storaged_error *err)
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
 {
         Published copy = { id };
-        int r = profile->last.confirmed_s > 0 ? 0 : job_aside(j, look_at_copy, &copy, err);
+        int r = profile->last.confirmed_s > 0 ? 0 : job_in_io_thread(j, look_at_copy, &copy, err);
 
         if (r >= 0)
                 *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
@@ -423,16 +423,16 @@ int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, ui
 }
 
 /* storaged's own moves and merges leave a mark of their pivot. `from` NULL: the disk itself. */
-static int note_mirror(Job *j, const Need *disk, const char *from, const char *to, StrList *mirrors,
+static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char *to, StrList *mirrors,
                        struct storaged_error *err)
 {
         GuestVolumeState state = { 0 };
-        Holds holds = { 0 };
+        OpLocks holds = { 0 };
         int r = disk->volid ? job_guest_volume_state(j, disk->volid, &state, err) : 0;
 
-        if (r >= 0 && disk->volid && holds_find_here(job_get_core(j), disk->volid, &holds) < 0)
+        if (r >= 0 && disk->volid && op_locks_find_here(job_get_core(j), disk->volid, &holds) < 0)
                 return error_oom(err);
-        if (r < 0 || state.is_moving || holds.of[HOLD_SNAPSHOTS].node[0])
+        if (r < 0 || state.is_moving || holds.of[OP_LOCK_SNAPSHOTS].node[0])
                 return r;
         if (strlist_adds(mirrors, from ?: disk->volid ?: disk->path ?: "") < 0 || strlist_adds(mirrors, to) < 0)
                 return error_oom(err);
@@ -449,10 +449,10 @@ static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun
         ret->has_block_job = status && strstr(status, "<blockjob ");
         ret->has_idle_bases = ret->has_block_job && !strstr(status, "commit'");
         ret->is_taking_snapshot = status && domain_xml_is_taking_snapshot(status);
-        GUEST_EACH_NEED (n, &p->guest) {
-                if (before->confirmed_s > 0 || n->role == NEED_SCRATCH || n->role == NEED_BACKING)
+        GUEST_EACH_DISK_REF (n, &p->guest) {
+                if (before->confirmed_s > 0 || n->role == DISK_REF_SCRATCH || n->role == DISK_REF_BACKING)
                         ret->confirmed_s = read_s;
-                if (n->role == NEED_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
+                if (n->role == DISK_REF_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
                         return error_oom(err);
                 if (r >= 0 && n->mirror)
                         r = note_mirror(j, n, NULL, json_get_string(n->mirror, "path") ?: "the target of its block job",
@@ -461,7 +461,7 @@ static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun
         return r;
 }
 
-static int note_switch(Job *j, const Need *disk, const DomainDisk *defined, const DomainDisk *live, StrList *mirrors,
+static int note_switch(Job *j, const DiskRef *disk, const DomainDisk *defined, const DomainDisk *live, StrList *mirrors,
                        struct storaged_error *err)
 {
         bool is_same;
@@ -491,8 +491,8 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
         last->status_ns = note.status_ns;
         last->is_taking_snapshot = note.domain.is_taking_snapshot;
         strlist_deinit(&last->mirrors);
-        GUEST_EACH_NEED (n, &p->guest)
-                if (r >= 0 && need_is_drive(n))
+        GUEST_EACH_DISK_REF (n, &p->guest)
+                if (r >= 0 && disk_ref_is_drive(n))
                         r = note_switch(j, n, domain_disks_find(&defined, n->slot),
                                         domain_disks_find(&note.domain, n->slot), &last->mirrors, err);
         return r;
@@ -538,7 +538,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         bool is_changed;
         int r;
 
-        profile.last.status_ns = domain_look(job_get_core(j), "run", name).mtime_ns;
+        profile.last.status_ns = domain_query(job_get_core(j), "run", name).mtime_ns;
         r = job_portable_read(j, name, &p, err);
         if (r < 0)
                 return r;

@@ -148,7 +148,7 @@ static int write_firmware(Job *j, const char *xml, json_object *record, bool rep
 /* An administrator resets the firmware of a stopped guest by deleting its files. `virsh undefine` deletes them, too. */
 static bool may_be_reset(const Core *c, const char *name)
 {
-        return name && domain_look(c, "etc", name).inode != 0 && domain_look(c, "run", name).inode == 0;
+        return name && domain_query(c, "etc", name).inode != 0 && domain_query(c, "run", name).inode == 0;
 }
 
 /* *ret is also set with -EFBIG. */
@@ -198,7 +198,7 @@ static int check_room(Core *c, void *data, struct storaged_error *err)
 /* Adding up all records is too slow for each small change. */
 static int check_growth(Job *j, size_t old_size, json_object *record, struct storaged_error *err)
 {
-        return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP ? job_aside(j, check_room, NULL, err) : 0;
+        return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP ? job_in_io_thread(j, check_room, NULL, err) : 0;
 }
 
 int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
@@ -255,8 +255,8 @@ bool job_domain_lacks_history(Job *j, const char *name, const char *uuid)
         const Core *c = job_get_core(j);
         AUTO_JSON *record = NULL;
 
-        if (domain_look_history(c, "snapshot", name).inode != 0 ||
-            domain_look_history(c, "checkpoint", name).inode != 0)
+        if (domain_query_history(c, "snapshot", name).inode != 0 ||
+            domain_query_history(c, "checkpoint", name).inode != 0)
                 (void) job_record_read(j, &domain_record_kind, uuid, &record,
                                        &(struct storaged_error) STORAGED_ERROR_INIT);
         return json_get_bool(record, "lacks-history", false);
@@ -374,7 +374,7 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
 
 static bool is_just_defined(const Core *c, const char *name)
 {
-        return domain_look(c, "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME);
+        return domain_query(c, "etc", name).mtime_ns / 1000 + 2 * PERIOD_USEC > clock_usec(CLOCK_REALTIME);
 }
 
 static bool has_same_disks(json_object *record, json_object *old)
@@ -477,7 +477,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
 static uint64_t look_beside(const Core *c, const char *name, json_object *row)
 {
         AUTO(freep) char *link = NULL;
-        uint64_t sum = str_printf(&link, "autostart/%s", name) < 0 ? 0 : domain_look(c, "etc", link).inode;
+        uint64_t sum = str_printf(&link, "autostart/%s", name) < 0 ? 0 : domain_query(c, "etc", link).inode;
 
         JSON_EACH (path, json_get(row, "paths")) {
                 FsSeen seen;
@@ -489,7 +489,7 @@ static uint64_t look_beside(const Core *c, const char *name, json_object *row)
 
 static int publish_one(Job *j, Round *round, const char *name, struct storaged_error *err)
 {
-        const FsSeen seen = domain_look_all(job_get_core(j), name);
+        const FsSeen seen = domain_query_all(job_get_core(j), name);
         json_object *known = json_get(round->before, name),
                     *row = json_ensure(round->after, name, json_object_new_object);
         const uint64_t beside = look_beside(job_get_core(j), name, known);
@@ -497,7 +497,7 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
         const bool is_withdrawn =
                 json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
         int bytes = (int) json_get_int(known, "bytes", 0);
-        const bool is_active = domain_look(job_get_core(j), "run", name).inode != 0;
+        const bool is_active = domain_query(job_get_core(j), "run", name).inode != 0;
         /* Then the record becomes this node's, whichever had it. */
         const bool has_started =
                 is_active && json_get(known, "uuid") && (bytes == 0 || !json_get_bool(known, "active", false));
@@ -507,7 +507,7 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
         else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", "restored", NULL }) < 0)
                 return error_oom(err);
         if (is_redefined && round->before) /* a snapshot may need volumes of its own */
-                duty_want(job_get_core(j), &definitions_duty, 0);
+                background_task_schedule(job_get_core(j), &definitions_background_task, 0);
         if (bytes < 0)
                 return bytes;
         round->awaits_record |= bytes == 0 && json_get(row, "uuid") && is_just_defined(job_get_core(j), name);
@@ -535,7 +535,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (r >= 0 && names.n > 0)
-                r = job_aside(j, list_records, &round.uuids, err);
+                r = job_in_io_thread(j, list_records, &round.uuids, err);
         for (size_t i = 0; r >= 0 && i < names.n; i++)
                 r = publish_one(j, &round, names.items[i], err);
         if (r < 0)
@@ -543,12 +543,13 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
         json_object_put(guest_module_state(c)->published_domains);
         guest_module_state(c)->published_domains = TAKE(round.after);
         if (names.n > 0)
-                duty_want(c, &publish_domains_duty, round.awaits_record ? ARRIVAL_USEC : PERIOD_USEC);
+                background_task_schedule(c, &publish_domains_background_task,
+                                         round.awaits_record ? ARRIVAL_USEC : PERIOD_USEC);
         return 0;
 }
 
 /* definitions.c wants it whenever a definition has changed. */
-const Duty publish_domains_duty = {
+const BackgroundTask publish_domains_background_task = {
         .name = "publish",
         .id = "domains",
         .run = publish_all,

@@ -7,7 +7,7 @@
 #include "core/job/background-task.h"
 
 /* Publishes this node's guests, except those of HA. */
-extern const Duty publish_domains_duty;
+extern const BackgroundTask publish_domains_background_task;
 void publish_domains_end(Core *c);
 /* For the owner of an HA guest. */
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err);

@@ -33,7 +33,7 @@ int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged
 
 static bool applies(const Core *c, json_object *note)
 {
-        const FsSeen file = domain_look(c, "etc", json_get_string(note, "name"));
+        const FsSeen file = domain_query(c, "etc", json_get_string(note, "name"));
 
         return file.inode != 0 && file.mtime_ns / 1000 / USEC_PER_SEC <= json_get_uint(note, "time", 0);
 }
@@ -67,7 +67,7 @@ int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
         (void) job_record_read(j, &superseded_record_kind, make_name(g->uuid, c->node, name), &note, &ignored);
         if (!note || !applies(c, note))
                 return 0;
-        duty_want(c, &superseded_duty, 0);
+        background_task_schedule(c, &superseded_background_task, 0);
         if (has_successor(j, note, &ignored) == 0)
                 return 0;
         return error_set(err, -ESTALE, "it was recovered on node %s, so this definition is outdated: migrate it back",
@@ -105,20 +105,20 @@ static int remove_all(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         char file[DEFINITION_PATH_SIZE];
 
         (void) e;
         if (!c->is_stopping && membership_is_cluster(c->members) && membership_is_quorate(c->members) &&
             definitions_find(c, file))
-                duty_want(c, &superseded_duty, USEC_PER_SEC);
+                background_task_schedule(c, &superseded_background_task, USEC_PER_SEC);
 }
 
-const Duty superseded_duty = {
+const BackgroundTask superseded_background_task = {
         .name = "undefine",
         .id = "superseded",
-        .wake_on = DUTY_ON_READY | DUTY_ON_MEMBERS | DUTY_ON_CONFIG,
+        .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS | WAKE_ON_CONFIG,
         .on_event = on_event,
         .run = remove_all,
         .retry_first_usec = 2 * USEC_PER_SEC,

@@ -12,4 +12,4 @@ int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged
 /* -ESTALE if this node's definition is such a one. */
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err);
 /* Undefines them, and keeps a copy. */
-extern const Duty superseded_duty;
+extern const BackgroundTask superseded_background_task;

@@ -43,7 +43,7 @@ static bool is_noted(const Core *c, const char *name, const char *key)
         AUTO_JSON *record = NULL;
 
         (void) record_load(&c->paths, &stored_definition_record_kind, name, &record, NULL);
-        return json_get_uint(record, key, 1) == domain_look(c, "etc", name).mtime_ns;
+        return json_get_uint(record, key, 1) == domain_query(c, "etc", name).mtime_ns;
 }
 
 static void note(const Core *c, const char *name, const char *key, uint64_t mtime_ns)
@@ -57,7 +57,7 @@ static void note(const Core *c, const char *name, const char *key, uint64_t mtim
 /* A newer file that names an image which the guest never had was edited by hand, and must not be overwritten. */
 static bool may_lag(const Core *c, const char *name)
 {
-        const FsSeen seen = domain_look(c, "etc", name);
+        const FsSeen seen = domain_query(c, "etc", name);
         AUTO(freep) char *status = domain_read_file(c, "run", name), *stored = domain_read_file(c, "etc", name);
         AUTO(domain_disks_deinit) DomainDisks defined = { 0 }, open = { 0 };
         bool is_same = true;
@@ -96,29 +96,29 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
         outdated_note_switch(job_get_core(j), &d, stored);
         r = job_domain_call(j, "domain-save", name, args, NULL, err);
         if (r < 0) {
-                note(job_get_core(j), name, "unsaved", domain_look(job_get_core(j), "etc", name).mtime_ns);
+                note(job_get_core(j), name, "unsaved", domain_query(job_get_core(j), "etc", name).mtime_ns);
                 return r;
         }
         log_warning("guest %s: libvirt had not saved the change of its disks, and has now", name);
         r = job_outdated_read_checked(j, name, &d, err); /* drops the note */
         if (r < 0)
                 return r;
-        return job_aside(j, fill_reserve, NULL, err);
+        return job_in_io_thread(j, fill_reserve, NULL, err);
 }
 
 static int run(Job *j, void *name, struct storaged_error *err)
 {
-        const FsSeen before = domain_look(job_get_core(j), "run", name);
+        const FsSeen before = domain_query(job_get_core(j), "run", name);
         int r = save_if_outdated(j, name, err);
 
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
-        return may_lag(job_get_core(j), name) && domain_look(job_get_core(j), "run", name).mtime_ns != before.mtime_ns
-                       ? DUTY_E_AGAIN
+        return may_lag(job_get_core(j), name) && domain_query(job_get_core(j), "run", name).mtime_ns != before.mtime_ns
+                       ? BACKGROUND_E_AGAIN
                        : 0;
 }
 
-static const Duty save_duty = {
+static const BackgroundTask save_background_task = {
         .name = "define",
         .run = run,
         .free_data = free,
@@ -134,7 +134,7 @@ static const Duty save_duty = {
 static void note_run(const Core *c, const char *name, const char *status, const SeenRun *seen)
 {
         const bool is_committing = strstr(status, "<blockjob ") && strstr(status, "commit'");
-        const uint64_t commit_ns = is_committing ? domain_look(c, "etc", name).mtime_ns : 0;
+        const uint64_t commit_ns = is_committing ? domain_query(c, "etc", name).mtime_ns : 0;
         AUTO(last_run_deinit) LastRun last = { 0 };
 
         last_run_load(c, seen->uuid, &last);
@@ -160,12 +160,12 @@ int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_e
         seen->is_saved = !stored || domain_xml_has_switched(stored, status) == 0;
         if (stored)
                 note_run(c, name, status, seen);
-        if (duty_has(c, &save_duty, name))
+        if (background_task_has(c, &save_background_task, name))
                 return 0;
         if (!may_lag(c, name))
-                return job_aside(j, fill_reserve, NULL, err);
+                return job_in_io_thread(j, fill_reserve, NULL, err);
         copy = strdup(name);
-        return !copy || duty_add(c, &save_duty, name, copy) == -ENOMEM ? error_oom(err) : 0;
+        return !copy || background_task_add(c, &save_background_task, name, copy) == -ENOMEM ? error_oom(err) : 0;
 }
 
 void unsaved_note_end(const Core *c, const SeenRun *seen)
@@ -189,7 +189,7 @@ int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct sto
         last_run_load(c, g->uuid ?: "", &last);
         if (!last.has_run)
                 return 0;
-        saved_ns = last.doubted_ns ?: domain_look(c, "etc", name).mtime_ns;
+        saved_ns = last.doubted_ns ?: domain_query(c, "etc", name).mtime_ns;
         /* libvirt closes an overlay that it has merged in the second in which it saves the definition. */
         r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
         if (r != -ENOTUNIQ)
@@ -211,7 +211,8 @@ void problems_of_unsaved(Problems *list)
                                     .remedy = "make room in /etc/libvirt before you restart libvirtd or this node",
                                     .alarm.name = GUEST_DATA_ALARM };
 
-                if (duty_has(list->core, &save_duty, *name) && is_noted(list->core, *name, "unsaved"))
+                if (background_task_has(list->core, &save_background_task, *name) &&
+                    is_noted(list->core, *name, "unsaved"))
                         problem_add(list, &p, "guest %s has switched images, but libvirt has not saved that", *name);
         }
 }

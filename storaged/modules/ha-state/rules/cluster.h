@@ -8,9 +8,9 @@
 #include "base/clock.h"
 #include "modules/ha-state/rules/policy.h"
 
-#define HA_PULSE_INTERVAL_USEC (250 * USEC_PER_MSEC)
+#define HA_QUORUM_CHECK_INTERVAL_USEC (250 * USEC_PER_MSEC)
 /* An older pulse no longer shows that a node is in the cluster. */
-#define HA_PULSE_AGE_MAX_USEC (1500 * USEC_PER_MSEC)
+#define HA_QUORUM_CHECK_AGE_MAX_USEC (1500 * USEC_PER_MSEC)
 #define HA_FENCES_PER_HOUR 3 /* after so many, a node stays in maintenance */
 
 enum ha_mode {
@@ -125,11 +125,11 @@ typedef struct HaRecord {
         HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */
         HaNodeSet lacking; /* those of them that were unfit then, and get another try once they are fit */
         unsigned restarts, relocations, failed_moves;
-        int stop_timeout_s;  /* of a command; HA_NONE: the default */
-        bool is_wish_live;   /* the command was migrate, not relocate */
-        bool is_commanded;   /* the move under way */
-        bool is_evacuating;  /* failed_moves counts moves off a node in maintenance */
-        bool is_queued;      /* it has its node, and waits for its turn to start */
+        int stop_timeout_s;            /* of a command; HA_NONE: the default */
+        bool is_requested_target_live; /* the command was migrate, not relocate */
+        bool is_commanded;             /* the move under way */
+        bool is_evacuating;            /* failed_moves counts moves off a node in maintenance */
+        bool is_queued;                /* it has its node, and waits for its turn to start */
         bool is_guarded;     /* the owner has confirmed that it has the guest, and that its guard would pause it */
         bool is_released;    /* HA leaves it alone */
         bool is_unstoppable; /* it has survived a kill */
@@ -182,10 +182,10 @@ typedef struct HaFacts {
         size_t n_optional; /* it starts without so many at their end */
         uint64_t memory;   /* bytes */
         bool can_migrate;
-        bool has_block_job;   /* such as a backup, during which it does not migrate */
-        bool is_tied;         /* some of its data are only on its owner */
-        uint64_t start_order; /* lower ones start first; UINT64_MAX if it has none */
-        HaNodeSet namesakes;  /* where another domain has its name, so that libvirt would refuse it */
+        bool has_block_job;       /* such as a backup, during which it does not migrate */
+        bool is_tied;             /* some of its data are only on its owner */
+        uint64_t start_order;     /* lower ones start first; UINT64_MAX if it has none */
+        HaNodeSet name_conflicts; /* where another domain has its name, so that libvirt would refuse it */
         HaNodeSet
                 unfit; /* where a check has found that it would not start. A check can be wrong, so each gets one try */
 } HaFacts;
@@ -208,7 +208,7 @@ typedef struct HaCluster {
         uint64_t now_usec;
         uint64_t wall_usec; /* since 1970 */
         /* This node's last pulse with quorum. `node_facts` must reflect every change of the membership before it. */
-        uint64_t pulse_usec;
+        uint64_t quorum_check_usec;
         uint64_t manager_usec;    /* since when this node has been the manager, with quorum and without a break */
         uint64_t cold_start_usec; /* when quorum came about among nodes that had all just booted; 0: it did not */
 } HaCluster;
@@ -225,7 +225,7 @@ enum ha_reason {
         HA_REASON_NODE_LOST,
         HA_REASON_NODE_SILENT,
         HA_REASON_NODE_SHUT_DOWN,
-        HA_REASON_NAMESAKE,
+        HA_REASON_NAME_CONFLICT,
         HA_REASON_UNFIT,
         HA_REASON_CUT_OFF,
         HA_REASON_NODE_NEEDED,

@@ -98,7 +98,7 @@ int ha_command_move(const HaCluster *c, int resource, int node, bool is_live, Ha
                 if (record->home != HA_NONE && !c->nodes[record->home].is_in_maintenance)
                         record->home = HA_NONE;
                 record->wish = record->owner == node ? HA_NONE : node;
-                record->is_wish_live = is_live;
+                record->is_requested_target_live = is_live;
         }
         ha_decision_finish(ret, c);
         return 0;

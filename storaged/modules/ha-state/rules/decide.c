@@ -46,7 +46,7 @@ static bool is_same_resource(const HaRecord *a, const HaRecord *b)
         return a->order == b->order && a->wish == b->wish && a->home == b->home && a->origin == b->origin &&
                a->lost_s == b->lost_s && a->tried == b->tried && a->lacking == b->lacking &&
                a->restarts == b->restarts && a->relocations == b->relocations && a->failed_moves == b->failed_moves &&
-               a->stop_timeout_s == b->stop_timeout_s && a->is_wish_live == b->is_wish_live &&
+               a->stop_timeout_s == b->stop_timeout_s && a->is_requested_target_live == b->is_requested_target_live &&
                a->is_evacuating == b->is_evacuating && a->is_queued == b->is_queued && a->is_guarded == b->is_guarded &&
                a->is_unstoppable == b->is_unstoppable;
 }
@@ -223,10 +223,10 @@ int ha_decide(const HaCluster *c, HaDecision *ret)
 
         if (ha_decision_init(ret, c) < 0)
                 return -ENOMEM;
-        if (c->pulse_usec == 0 || c->pulse_usec + HA_PULSE_AGE_MAX_USEC < c->now_usec) {
+        if (c->quorum_check_usec == 0 || c->quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC < c->now_usec) {
                 for (int i = 0; i < n; i++)
                         ret->statuses[i].reason = HA_REASON_NO_QUORUM;
-                ret->wake_usec = c->now_usec + HA_PULSE_INTERVAL_USEC;
+                ret->wake_usec = c->now_usec + HA_QUORUM_CHECK_INTERVAL_USEC;
                 return 0;
         }
         for (int i = 0; i < c->policy->n_nodes; i++) {

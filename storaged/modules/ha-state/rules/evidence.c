@@ -28,7 +28,7 @@ static void act(const Case *k, enum ha_action_kind kind, int node)
         ha_round_act(k->round, (HaAction) { kind, node, k->index });
 }
 
-static void drop_wish(const Case *k)
+static void drop_requested_target(const Case *k)
 {
         if (k->record->wish != HA_NONE)
                 act(k, HA_ACTION_MOVE_FAILED, k->record->wish);
@@ -68,7 +68,7 @@ static void release(const Case *k)
                 r->home = HA_NONE;
         if (!r->is_released || owner != r->owner || state != r->state)
                 ha_round_enter(k->round, k->index, state, owner);
-        drop_wish(k);
+        drop_requested_target(k);
         ha_record_forget_failures(r);
         r->is_released = true;
         r->is_guarded = false;
@@ -168,7 +168,7 @@ static void take_stop_report(const Case *k, enum ha_outcome outcome)
         ha_record_forget_failures(r);
         enter(k, r->is_unstoppable ? HA_STATE_ERROR : HA_STATE_STOPPED);
         if (r->is_unstoppable) {
-                drop_wish(k);
+                drop_requested_target(k);
                 act(k, HA_ACTION_ERROR, r->owner);
         }
 }
@@ -322,7 +322,7 @@ static void take_owner_down(const Case *k)
         HaRecord *r = k->record;
         int target = r->state == HA_STATE_MIGRATE ? r->target : HA_NONE;
 
-        drop_wish(k);
+        drop_requested_target(k);
         if (r->state == HA_STATE_RELOCATE)
                 act(k, HA_ACTION_MOVE_FAILED, r->target);
         if (r->state == HA_STATE_STARTED || r->state == HA_STATE_REQUEST_STOP || is_moving(r) ||
@@ -340,7 +340,7 @@ static void take_owner_left(const Case *k)
         const HaNodeRecord *n = &k->round->d->nodes[r->owner];
         bool will_return = n->shutdown == HA_SHUTDOWN_MIGRATE || n->is_in_maintenance;
 
-        drop_wish(k);
+        drop_requested_target(k);
         if (r->state == HA_STATE_MIGRATE) {
                 arrive(k, HA_STATE_STOPPED);
                 return;

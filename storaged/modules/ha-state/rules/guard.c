@@ -5,23 +5,23 @@
  */
 #include "modules/ha-state/rules/guard.h"
 
-static bool has_pulse(const HaGuard *g, uint64_t now_usec)
+static bool has_quorum_check(const HaGuard *g, uint64_t now_usec)
 {
-        return g->pulse_usec > 0 && now_usec <= g->pulse_usec + HA_PULSE_AGE_MAX_USEC;
+        return g->quorum_check_usec > 0 && now_usec <= g->quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC;
 }
 
 static bool is_steady_since(const HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
 {
-        return !g->is_condemned && has_pulse(g, now_usec) && g->steady_usec <= asked_usec;
+        return !g->is_condemned && has_quorum_check(g, now_usec) && g->steady_usec <= asked_usec;
 }
 
-void ha_guard_note_pulse(HaGuard *g, uint64_t sent_usec)
+void ha_guard_note_quorum_check(HaGuard *g, uint64_t sent_usec)
 {
-        if (sent_usec <= g->pulse_usec)
+        if (sent_usec <= g->quorum_check_usec)
                 return;
-        if (!has_pulse(g, sent_usec))
+        if (!has_quorum_check(g, sent_usec))
                 g->steady_usec = sent_usec;
-        g->pulse_usec = sent_usec;
+        g->quorum_check_usec = sent_usec;
 }
 
 HaGuardVerdict ha_guard_judge(HaGuard *g, const HaGuardFacts *f)
@@ -30,11 +30,12 @@ HaGuardVerdict ha_guard_judge(HaGuard *g, const HaGuardFacts *f)
                 return (HaGuardVerdict) { .must_kill = true };
         if (g->timeout_s == 0)
                 return (HaGuardVerdict) { .may_feed = true };
-        if (f->now_usec + HA_PAUSE_LEAD_S * USEC_PER_SEC >= g->pulse_usec + g->timeout_s * USEC_PER_SEC)
+        if (f->now_usec + HA_PAUSE_LEAD_S * USEC_PER_SEC >= g->quorum_check_usec + g->timeout_s * USEC_PER_SEC)
                 g->is_paused = true;
         return (HaGuardVerdict) {
                 .must_pause = g->is_paused && !f->are_guests_paused,
-                .may_feed = has_pulse(g, f->now_usec) || (g->is_paused && f->are_guests_paused && f->can_be_fenced),
+                .may_feed =
+                        has_quorum_check(g, f->now_usec) || (g->is_paused && f->are_guests_paused && f->can_be_fenced),
         };
 }
 
@@ -54,7 +55,8 @@ bool ha_guard_resume(HaGuard *g, uint64_t asked_usec, uint64_t now_usec)
 bool ha_guard_ends_hold(const HaGuard *g, uint64_t held_usec, bool has_note_returned, uint64_t now_usec)
 {
         return g->timeout_s == 0 ||
-               (has_pulse(g, now_usec) && (has_note_returned || g->pulse_usec > held_usec + HA_PULSE_AGE_MAX_USEC));
+               (has_quorum_check(g, now_usec) &&
+                (has_note_returned || g->quorum_check_usec > held_usec + HA_QUORUM_CHECK_AGE_MAX_USEC));
 }
 
 static unsigned round_up_s(uint64_t usec)

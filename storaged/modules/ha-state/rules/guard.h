@@ -13,11 +13,11 @@
 #define HA_WATCHDOG_DEFAULT_S 15u
 
 typedef struct HaGuard {
-        unsigned timeout_s;   /* as the driver has set it; 0: disarmed */
-        uint64_t pulse_usec;  /* 0: there was none yet */
-        uint64_t steady_usec; /* since when the pulses have come without a gap */
-        bool is_paused;       /* only ha_guard_resume() ends that */
-        bool is_condemned;    /* storaged has found the node marked down, or fenced */
+        unsigned timeout_s;         /* as the driver has set it; 0: disarmed */
+        uint64_t quorum_check_usec; /* 0: there was none yet */
+        uint64_t steady_usec;       /* since when the pulses have come without a gap */
+        bool is_paused;             /* only ha_guard_resume() ends that */
+        bool is_condemned;          /* storaged has found the node marked down, or fenced */
 } HaGuard;
 
 /* After a boot, nothing starts until storaged has joined. */
@@ -39,7 +39,7 @@ typedef struct HaGuardVerdict {
 } HaGuardVerdict;
 
 /* A message that was sent at `sent_usec` has come back, and so has the next; then Corosync has reported quorum. */
-void ha_guard_note_pulse(HaGuard *g, uint64_t sent_usec);
+void ha_guard_note_quorum_check(HaGuard *g, uint64_t sent_usec);
 /* What to do now. Call it with each pulse, and at that rate without one. */
 HaGuardVerdict ha_guard_judge(HaGuard *g, const HaGuardFacts *f);
 /* Whether a guest may start or resume, if the records that allow it were read after `asked_usec`. */

@@ -44,9 +44,9 @@ static bool is_out_long_enough(HaRound *round, int node)
 
         if (c->node_facts[node].is_member)
                 return false;
-        if (c->pulse_usec >= due)
+        if (c->quorum_check_usec >= due)
                 return true;
-        (void) ha_round_is_due(round, later(due, c->now_usec) + HA_PULSE_INTERVAL_USEC);
+        (void) ha_round_is_due(round, later(due, c->now_usec) + HA_QUORUM_CHECK_INTERVAL_USEC);
         return false;
 }
 

@@ -17,7 +17,7 @@ typedef struct Survey {
         const HaBundle *bundle;
 
         /* of its bundle */
-        HaNodeSet held, tried, homes, namesakes, without_data;
+        HaNodeSet held, tried, homes, name_conflicts, without_data;
         HaNodeSet unfit;          /* apart from where each is, unless it has failed there */
         HaNodeSet heading, stuck; /* where others are going; where those are that can't be moved */
         bool has_failback;
@@ -103,7 +103,7 @@ static void survey_member(const HaPlacer *p, int i, bool is_holding, Survey *s)
         s->held |= held;
         s->tried |= r->tried;
         s->without_data |= p->cluster->facts[i].is_tied ? ~ha_node_bit(r->owner) : 0;
-        s->namesakes |= p->cluster->facts[i].namesakes;
+        s->name_conflicts |= p->cluster->facts[i].name_conflicts;
         s->unfit |= p->cluster->facts[i].unfit &
                     (r->state == HA_STATE_RECOVERY ? UINT64_MAX : r->tried | ~ha_node_bit(r->owner));
         s->homes |= ha_node_bit(r->home);
@@ -198,9 +198,9 @@ static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
         if (!*set)
                 return (HaStatus) { HA_REASON_RULE };
         before = *set;
-        *set &= ~s->namesakes;
+        *set &= ~s->name_conflicts;
         if (!*set)
-                return (HaStatus) { HA_REASON_NAMESAKE, ha_first_node(before) };
+                return (HaStatus) { HA_REASON_NAME_CONFLICT, ha_first_node(before) };
         status = require_storages(p, s, set);
         if (!*set)
                 return status;

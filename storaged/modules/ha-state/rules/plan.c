@@ -63,7 +63,7 @@ static int decide_after_failure(const HaCluster *c, HaNodeSet failing, HaPlan *p
         after.node_facts = facts;
         after.storages = storages;
         after.now_usec = after.manager_usec = c->now_usec ?: SOME_TIME;
-        after.pulse_usec = plan->has_quorum ? after.now_usec : 0;
+        after.quorum_check_usec = plan->has_quorum ? after.now_usec : 0;
         after.cold_start_usec = 0;
         return ha_decide(&after, ret);
 }

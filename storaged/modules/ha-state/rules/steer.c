@@ -41,7 +41,7 @@ static void begin_move(HaRound *round, int i, int node, bool may_be_live)
         r->target = node;
 }
 
-static void grant_wish(HaRound *round, int i)
+static void grant_requested_target(HaRound *round, int i)
 {
         HaRecord *r = &round->d->records[i];
         int node = r->wish;
@@ -53,7 +53,7 @@ static void grant_wish(HaRound *round, int i)
                 ha_round_act(round, (HaAction) { HA_ACTION_MOVE_FAILED, node, i });
                 return;
         }
-        begin_move(round, i, node, r->is_wish_live);
+        begin_move(round, i, node, r->is_requested_target_live);
         r->is_commanded = true;
 }
 
@@ -328,7 +328,7 @@ void ha_steer(HaRound *round, int resource)
         /* A command that was accepted is carried out, even if HA has been disarmed since. */
         if (r->wish != HA_NONE) {
                 if (is_online && (outcome != HA_OUTCOME_NONE || r->is_queued))
-                        grant_wish(round, resource);
+                        grant_requested_target(round, resource);
         } else if (round->c->mode == HA_DISARMED_FREEZE && !ha_round_is_start_pending(round, resource)) {
                 ha_round_enter(round, resource, HA_STATE_FREEZE, r->owner);
         } else if (round->c->mode != HA_ARMED || !is_online || ha_node_is_stopping(&round->d->nodes[r->owner])) {

@@ -51,7 +51,7 @@ static void check_keys_of_managed(Doctor *d)
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports a cluster directory that fails */
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
 
-        if (!schema_is_beside_pve(d->core->schema) || job_aside(d->job, list_managed, &ids, &ignored) < 0)
+        if (!schema_is_beside_pve(d->core->schema) || job_in_io_thread(d->job, list_managed, &ids, &ignored) < 0)
                 return;
         for (size_t i = 0; i < ids.n; i++) {
                 const StorageConfig *s = config_find(d->core->config, ids.items[i]);

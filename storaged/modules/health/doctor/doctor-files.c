@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Checks of the cluster directory: can it be written, and what stands there that should have gone away. Its file system
- * may hang, so each check reads in a thread (job_aside()). The doctor is the thread's meanwhile, so rows may be added
- * there; of core's state it may use the paths alone.
+ * may hang, so each check reads in a thread (job_in_io_thread()). The doctor is the thread's meanwhile, so rows may be
+ * added there; of core's state it may use the paths alone.
  */
 #include "core/record-kinds.h"
 #include "modules/health/doctor/examination.h"
@@ -29,7 +29,7 @@ static void read_files(Doctor *d, const char *what, int (*run)(Core *c, void *da
                        void *data)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = job_aside(d->job, run, data, &err);
+        int r = job_in_io_thread(d->job, run, data, &err);
 
         if (r < 0)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, FS_ADVICE, "can't read the %s: %s", what,
@@ -92,7 +92,7 @@ void check_cluster_directory(Doctor *d)
                 doctor_row(d, "info", "CLUSTER_DIRECTORY", dir, NULL, "read-only without quorum, on %s", type);
                 return;
         }
-        r = job_aside(d->job, write_probe, d, &err);
+        r = job_in_io_thread(d->job, write_probe, d, &err);
         if ((r == -EACCES || r == -EROFS) && membership_is_cluster(d->core->members))
                 report_waiting_directory(d, type, r);
         else if (r < 0)

@@ -58,11 +58,11 @@ static int probe(Round *round, const char *volid, char storage[static STORAGE_ID
         return job_volume(round->d->job, &call, NULL, why);
 }
 
-static void report_unusable(Round *round, const Guest *g, const Need *n, const char *storage,
+static void report_unusable(Round *round, const Guest *g, const DiskRef *n, const char *storage,
                             const struct storaged_error *why)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        bool stops_guest = need_is_current(n) && job_managed_get(round->d->job, storage, &err) > 0;
+        bool stops_guest = disk_ref_is_current(n) && job_managed_get(round->d->job, storage, &err) > 0;
 
         round->n_missing++;
         doctor_row(round->d, stops_guest ? "error" : "warning", "GUEST_VOLUME_UNUSABLE", g->id,
@@ -70,7 +70,7 @@ static void report_unusable(Round *round, const Guest *g, const Need *n, const c
                    g->id, n->volid, n->slot, why->text);
 }
 
-static void check_exists(Round *round, const Guest *g, const Need *n)
+static void check_exists(Round *round, const Guest *g, const DiskRef *n)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         char storage[STORAGE_ID_MAX];
@@ -81,14 +81,14 @@ static void check_exists(Round *round, const Guest *g, const Need *n)
         if (r != -ENOENT)
                 return;
         round->n_missing++;
-        doctor_row(round->d, need_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,
+        doctor_row(round->d, disk_ref_is_current(n) ? "error" : "warning", "GUEST_VOLUME_MISSING", g->id,
                    "restore the volume, or correct the guest's configuration",
                    "guest %s has '%s' as %s%s%s, but there is no such volume", g->id, n->volid, n->slot,
                    n->section ? " in section " : "", n->section ?: "");
 }
 
 /* A disk that was named by hand is opened without its storage. */
-static void check_enabled(Round *round, const Guest *g, const Need *n)
+static void check_enabled(Round *round, const Guest *g, const DiskRef *n)
 {
         const Core *c = round->d->core;
         char storage[STORAGE_ID_MAX];
@@ -96,7 +96,7 @@ static void check_enabled(Round *round, const Guest *g, const Need *n)
         const StorageConfig *s =
                 volid_split(n->volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
 
-        if (!s || storage_config_is_enabled_on(s, c->node) || !need_is_drive(n) || (n->is_cdrom && g->vmid == 0) ||
+        if (!s || storage_config_is_enabled_on(s, c->node) || !disk_ref_is_drive(n) || (n->is_cdrom && g->vmid == 0) ||
             volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
@@ -105,11 +105,11 @@ static void check_enabled(Round *round, const Guest *g, const Need *n)
                    "guest %s has '%s' as %s, but that storage is not enabled on this node", g->id, n->volid, n->slot);
 }
 
-static void check_writable(Round *round, const Guest *g, const Need *n)
+static void check_writable(Round *round, const Guest *g, const DiskRef *n)
 {
         const char *name = volid_get_file_name(n->volid);
 
-        if (g->vmid == 0 || g->is_template || g->is_running || g->lock || !need_is_drive(n) || n->is_readonly ||
+        if (g->vmid == 0 || g->is_template || g->is_running || g->lock || !disk_ref_is_drive(n) || n->is_readonly ||
             !(str_skip(name, "base-") || str_skip(name, "basevol-")) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
@@ -119,21 +119,21 @@ static void check_writable(Round *round, const Guest *g, const Need *n)
 }
 
 /* Proxmox VE locks a guest while it renames the layers below it. */
-static void check_snapshot(Round *round, const Guest *g, const Need *n)
+static void check_snapshot(Round *round, const Guest *g, const DiskRef *n)
 {
-        if (!need_is_drive(n) || n->is_readonly || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
+        if (!disk_ref_is_drive(n) || n->is_readonly || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
         doctor_row(round->d, "error", "GUEST_DISK_SNAPSHOT", g->id, GUEST_LEAVE_SNAPSHOT,
                    "guest %s writes to the snapshot '%s' (%s) instead of its volume", g->id, n->volid, n->slot);
 }
 
-static void check_machine(Round *round, const Guest *g, const Need *n)
+static void check_machine(Round *round, const Guest *g, const DiskRef *n)
 {
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
-        if (!need_is_drive(n) || !need_rules_out_chains(g, n) || !str_ends_with(n->volid, ".qcow2") ||
+        if (!disk_ref_is_drive(n) || !disk_ref_rules_out_chains(g, n) || !str_ends_with(n->volid, ".qcow2") ||
             volid_split(n->volid, storage, &volname, NULL) < 0 ||
             !storage_has_chains(config_find(round->d->core->config, storage)) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
@@ -142,11 +142,11 @@ static void check_machine(Round *round, const Guest *g, const Need *n)
                    "guest %s can't start: '%s' (%s) needs machine version 10.0 or later", g->id, n->volid, n->slot);
 }
 
-static const char *explain_missing_lease(const Round *round, const Guest *g, const Need *n, const char *storage)
+static const char *explain_missing_lease(const Round *round, const Guest *g, const DiskRef *n, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
-        if (!volume_can_have_lease(round->d->core, n->volid, NEED_LEASE_TAKE))
+        if (!volume_can_have_lease(round->d->core, n->volid, DISK_REF_LEASE_TAKE))
                 return "stop the guest, and give the disk a name such as vm-100-disk-0, also in its definition";
         if (g->owner == GUEST_PVE && job_managed_get(round->d->job, storage, &ignored) == 0)
                 return doctor_action(round->d, "run `pvesm manage %s`", storage);
@@ -156,7 +156,7 @@ static const char *explain_missing_lease(const Round *round, const Guest *g, con
         return "storaged takes the lease within a minute, or its log says why it can't";
 }
 
-static void check_held(Round *round, const Guest *g, const Need *n)
+static void check_held(Round *round, const Guest *g, const DiskRef *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(freep) char *storage = strndup(n->volid, strcspn(n->volid, ":"));
@@ -164,10 +164,11 @@ static void check_held(Round *round, const Guest *g, const Need *n)
         const Core *c = round->d->core;
         const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
 
-        if (!s || !s->is_shared || !(need_is_exclusive(n) || need_get_lease(g, n) == NEED_LEASE_TAKE) ||
-            (need_may_be_overlay(n) && need_get_lease(g, n) != NEED_LEASE_TAKE) || !need_is_in_use(g, n) ||
-            round->n_unheld >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
-            volume_is_held_by(v, c->node) || v->is_shared_disk)
+        if (!s || !s->is_shared || !(disk_ref_is_exclusive(n) || disk_ref_get_lease(g, n) == DISK_REF_LEASE_TAKE) ||
+            (disk_ref_may_be_overlay(n) && disk_ref_get_lease(g, n) != DISK_REF_LEASE_TAKE) ||
+            !disk_ref_is_in_use(g, n) || round->n_unheld >= DOCTOR_ROWS_MAX ||
+            job_read_records(round->d->job, n->volid, &v, &err) < 0 || volume_is_held_by(v, c->node) ||
+            v->is_shared_disk)
                 return;
         round->n_unheld++;
         if (!volume_is_free(v))
@@ -183,7 +184,7 @@ static void check_held(Round *round, const Guest *g, const Need *n)
 }
 
 /* Only a shared storage has leases for several nodes, and the mark of a shared disk. */
-static void check_second_guest(Round *round, const Inventory *guests, const Guest *g, const Need *n)
+static void check_second_guest(Round *round, const Inventory *guests, const Guest *g, const DiskRef *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const Guest *other = double_use_find_next(guests, g, n);
@@ -212,10 +213,10 @@ void check_guests(Doctor *d)
                 return;
         }
         INVENTORY_EACH (g, &v)
-                GUEST_EACH_NEED (n, g) {
+                GUEST_EACH_DISK_REF (n, g) {
                         if (!n->volid)
                                 continue;
-                        if (need_is_snapshot_as_drive(n)) {
+                        if (disk_ref_is_snapshot_as_drive(n)) {
                                 check_snapshot(&round, g, n);
                                 continue;
                         }

@@ -52,14 +52,14 @@ static int add_knock(Knocks *k, const Member *m, const char *ip, unsigned port)
         return VEC_PUSH(&k->all, one) < 0 ? -ENOMEM : strlist_adds(&k->nodes, m->name);
 }
 
-static int add_migration_knock(Knocks *k, const Roster *roster, const Member *m, const StrList *networks)
+static int add_migration_knock(Knocks *k, const FencingState *fencing_state, const Member *m, const StrList *networks)
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         int r;
 
         if (networks->n == 0 || networks_have(networks, m->ip))
                 return add_knock(k, m, m->ip, MIGRATION_PORT);
-        r = strlist_split(&addresses, roster_get_text(roster, m->name, "addresses") ?: "", ",");
+        r = strlist_split(&addresses, fencing_state_get_text(fencing_state, m->name, "addresses") ?: "", ",");
         VEC_EACH (ip, &addresses)
                 if (networks_have(networks, *ip))
                         return add_knock(k, m, *ip, MIGRATION_PORT);
@@ -72,8 +72,8 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
         bool has_dlm = member_file_exists(c, "/sys/kernel/dlm");
         unsigned port = c->links ? links_get_port(c->links) : 0;
         AUTO(knocks_deinit) Knocks k = { 0 };
-        AUTO(roster_deinit) Roster roster = { 0 };
-        int r = migration_networks->n > 0 ? job_roster_load(d->job, &roster, err) : 0;
+        AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
+        int r = migration_networks->n > 0 ? job_fencing_state_load(d->job, &fencing_state, err) : 0;
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
 
@@ -84,7 +84,7 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
                         continue;
                 if ((port > 0 && add_knock(&k, m, m->ip, port) < 0) ||
                     (has_dlm && add_knock(&k, m, m->ip, DLM_PORT) < 0) ||
-                    (domain_has_hook(c) && add_migration_knock(&k, &roster, m, migration_networks) < 0))
+                    (domain_has_hook(c) && add_migration_knock(&k, &fencing_state, m, migration_networks) < 0))
                         return error_oom(err);
         }
         r = k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0;

@@ -71,7 +71,7 @@ static void check_migrations(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
-        int r = job_aside(d->job, list_tickets, &volumes, &err);
+        int r = job_in_io_thread(d->job, list_tickets, &volumes, &err);
 
         d->check = "migrations";
         if (r < 0)

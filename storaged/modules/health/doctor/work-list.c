@@ -84,7 +84,7 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
         for (size_t i = 0; r >= 0 && i < n; i++)
                 if (!is_online(job_get_core(j), members[i].name))
                         r = add_node(list, members[i].name, "it is offline, so its own journals can't be read");
-        r = r < 0 ? error_oom(err) : job_aside(j, load_shared, list, err);
+        r = r < 0 ? error_oom(err) : job_in_io_thread(j, load_shared, list, err);
         for (size_t i = 0; r >= 0 && i < list->n; i++)
                 check_task(j, &list->items[i]);
         return r < 0 ? r : job_check_stop(j, err);
@@ -165,12 +165,12 @@ void check_records(Doctor *d)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(work_list_deinit) WorkList list = { 0 };
-        int n = job_aside(d->job, find_damage, d, &err);
+        int n = job_in_io_thread(d->job, find_damage, d, &err);
         int r = n < 0 ? n : load_own(d->core, &list, &err);
         size_t n_own = list.n; /* pending work in the cluster directory has codes of its own */
 
         if (r >= 0)
-                r = job_aside(d->job, load_shared, &list, &err);
+                r = job_in_io_thread(d->job, load_shared, &list, &err);
         for (size_t i = 0; r >= 0 && i < list.n && n < (int) DOCTOR_ROWS_MAX; i++) {
                 Work *w = &list.items[i];
 

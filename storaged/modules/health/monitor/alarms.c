@@ -369,7 +369,7 @@ static int settle(json_object *ledger, void *data)
 {
         const Update *u = data;
 
-        return ledger_settle(ledger, &u->report, u->outbox);
+        return ledger_reconcile(ledger, &u->report, u->outbox);
 }
 
 /* What is not sent stays due, and is tried again in the next round. */

@@ -14,7 +14,7 @@
 #include "wire/volname.h"
 
 #define WAKE_USEC (10 * USEC_PER_MSEC) /* a burst of events costs each listener one write */
-#define BEAT_USEC (15 * USEC_PER_SEC)
+#define HEARTBEAT_USEC (15 * USEC_PER_SEC)
 #define LINGER_USEC (120 * USEC_PER_SEC)
 #define CHANGES_USEC (100 * USEC_PER_MSEC)
 
@@ -54,7 +54,7 @@ static int on_beat(sd_event_source *source, uint64_t usec, void *userdata)
         LIST_FOREACH (l, &m->events->listeners, entry)
                 l->is_ping_due = true;
         wake_soon(m);
-        timer_arm(m->core->event, &m->events->beat, BEAT_USEC, on_beat, m);
+        timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_beat, m);
         return 0;
 }
 
@@ -77,7 +77,7 @@ int events_open(Monitor *m)
         m->events->log = event_log_new();
         if (!m->events->log)
                 return -ENOMEM;
-        timer_arm(m->core->event, &m->events->beat, BEAT_USEC, on_beat, m);
+        timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_beat, m);
         events_check_rights(m);
         m->events->on_open(m);
         return 0;

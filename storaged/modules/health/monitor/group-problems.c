@@ -87,7 +87,7 @@ static int read_all(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static const Duty open_volumes_duty = { "read", "open volumes", .run = read_all };
+static const BackgroundTask open_volumes_background_task = { "read", "open volumes", .run = read_all };
 
 static void read_storage(Job *j, const char *storage)
 {
@@ -108,7 +108,7 @@ static void read_storage(Job *j, const char *storage)
                         storage_watch_announce(health_module_state(c)->monitor, storage);
         }
         if (json_count_rows(w->open_twice) > 0)
-                duty_want(c, &open_volumes_duty, AGAIN_USEC);
+                background_task_schedule(c, &open_volumes_background_task, AGAIN_USEC);
 }
 
 void job_open_volumes_read(Job *j, const char *storage)

@@ -215,10 +215,10 @@ static int read_leases(Job *j, void *data, struct storaged_error *err)
                 return r;
         h->changes += r < 0;
         recount(m);
-        return r < 0 ? r : h->found.n > 0 && !watch_is_told(c->watch) ? DUTY_E_AGAIN : 0;
+        return r < 0 ? r : h->found.n > 0 && !watch_is_told(c->watch) ? BACKGROUND_E_AGAIN : 0;
 }
 
-static const Duty holders_duty = {
+static const BackgroundTask holders_background_task = {
         .name = "read",
         .id = "leases",
         .run = read_leases,
@@ -233,7 +233,7 @@ void job_dead_holders_read(Job *j)
 
         if (read_all(j, health_module_state(c)->monitor, &ignored) >= 0 &&
             health_module_state(c)->monitor->holders->found.n > 0)
-                duty_want(c, &holders_duty, SETTLE_USEC);
+                background_task_schedule(c, &holders_background_task, SETTLE_USEC);
 }
 
 void dead_holders_recheck(Monitor *m, const char *name)
@@ -243,14 +243,14 @@ void dead_holders_recheck(Monitor *m, const char *name)
         if (h->n_scans > 0 && strlist_adds(&h->changed, name) < 0)
                 dead_holders_request(m);
         if (doubt(h, name))
-                duty_want(m->core, &holders_duty, SETTLE_USEC);
+                background_task_schedule(m->core, &holders_background_task, SETTLE_USEC);
 }
 
 void dead_holders_request(Monitor *m)
 {
         m->holders->changes++;
         if (membership_is_cluster(m->core->members) || m->holders->found.n > 0)
-                duty_want(m->core, &holders_duty, SETTLE_USEC);
+                background_task_schedule(m->core, &holders_background_task, SETTLE_USEC);
 }
 
 bool dead_holders_are_unknown(const Monitor *m)

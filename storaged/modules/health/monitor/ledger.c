@@ -298,7 +298,7 @@ int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *
         return 0;
 }
 
-int ledger_settle(json_object *ledger, const Report *report, json_object *outbox)
+int ledger_reconcile(json_object *ledger, const Report *report, json_object *outbox)
 {
         for (size_t i = 0; i < json_object_array_length(outbox); i++) {
                 json_object *item = json_object_array_get_idx(outbox, i), *row = json_get(item, "alarm"),

@@ -45,4 +45,4 @@ int ledger_acknowledge(json_object *ledger, const char *id, const char *user, in
  */
 int ledger_claim(json_object *ledger, const Report *report, const NotifyConfig *config, json_object *outbox);
 /* Records those of `outbox` that have "is_sent", and gives up the claims. */
-int ledger_settle(json_object *ledger, const Report *report, json_object *outbox);
+int ledger_reconcile(json_object *ledger, const Report *report, json_object *outbox);

@@ -121,7 +121,7 @@ static void on_file(Monitor *m, const char *name)
                 rounds_request(m);
 }
 
-static void on_volume(Monitor *m, const DutyEvent *e)
+static void on_volume(Monitor *m, const BackgroundEvent *e)
 {
         events_report_volume(m, e->storage, e->action, e->volname);
         storage_watch_touch(m, e->storage);
@@ -131,29 +131,29 @@ static void on_volume(Monitor *m, const DutyEvent *e)
                 rounds_request_inspection(m, e->storage);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         Monitor *m = health_module_state(c)->monitor;
 
         if (!m)
                 return;
         switch (e->trigger) {
-        case DUTY_ON_CONFIG:
+        case WAKE_ON_CONFIG:
                 storage_watch_sync(m);
                 break;
-        case DUTY_ON_MEMBERS:
+        case WAKE_ON_MEMBERS:
                 on_members(m);
                 break;
-        case DUTY_ON_FILE:
+        case WAKE_ON_FILE:
                 on_file(m, e->path);
                 break;
-        case DUTY_ON_STATUS:
+        case WAKE_ON_STATUS:
                 storage_watch_take_status(m, e->storage);
                 break;
-        case DUTY_ON_VOLUME:
+        case WAKE_ON_VOLUME:
                 on_volume(m, e);
                 break;
-        case DUTY_ON_LUNS:
+        case WAKE_ON_LUNS:
                 lun_watch_update(m, e->inventory);
                 break;
         default:
@@ -161,9 +161,9 @@ static void on_event(Core *c, const DutyEvent *e)
         }
 }
 
-const Duty monitor_duty = {
-        .wake_on = DUTY_ON_CONFIG | DUTY_ON_MEMBERS | DUTY_ON_STATUS | DUTY_ON_VOLUME | DUTY_ON_LUNS,
-        .files = DUTY_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
-                            "priv/storaged/leases/*"),
+const BackgroundTask monitor_background_task = {
+        .wake_on = WAKE_ON_CONFIG | WAKE_ON_MEMBERS | WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_LUNS,
+        .files = WATCHED_FILES("user.cfg", NOTIFY_FILE, "ha/resources.cfg", "priv/storaged/ha/nodes/*",
+                               "priv/storaged/leases/*"),
         .on_event = on_event,
 };

@@ -22,4 +22,4 @@ void monitor_close(Core *c);
 int monitor_check(const Core *c, struct storaged_error *err);
 
 /* Passes the daemon's events on to the parts of monitoring. */
-extern const Duty monitor_duty;
+extern const BackgroundTask monitor_background_task;

@@ -4,8 +4,8 @@
  * storages inspected, and evaluates the alarms.
  *
  * An inspection asks the expensive questions: a storage's health checks, and the number of its volumes. It asks one
- * storage at a time, so that a thousand of them need one worker, and is a duty of its own, so that a slow one delays no
- * alarm about the others. Only active storages are asked; none is activated for this.
+ * storage at a time, so that a thousand of them need one worker, and is a background task of its own, so that a slow
+ * one delays no alarm about the others. Only active storages are asked; none is activated for this.
  */
 #include "modules/health/monitor/rounds.h"
 
@@ -49,7 +49,7 @@ bool rounds_are_wanted(const Monitor *m)
         return m->config.is_always || has_targets || has_readers || alarms_are_open(m) || ha_is_used(m->core);
 }
 
-static const Duty round_duty, inspection_duty;
+static const BackgroundTask round_background_task, inspection_background_task;
 
 /* --- waiting for the storages */
 
@@ -65,7 +65,7 @@ static int on_impatient(sd_event_source *source, uint64_t usec, void *userdata)
 
 static bool is_asking(const Monitor *m)
 {
-        return m->rounds->n_refreshing > 0 || duty_is_running(m->core, &inspection_duty);
+        return m->rounds->n_refreshing > 0 || background_task_is_running(m->core, &inspection_background_task);
 }
 
 /* A refresh or an inspection has ended. */
@@ -302,14 +302,15 @@ static int inspect_all(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static const Duty inspection_duty = { "inspect", "storages", .run = inspect_all, .on_done = note_answer };
+static const BackgroundTask inspection_background_task = { "inspect", "storages", .run = inspect_all,
+                                                           .on_done = note_answer };
 
 void rounds_request_inspection(Monitor *m, const char *id)
 {
         const WatchedStorage *w = storage_watch_find(m, id);
 
         if (rounds_are_wanted(m) || (w && !m->core->is_stopping && is_due(m, w)))
-                duty_want(m->core, &inspection_duty, DELAY_USEC);
+                background_task_schedule(m->core, &inspection_background_task, DELAY_USEC);
 }
 
 void rounds_note_findings(Monitor *m, const char *id, json_object *findings)
@@ -364,7 +365,7 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         r = wait_for_answers(j, m, err);
         if (r < 0)
                 return r;
-        duty_begin(m->core, &inspection_duty);
+        background_task_begin(m->core, &inspection_background_task);
         r = wait_for_answers(j, m, err);
         return r < 0 ? r : job_alarms_update(j, err);
 }
@@ -375,19 +376,19 @@ static void plan_next_round(Core *c)
         uint64_t interval = health_module_state(c)->monitor->config.interval_s * USEC_PER_SEC;
 
         if (rounds_are_wanted(health_module_state(c)->monitor))
-                duty_want(c, &round_duty, interval - now_usec() % interval);
+                background_task_schedule(c, &round_background_task, interval - now_usec() % interval);
 }
 
-static const Duty round_duty = { "monitor", .run = round_run, .on_done = plan_next_round };
+static const BackgroundTask round_background_task = { "monitor", .run = round_run, .on_done = plan_next_round };
 
 void rounds_begin(Monitor *m)
 {
-        duty_begin(m->core, &round_duty);
+        background_task_begin(m->core, &round_background_task);
 }
 
 void rounds_request(Monitor *m)
 {
-        duty_want(m->core, &round_duty, 0);
+        background_task_schedule(m->core, &round_background_task, 0);
 }
 
 void rounds_note_scrape(Monitor *m)

@@ -67,7 +67,7 @@ static bool is_loose_file(const Core *c, const char *volid, const char *path)
                paths_of_storage(&c->paths, location, &top) < 0 || str_skip(path, top);
 }
 
-static bool may_be(const Core *c, const Need *disk, const char *volid)
+static bool may_be(const Core *c, const DiskRef *disk, const char *volid)
 {
         const char *colon = strchr(volid, ':');
 
@@ -103,7 +103,7 @@ static int read_leases(Core *c, void *stray, struct storaged_error *err)
         return 0;
 }
 
-static int check_stray(Job *j, const Need *disk, struct storaged_error *err)
+static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
@@ -112,12 +112,12 @@ static int check_stray(Job *j, const Need *disk, struct storaged_error *err)
 
         if (is_shared_here(c, disk->volid) || !path_is_local(disk->path))
                 return 0;
-        (void) job_aside(j, list_storages, &ids, &ignored);
+        (void) job_in_io_thread(j, list_storages, &ids, &ignored);
         VEC_EACH (id, &ids)
                 if (!is_shared_here(c, *id) && strlist_adds(&s.storages, *id) < 0)
                         return error_oom(err);
         if (s.storages.n > 0)
-                (void) job_aside(j, read_leases, &s, &ignored);
+                (void) job_in_io_thread(j, read_leases, &s, &ignored);
         for (size_t i = 0; i < s.nodes.n; i++)
                 if (!str_eq(s.nodes.items[i], c->node) && !is_shared_here(c, s.volids.items[i]) &&
                     may_be(c, disk, s.volids.items[i]))
@@ -155,10 +155,10 @@ static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_e
                (theirs.st_mtim.tv_sec == ours.st_mtim.tv_sec && theirs.st_mtim.tv_nsec > ours.st_mtim.tv_nsec);
 }
 
-static bool has_layer(const Guest *g, const Need *layer)
+static bool has_layer(const Guest *g, const DiskRef *layer)
 {
-        GUEST_EACH_NEED (n, g)
-                if (n->role == NEED_BACKING && need_is_current(n) && str_eq(n->path, layer->path))
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->role == DISK_REF_BACKING && disk_ref_is_current(n) && str_eq(n->path, layer->path))
                         return layer->volid;
         return false;
 }
@@ -167,10 +167,10 @@ static bool has_layer(const Guest *g, const Need *layer)
  * An external snapshot, and later its commit or pull, change the definition only on the node where they run. The file
  * that the guest has left stays, so an older definition still finds it.
  */
-static int check_outdated(Job *j, const Guest *g, const Need *disk, const Guest *other, struct storaged_error *err)
+static int check_outdated(Job *j, const Guest *g, const DiskRef *disk, const Guest *other, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        const Need *theirs = guest_find_slot(other, disk);
+        const DiskRef *theirs = guest_find_slot(other, disk);
         AUTO_JSON *last = NULL;
         Versions v = { disk->path };
         int r;
@@ -196,8 +196,8 @@ static int check_disks(Job *j, const Start *s, struct storaged_error *err)
         const Guest *g = s->guest;
         int r = 0;
 
-        GUEST_EACH_NEED (disk, g) {
-                if (r < 0 || !need_is_drive(disk) || !need_is_unshared(disk) || !disk->path)
+        GUEST_EACH_DISK_REF (disk, g) {
+                if (r < 0 || !disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
                 r = check_stray(j, disk, err);
                 INVENTORY_EACH (other, &s->defined)
@@ -215,9 +215,9 @@ static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords
         if (!volume_is_held_by(v, other->node))
                 return false;
         INVENTORY_EACH (g, &s->defined) {
-                const Need *n = str_eq(g->uuid, other->uuid) && str_eq(g->node, other->node)
-                                        ? guest_find_need(g, v->volid)
-                                        : NULL;
+                const DiskRef *n = str_eq(g->uuid, other->uuid) && str_eq(g->node, other->node)
+                                           ? guest_find_disk_ref(g, v->volid)
+                                           : NULL;
 
                 if (n)
                         return !n->is_shareable;
@@ -225,16 +225,16 @@ static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords
         return other->vmid > 0 || !other->uuid || volume_get_activator(v) == other->pid;
 }
 
-static int judge_rival(const Start *s, const Need *ours, const Guest *other, const VolumeRecords *v,
+static int judge_rival(const Start *s, const DiskRef *ours, const Guest *other, const VolumeRecords *v,
                        struct storaged_error *err)
 {
-        const Need *theirs = guest_find_need(other, ours->volid);
+        const DiskRef *theirs = guest_find_disk_ref(other, ours->volid);
         const bool is_same = str_eq(other->uuid, s->guest->uuid);
 
         if (!theirs || (is_same && s->is_arriving))
                 return 0;
         /* Clones share a device without a lease, so none stands for their overlays. */
-        if (is_same && theirs->is_attached && ours->role == NEED_BACKING && path_is_device(ours->path ?: ""))
+        if (is_same && theirs->is_attached && ours->role == DISK_REF_BACKING && path_is_device(ours->path ?: ""))
                 return error_set(err, -EBUSY, "it already runs on node '%s'", other->node);
         if (!theirs->is_written)
                 return 0;
@@ -250,7 +250,7 @@ static int judge_rival(const Start *s, const Need *ours, const Guest *other, con
 }
 
 /* Such a file gets no lease. The other way round, its activation is refused (modules/guest/in-use-volume.c). */
-static int check_running(Job *j, const Start *s, const Need *ours, struct storaged_error *err)
+static int check_running(Job *j, const Start *s, const DiskRef *ours, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -273,25 +273,25 @@ static int check_running(Job *j, const Start *s, const Need *ours, struct storag
         return job_check_stop(j, err);
 }
 
-static bool may_conflict(const Guest *g, const Need *n)
+static bool may_conflict(const Guest *g, const DiskRef *n)
 {
-        if (!n->volid || !need_is_current(n) || str_skip(volid_get_file_name(n->volid), "base-"))
+        if (!n->volid || !disk_ref_is_current(n) || str_skip(volid_get_file_name(n->volid), "base-"))
                 return false;
         if (n->is_drive)
-                return !n->is_readonly && !n->is_cdrom && need_get_lease(g, n) != NEED_LEASE_TAKE;
-        return n->role == NEED_BACKING || n->role == NEED_ARGUMENT;
+                return !n->is_readonly && !n->is_cdrom && disk_ref_get_lease(g, n) != DISK_REF_LEASE_TAKE;
+        return n->role == DISK_REF_BACKING || n->role == DISK_REF_ARGUMENT;
 }
 
 /* Only then do the definitions of other guests matter. */
 static bool has_shareable(const Guest *g)
 {
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (n->is_shareable)
                         return true;
         return false;
 }
 
-int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err)
+int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -300,20 +300,20 @@ int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_e
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
         int r;
 
-        GUEST_EACH_NEED (disk, g)
-                if (need_is_drive(disk) && move_is_switching(disk->path))
+        GUEST_EACH_DISK_REF (disk, g)
+                if (disk_ref_is_drive(disk) && move_is_switching(disk->path))
                         return error_set(err, -ESTALE, "disk %s is being replaced by its copy: start the guest again",
                                          disk->path);
         for (size_t i = 0; i < n; i++)
                 if (!members[i].is_local && strlist_adds(&nodes, members[i].name) < 0)
                         return error_oom(err);
-        if (nodes.n == 0 || g->needs.n == 0)
+        if (nodes.n == 0 || g->disk_refs.n == 0)
                 return 0;
         if (!has_shareable(g))
                 (void) job_keep_nodes_that_define(j, g->uuid ?: "", &nodes, &ignored);
         (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
         r = job_superseded_check(j, g, err) ?: check_disks(j, &s, err);
-        GUEST_EACH_NEED (ours, g)
+        GUEST_EACH_DISK_REF (ours, g)
                 if (r >= 0 && may_conflict(g, ours))
                         r = check_running(j, &s, ours, err);
         return r;

@@ -5,4 +5,4 @@
 
 /* -EBUSY with the other guest. What can't be found out refuses nothing: the guest may have nothing to do with storaged.
  */
-int job_rivals_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err);
+int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err);

@@ -32,7 +32,7 @@ static int ask(Job *j, enum volume_op op, const char *volid, json_object **ret, 
         return volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, ret, err);
 }
 
-static bool is_qcow2_volume(Job *j, const Need *n)
+static bool is_qcow2_volume(Job *j, const DiskRef *n)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *info = NULL;
@@ -44,25 +44,25 @@ static bool is_qcow2_volume(Job *j, const Need *n)
 /* --- layers. libvirt believes <backingStore>, so an outdated one would hide the data of snapshots from the guest. */
 
 /* The next one that the definition lists, or NULL. */
-static const Need *get_layer_below(const Guest *g, const Need *above)
+static const DiskRef *get_layer_below(const Guest *g, const DiskRef *above)
 {
-        for (const Need *n = above + 1; n < g->needs.items + g->needs.n; n++)
-                if (n->role == NEED_BACKING && str_eq(n->slot, above->slot))
+        for (const DiskRef *n = above + 1; n < g->disk_refs.items + g->disk_refs.n; n++)
+                if (n->role == DISK_REF_BACKING && str_eq(n->slot, above->slot))
                         return n;
         return NULL;
 }
 
-static const char *get_file_name(const Need *n)
+static const char *get_file_name(const DiskRef *n)
 {
         return volid_get_file_name(n->volid ?: n->path ?: "");
 }
 
 /* `chain` has the volume, and then its snapshots. 1 if the definition lists other layers below it, else 0. */
-static int compare_layers(Job *j, const Definition *d, const Need *image, json_object *chain,
+static int compare_layers(Job *j, const Definition *d, const DiskRef *image, json_object *chain,
                           struct storaged_error *err)
 {
         const bool is_closed = json_get(d->closed, image->slot);
-        const Need *below = get_layer_below(&d->guest, image);
+        const DiskRef *below = get_layer_below(&d->guest, image);
         AUTO_JSON *row = NULL;
         int r;
 
@@ -75,7 +75,7 @@ static int compare_layers(Job *j, const Definition *d, const Need *image, json_o
                 if (!below || !str_eq(get_file_name(below), volid_get_file_name(file)))
                         return below || is_closed;
         }
-        for (const Need *n = below; n; n = get_layer_below(&d->guest, n))
+        for (const DiskRef *n = below; n; n = get_layer_below(&d->guest, n))
                 if (file_is_snapshot_of(get_file_name(n), get_file_name(image)))
                         return 1;
         if (below || !is_closed)
@@ -86,11 +86,11 @@ static int compare_layers(Job *j, const Definition *d, const Need *image, json_o
 }
 
 /* 1 or 0. The volume may lie below an overlay. */
-static int has_outdated_layers(Job *j, const Definition *d, const Need *disk, struct storaged_error *err)
+static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk, struct storaged_error *err)
 {
         if (!disk->is_drive || disk->is_cdrom || !disk->has_fixed_chain)
                 return 0;
-        for (const Need *n = disk; n; n = get_layer_below(&d->guest, n)) {
+        for (const DiskRef *n = disk; n; n = get_layer_below(&d->guest, n)) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *name = get_file_name(n);
                 AUTO_JSON *chain = NULL;
@@ -140,7 +140,7 @@ static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storage
 
         if (r < 0 || e->operation != HOOK_RESTORE)
                 return r;
-        GUEST_EACH_NEED (disk, &ret->guest) {
+        GUEST_EACH_DISK_REF (disk, &ret->guest) {
                 r = has_outdated_layers(j, ret, disk, err);
                 if (r < 0)
                         return r;
@@ -150,10 +150,10 @@ static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storage
         return json_object_object_length(outdated) > 0 ? read_xml(j, e, outdated, ret, err) : 0;
 }
 
-static const Need *find_unresolved(const Guest *g)
+static const DiskRef *find_unresolved(const Guest *g)
 {
-        GUEST_EACH_NEED (n, g)
-                if (n->is_unresolved && n->is_drive && need_is_unshared(n))
+        GUEST_EACH_DISK_REF (n, g)
+                if (n->is_unresolved && n->is_drive && disk_ref_is_unshared(n))
                         return n;
         return NULL;
 }
@@ -165,7 +165,7 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
 
         for (;;) {
                 int r = read_once(j, e, ret, err);
-                const Need *late;
+                const DiskRef *late;
 
                 if (r >= 0)
                         r = job_guest_add_bases(j, &ret->guest, err);
@@ -185,13 +185,13 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
 
 /* --- checks */
 
-static bool is_qcow2_device(Job *j, const Need *disk)
+static bool is_qcow2_device(Job *j, const DiskRef *disk)
 {
         return disk->is_drive && !disk->is_readonly && path_is_device(disk->path ?: "") && is_qcow2_volume(j, disk);
 }
 
 /* A guest must see the image, not the device that holds it, and must be able to wait if that grows too late. */
-static int check_thin_disk(Job *j, const Need *disk, struct storaged_error *err)
+static int check_thin_disk(Job *j, const DiskRef *disk, struct storaged_error *err)
 {
         const bool is_raw = str_eq(disk->format, "raw");
         AUTO_JSON *row = NULL;
@@ -221,7 +221,7 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
         if (d->unknown_pool)
                 return error_set(err, -ENOENT, "can't tell where its disks are: libvirt has no definition of pool '%s'",
                                  d->unknown_pool);
-        GUEST_EACH_NEED (disk, &d->guest) {
+        GUEST_EACH_DISK_REF (disk, &d->guest) {
                 int r = check_thin_disk(j, disk, err) ?: has_outdated_layers(j, d, disk, err);
 
                 if (r < 0)
@@ -238,7 +238,7 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
 /* For volumes of full size. One whose header is gone has been used as raw, and its guest must still start. */
 int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err)
 {
-        GUEST_EACH_NEED (disk, &d->guest) {
+        GUEST_EACH_DISK_REF (disk, &d->guest) {
                 AUTO_JSON *args = NULL, *answer = NULL;
                 int r;
 

@@ -117,13 +117,13 @@ int hook_event_note(Core *c, const HookEvent *e, struct storaged_error *err)
         return note_kept(c, e->uuid, err) ?: note(c, e, err);
 }
 
-static void on_event(Core *c, const DutyEvent *e)
+static void on_event(Core *c, const BackgroundEvent *e)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         const bool is_rollback = str_eq(e->action, "rollback");
         AUTO(freep) char *volid = NULL;
 
-        if (e->trigger == DUTY_ON_START && note_kept(c, NULL, &err) < 0)
+        if (e->trigger == WAKE_ON_START && note_kept(c, NULL, &err) < 0)
                 log_warning("can't note what libvirt's hook has reported: %s", err.text);
         if (e->snapshot && (is_rollback || str_eq(e->action, "snapshot")) &&
             str_printf(&volid, "%s:%s", e->storage, e->volname) >= 0 &&
@@ -131,4 +131,4 @@ static void on_event(Core *c, const DutyEvent *e)
                 log_warning("can't note whether saved memory still matches volume '%s': %s", volid, err.text);
 }
 
-const Duty hook_events_duty = { .wake_on = DUTY_ON_START | DUTY_ON_VOLUME, .on_event = on_event };
+const BackgroundTask hook_events_background_task = { .wake_on = WAKE_ON_START | WAKE_ON_VOLUME, .on_event = on_event };

@@ -49,4 +49,4 @@ int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *
 /* Notes the events that the hook has kept while storaged did not answer, and then this one. Each counts once. */
 int hook_event_note(Core *c, const HookEvent *e, struct storaged_error *err);
 /* Notes the kept events at the start, before anything relies on the notes. */
-extern const Duty hook_events_duty;
+extern const BackgroundTask hook_events_background_task;

@@ -79,7 +79,7 @@ typedef int volume_fn(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords
 
 static int call_volume(Job *j, enum volume_op op, const GuestVolume *v, struct storaged_error *err)
 {
-        AUTO_JSON *args = TEXTS("mode", op == VOLUME_ACTIVATE && v->lease == NEED_LEASE_READ ? "read-only" : NULL);
+        AUTO_JSON *args = TEXTS("mode", op == VOLUME_ACTIVATE && v->lease == DISK_REF_LEASE_READ ? "read-only" : NULL);
         char storage[STORAGE_ID_MAX];
         VolumeCall what = { op, storage, .args = args };
         JobCall *call;
@@ -213,7 +213,7 @@ static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
 static int with_records(Job *j, Hook *h, volume_fn *fn, const GuestVolume *v, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *records = NULL;
-        int r = v->lease == NEED_LEASE_READ || fn == activate ? 0 : job_read_records(j, v->volid, &records, err);
+        int r = v->lease == DISK_REF_LEASE_READ || fn == activate ? 0 : job_read_records(j, v->volid, &records, err);
 
         return r < 0 ? r : fn(j, h, v, records, err);
 }
@@ -361,7 +361,7 @@ static bool is_plain_start(const Hook *h)
 
         if (e->operation != HOOK_PREPARE && e->operation != HOOK_RESTORE)
                 return false;
-        if (domain_look(h->core, "etc", e->name).inode == 0 || is_migrating(h))
+        if (domain_query(h->core, "etc", e->name).inode == 0 || is_migrating(h))
                 return false;
         return e->has_managed_save || (!is_restore && !may_be_revert(h));
 }
@@ -370,7 +370,7 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const StartAttempt start = hook_event_get_start(&h->event);
         const Migration *m = &h->migration;
-        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_rivals_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
+        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_conflicts_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
 
         if (r >= 0 && is_plain_start(h))
                 r = job_unsaved_check_start(j, h->event.name, &h->definition.guest, err);
@@ -446,7 +446,7 @@ static int on_running(Job *j, Hook *h, struct storaged_error *err)
         bool may_take = h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &why) > 0;
 
         VEC_EACH (v, &h->volumes)
-                if (h->event.operation == HOOK_STARTED && v->lease == NEED_LEASE_TAKE &&
+                if (h->event.operation == HOOK_STARTED && v->lease == DISK_REF_LEASE_TAKE &&
                     saved_note_change(h->core, v->volid, h->event.uuid, &why) < 0 && warn(h, why.text, err) < 0)
                         return -ENOMEM;
         if (h->event.operation == HOOK_STARTED)
@@ -461,7 +461,7 @@ static int (*const handlers[HOOK_OPERATION_MAX])(Job *j, Hook *h, struct storage
 };
 
 /* Its device has to be activated on each node. */
-static int add_if_shared_disk(Job *j, Hook *h, const Need *n, struct storaged_error *err)
+static int add_if_shared_disk(Job *j, Hook *h, const DiskRef *n, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *records = NULL;
@@ -469,7 +469,7 @@ static int add_if_shared_disk(Job *j, Hook *h, const Need *n, struct storaged_er
         if (h->event.operation != HOOK_PREPARE || !path_is_device(n->path ?: "") ||
             job_read_records(j, n->volid, &records, &ignored) < 0 || !records->is_shared_disk)
                 return 0;
-        return VEC_PUSH(&h->volumes, ((GuestVolume) { .lease = NEED_LEASE_TAKE })) < 0 ||
+        return VEC_PUSH(&h->volumes, ((GuestVolume) { .lease = DISK_REF_LEASE_TAKE })) < 0 ||
                                str_set(&h->volumes.items[h->volumes.n - 1].volid, n->volid) < 0
                        ? error_oom(err)
                        : 0;
@@ -482,17 +482,17 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
         Guest *g = &h->definition.guest;
         int r = job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, g, &all, err);
 
-        GUEST_EACH_NEED (n, g)
+        GUEST_EACH_DISK_REF (n, g)
                 if (r >= 0 && n->is_drive && n->is_shareable && n->volid && !guest_volumes_find(&all, n->volid))
                         r = add_if_shared_disk(j, h, n, err);
         VEC_EACH (v, &all) {
                 GuestVolumeState state = { .is_held = true };
 
-                if (r >= 0 && v->lease == NEED_LEASE_KEEP)
+                if (r >= 0 && v->lease == DISK_REF_LEASE_KEEP)
                         r = job_guest_volume_state(j, v->volid, &state, err);
                 /* A golden image is active without a lease, and its lock would keep other nodes from writing to it. */
                 if (!state.is_held && state.is_contested && h->event.operation == HOOK_RELEASE && is_base_device(v))
-                        v->lease = NEED_LEASE_READ;
+                        v->lease = DISK_REF_LEASE_READ;
                 else if (r < 0 || !state.is_held)
                         continue;
                 if (VEC_PUSH(&h->volumes, *v) < 0)
@@ -593,6 +593,7 @@ void hook_call(Core *c, const char *event, reply_fn fn, void *userdata)
                 return;
         }
         h->core = c;
-        duty_want(c, &follow_duty, 0); /* libvirt may have started after storaged, so that nothing watches it yet */
+        background_task_schedule(c, &follow_background_task,
+                                 0); /* libvirt may have started after storaged, so that nothing watches it yet */
         job_begin(c, &(JobSpec) { "hook", h->event.name, .run = run, .data = h, .free_data = hook_free }, fn, userdata);
 }

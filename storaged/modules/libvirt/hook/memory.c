@@ -77,7 +77,7 @@ int job_memory_check(Job *j, const HookEvent *e, const Saved *own, const GuestVo
                 enum saved_verdict verdict;
                 int r;
 
-                if (volume->lease == NEED_LEASE_READ)
+                if (volume->lease == DISK_REF_LEASE_READ)
                         continue;
                 r = job_read_records(j, volume->volid, &v, err);
                 if (r < 0)

@@ -174,7 +174,7 @@ static int drop_records_of(Job *j, const RecordKind *kind, const char *storage, 
 
         if (!(kind->flags & RECORD_BY_VOLUME))
                 return job_member_remove_records(j, kind, storage, err);
-        r = job_aside(j, list_names, &(Listing) { kind, &names }, err);
+        r = job_in_io_thread(j, list_names, &(Listing) { kind, &names }, err);
         VEC_EACH (name, &names)
                 if (r >= 0 && str_skip(str_skip(*name, storage) ?: "", "%3A"))
                         r = job_member_remove_records(j, kind, *name, err);
