@@ -760,8 +760,10 @@ static void permit_and_handle(void *request, const Reply *reply, const struct st
         (void) reply;
         if (n < 0)
                 request_fail(r, n, failure ?: &err);
-        else
+        else if (r->route->handler)
                 r->route->handler(r);
+        else
+                request_begin_job(r);
 }
 
 void request_dispatch(Request *r, const char *content_type)

@@ -96,6 +96,9 @@ void request_on_passed_on(void *userdata, int status, const char *body, size_t l
 /* The body is complete: reads it, checks the parameters against the route and calls the handler. */
 void request_dispatch(Request *r, const char *content_type);
 
+/* Starts the job of the request's route, which answers the request. */
+void request_begin_job(Request *r);
+
 /* Every answer goes through here. Takes `body`. */
 void request_finish(Request *r, int status, char *body, size_t len);
 size_t request_get_body_max(const Request *r);

@@ -26,6 +26,17 @@ enum {
         ROUTE_RELAY = 1 << 11,   /* is never forwarded: the handler deals with Request.to_node */
 };
 
+struct Job;
+
+/* Answers a request in a job, which may wait. The request lives as long as the job, so nothing has to be copied. */
+typedef struct RouteJob {
+        const char *name; /* as in JobSpec */
+        /* The job's object: a fixed text, or "{NAME}" for the value of that parameter. NULL: this node's name. */
+        const char *id;
+        /* *ret or the error is the answer, unless the function has called job_become_task(). */
+        int (*run)(struct Job *j, Request *r, json_object **ret, struct storaged_error *err);
+} RouteJob;
+
 typedef struct Route {
         const char *method;
         /* Below /api2/json, as /nodes/{node}/storage. {volume} may contain slashes; only a word may follow it. */
@@ -35,7 +46,8 @@ typedef struct Route {
         int op; /* which operation, if one handler serves several rows */
         Permission permission;
         const char *description;
-        void (*handler)(Request *r);
+        void (*handler)(Request *r); /* must not wait; NULL if the row has a job */
+        RouteJob job;
 } Route;
 
 /* Iterates over all rows. */

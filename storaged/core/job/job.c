@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/fiber.h"
 #include "core/job/task.h"
 #include "wire/json.h"
@@ -391,6 +392,18 @@ static int job_open_task(Job *j, struct storaged_error *err)
                 task_set_storage(j->task, spec->storage, spec->volname);
         task_set_step(j->task, j->step);
         task_on_cancel(j->task, job_stop, j);
+        return 0;
+}
+
+int job_become_task(Job *j, const char *user, struct storaged_error *err)
+{
+        AUTO_JSON *upid = NULL;
+
+        assert(!j->task && !j->whole);
+        j->spec.user = user;
+        TRY(job_open_task(j, err));
+        upid = json_object_new_string(task_get_upid(j->task));
+        job_answer(j, upid, NULL);
         return 0;
 }
 

@@ -61,6 +61,11 @@ json_object *jobs_to_json(const Core *c);
 
 /* --- these do not wait */
 
+/*
+ * Opens a task that `user` owns, and replies with its UPID. Until then, a failure of the job is its reply. The task
+ * gets the name and id of the JobSpec, so these must still exist, as they do in a RouteJob.
+ */
+int job_become_task(Job *j, const char *user, struct storaged_error *err);
 Core *job_get_core(const Job *j);
 const char *job_get_name(const Job *j);  /* "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
