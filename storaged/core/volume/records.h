@@ -24,7 +24,7 @@ typedef struct VolumeRecords {
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
                 int64_t ctime;            /* that the volume must have for the mark to count; 0: any */
                 uint64_t resumable_since; /* of a rollback that is finished after a crash; else 0 */
-        } mark;
+        } move_state;
         OpLocks holds;
         struct storaged_error rival; /* with a code: the data has another lease, which can't become part of `lease` */
         bool is_local;               /* its storage is not shared */

@@ -8,10 +8,13 @@
 
 #include "modules/guest/inventory.h"
 #include "modules/guest/migration.h"
+#include "modules/guest/module-state.h"
 #include "modules/guest/name-conflict.h"
 #include "modules/guest/pauses.h"
 #include "modules/guest/policy.h"
 #include "modules/guest/resume.h"
+#include "modules/modules.h"
+#include "modules/thin/module-state.h"
 
 #define MIB(n) ((uint64_t) (n) << 20)
 
@@ -130,12 +133,14 @@ static void only_a_pause_that_lasts_is_a_problem(void **state)
 {
         DiskRef disk = { .volid = "san:vm-1-disk-0.qcow2", .io_status = "nospace" };
         Guest g = { .id = "1", .is_running = true, .state = "io-error", .disk_refs = { .items = &disk, .n = 1 } };
-        Core c = { .node = "n1", .thin = (void *) state };
+        Core c = { .node = "n1" };
 
+        modules_register_all();
+        thin_module_state(&c)->watch = (void *) state;
         assert_int_equal(count_after_look(&c, &g, "automatic resuming is off", false), 0); /* it is about to grow */
         pauses_forget(&c, &g);
         assert_int_equal(count_after_look(&c, &g, NULL, true), 0);
-        c.pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
+        guest_module_state(&c)->pauses->all.items[0].first_usec -= 5 * USEC_PER_SEC;
         assert_int_equal(count_after_look(&c, &g, NULL, true), 1); /* resuming does not help */
         g.state = NULL;
         assert_int_equal(count_after_look(&c, &g, NULL, false), 1); /* its monitor is busy */

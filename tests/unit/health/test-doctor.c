@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "core/nodes/locks-view.h"
 #include "modules/health/doctor/examination.h"
 #include "modules/guest/inventory.h"
 #include "core/nodes/links.h"

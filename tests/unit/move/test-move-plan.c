@@ -104,7 +104,7 @@ static void read_source(const char *members)
         volume_stat_read(json_get(o, "row"), &source.stat);
         assert_int_equal(guest_use_read(json_get(o, "use"), &source.use), 0);
         if (json_get(o, "mark"))
-                assert_int_equal(volume_move_state_from_json(json_get(o, "mark"), &source.mark), 0);
+                assert_int_equal(volume_move_state_from_json(json_get(o, "mark"), &source.move_state), 0);
 }
 
 /* `members` describe the volume. Returns the plan as the API shows it. */
