@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The program contains the manual's page of codes, so that the help works without an installed manual. */
+#include "base/alloc.h"
 #include "cli/codes.h"
 
 #include <errno.h>
@@ -50,8 +51,7 @@ int code_explain(const char *code, StrList *ret)
 {
         AUTO(freep) char *quoted = NULL;
 
-        if (str_printf(&quoted, "`%s`", code) < 0)
-                return -ENOMEM;
+        quoted = xasprintf("`%s`", code);
         for (const char *row = codes_page; (row = strstr(row, "\n| `")); row++) {
                 const char *names = row + 2;
 
@@ -60,7 +60,6 @@ int code_explain(const char *code, StrList *ret)
         }
         if (!strstr(strstr(codes_page, GOOD_CODES_HEADING) ?: "", quoted))
                 return -ENOENT;
-        if (strlist_adds(ret, quoted) < 0)
-                return -ENOMEM;
+        strlist_append(ret, quoted);
         return strlist_adds(ret, "A check was made and found nothing.");
 }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "cli/run.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define COLUMN(title_, key_) { .title = (title_), .key = (key_), .fits_title = true }
@@ -131,8 +132,8 @@ static int add_privileges(json_object *rows, const char *path, json_object *priv
         json_object_object_foreach (privileges, name, propagates) {
                 AUTO_JSON *row = json_object_new_object();
 
-                if (json_add_string(row, "path", path) < 0 || json_add_string(row, "name", name) < 0 ||
-                    json_add(row, "propagate", json_object_get(propagates)) < 0 || json_push(rows, TAKE(row)) < 0)
+                JSON_SET(row, J_STRING("path", path), J_STRING("name", name));
+                if (json_add(row, "propagate", json_object_get(propagates)) < 0 || json_push(rows, TAKE(row)) < 0)
                         return -ENOMEM;
         }
         return 0;

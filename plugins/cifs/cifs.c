@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type cifs: a share of an SMB server, which all nodes mount with the kernel's client. */
 #include "base/str.h"
+#include "base/try.h"
 #include "cifs/share.h"
 #include "common-file/netstore.h"
 
@@ -33,10 +34,9 @@ static int cifs_mount(FileStore *fs, const char *path, STORAGED_ERR)
         CifsPlan p = { .plan = { .source = c->store.source, .has_helper = true, .mount = run_mount } };
         AUTO(closep) int credentials = -EBADF;
         AUTO(freep) char *options = NULL;
-        int r = share_check(&c->share, err) ?: share_open_credentials(&c->share, &credentials, err);
 
-        if (r < 0)
-                return r;
+        TRY(share_check(&c->share, err));
+        TRY(share_open_credentials(&c->share, &credentials, err));
         p.options = options = share_mount_options(&c->share, filestore_get_disk_dir(fs) != NULL, credentials);
         if (!options)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -112,7 +112,9 @@ static int cifs_check_config(const struct storaged_host *host, const struct stor
 {
         AUTO(share_deinit) Share s = { 0 };
 
-        return share_init(&s, host, config, err) ?: share_check(&s, err) ?: filestore_check_config(config, err);
+        TRY(share_init(&s, host, config, err));
+        TRY(share_check(&s, err));
+        return filestore_check_config(config, err);
 }
 
 static void cifs_stop(void *self)
@@ -129,14 +131,11 @@ static int cifs_start(const struct storaged_host *host, const struct storaged_co
                       STORAGED_ERR)
 {
         AUTO(cifs_stopp) Cifs *c = calloc(1, sizeof(*c));
-        int r;
 
         if (!c)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = share_init(&c->share, host, config, err)
-                    ?: filestore_init(&c->store.files, &cifs_kind.files, host, config, err);
-        if (r < 0)
-                return r;
+        TRY(share_init(&c->share, host, config, err));
+        TRY(filestore_init(&c->store.files, &cifs_kind.files, host, config, err));
         c->store.source = share_source(&c->share);
         if (!c->store.source)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -180,14 +179,14 @@ static int cifs_scan(const struct storaged_host *host, const struct storaged_con
 {
         AUTO(share_deinit) Share s = { 0 };
         AUTO(closep) int credentials = -EBADF;
-        int r = share_init(&s, host, args, err) ?: share_open_credentials(&s, &credentials, err);
 
-        if (r < 0)
-                return r;
+        TRY(share_init(&s, host, args, err));
+        TRY(share_open_credentials(&s, &credentials, err));
         if (s.password_file[0] && credentials < 0)
                 return error_set_param(err, -EINVAL, "password",
                                        "a password must not be part of a URL: send it with POST");
-        return share_ping(&s, wait_now_ms() + WAIT_SILENCE_MS, err) ?: list_shares(&s, credentials, fn, userdata, err);
+        TRY(share_ping(&s, wait_now_ms() + WAIT_SILENCE_MS, err));
+        return list_shares(&s, credentials, fn, userdata, err);
 }
 
 /* --- what it is */

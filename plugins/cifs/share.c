@@ -9,6 +9,7 @@
 #include <sys/mman.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common/text.h"
 
 #define SMB_PORT 445
@@ -83,7 +84,10 @@ int share_check(const Share *s, STORAGED_ERR)
                                        s->server.name);
         if (strstr(s->subdir, "/../") || str_ends_with(s->subdir, "/.."))
                 return error_set_param(err, -EINVAL, "subdir", "subdir '%.200s' must not contain '..'", s->subdir);
-        return check_text("share", s->name, err) ?: check_text("subdir", s->subdir, err) ?: check_text("username", s->username, err) ?: check_text("domain", s->domain, err);
+        TRY(check_text("share", s->name, err));
+        TRY(check_text("subdir", s->subdir, err));
+        TRY(check_text("username", s->username, err));
+        return check_text("domain", s->domain, err);
 }
 
 int share_ping(Share *s, uint64_t deadline_ms, STORAGED_ERR)

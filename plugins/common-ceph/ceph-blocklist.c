@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/try.h"
 #include "common-ceph/ceph-mon.h"
 
 #define RECORD_DIRECTORY "/etc/pve/priv/storaged/blocklist"
@@ -117,10 +118,8 @@ static int store_record(CephCluster *c, const char *address, const BlocklistReco
 int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR)
 {
         AUTO_JSON *map = NULL;
-        int r = ceph_mon(c, &map, err, "osd dump", NULL);
 
-        if (r < 0)
-                return r;
+        TRY(ceph_mon(c, &map, err, "osd dump", NULL));
         if (!json_object_is_type(json_get(map, "blocklist"), json_type_object))
                 return error_set(err, -EPROTO, "storage '%s': Ceph's blocklist has an unknown form", c->storage);
         *ret = json_object_get(json_get(map, "blocklist"));
@@ -132,10 +131,8 @@ int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STO
         BlocklistEntry entry = { .owner = BLOCKLIST_ABSENT };
         AUTO_JSON *list = NULL;
         const char *until;
-        int r = blocklist_read(c, &list, err);
 
-        if (r < 0)
-                return r;
+        TRY(blocklist_read(c, &list, err));
         until = json_get_string(list, address);
         if (until) {
                 const BlocklistRecord record = load_record(c, address);
@@ -234,10 +231,8 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
 int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR)
 {
         char path[PATH_SIZE];
-        int r = blocklist_command(c, "rm", address, 0, err);
 
-        if (r < 0)
-                return r;
+        TRY(blocklist_command(c, "rm", address, 0, err));
         make_record_path(c, address, path);
         (void) unlink(path); /* a record that is left names no entry */
         return 0;

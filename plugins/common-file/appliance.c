@@ -55,8 +55,11 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, struct stora
 
                 r = ova_list(fs->host, archive, take_description, &s, err);
                 fd = s.found;
-                if (r <= 0)
-                        return r < 0 ? r : error_set(err, -EINVAL, "the OVA has no .ovf file inside");
+                if (r <= 0) {
+                        if (r < 0)
+                                return r;
+                        return error_set(err, -EINVAL, "the OVA has no .ovf file inside");
+                }
         }
         if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size > DESCRIPTION_MAX)
                 return error_set(err, -EINVAL, "the description of \"%s\" is not a file of at most %d MiB",

@@ -36,7 +36,9 @@ int file_copy_bitmaps(FileStore *fs, STORAGED_VOL, const char *from_rel, const c
         if (r < 0 || !from)
                 return r;
         r = graph_open_file(fs, vol, to_rel, STORAGED_FORMAT_QCOW2, &to, err);
-        return r < 0 ? r : bitmaps_copy(DIR_OF(fs), from, to, from_rel, err);
+        if (r < 0)
+                return r;
+        return bitmaps_copy(DIR_OF(fs), from, to, from_rel, err);
 }
 
 int chain_drop_bitmaps(FileStore *fs, STORAGED_VOL, const Chain *c, struct storaged_error *err)

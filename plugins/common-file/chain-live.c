@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/try.h"
 #include "common-file/chain.h"
 #include "common-file/holders.h"
 #include "common/chain-step.h"
@@ -144,7 +145,6 @@ int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
         AUTO(freep) char *from = NULL;
         char rel[TREE_PATH_MAX], *to;
         size_t n;
-        int r;
 
         if (note_path(fs, vol, rel) < 0 || tree_read_file(fs->control, rel, 2 * TREE_NAME_MAX, &from, &n) < 0)
                 return 0;
@@ -152,17 +152,13 @@ int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
         to = strchr(from, ' ');
         if (to)
                 *to++ = '\0';
-        r = survey(fs, vol, &c, err);
-        if (r < 0)
-                return r;
+        TRY(survey(fs, vol, &c, err));
         for (size_t i = 0; to && chain_find_image(c, to) && !chain_find_image(c, from) && i < c->n; i++) {
                 if (!from[0] || strcmp(c->images[i].on, from) != 0)
                         continue;
                 if (c->images[i].holder != HOLDER_NONE)
                         return 0; /* QEMU may still do it */
-                r = set_backing(fs, vol, c->images[i].name, to, err);
-                if (r < 0)
-                        return r;
+                TRY(set_backing(fs, vol, c->images[i].name, to, err));
         }
         chain_forget_rename(fs, vol);
         return 0;
@@ -173,13 +169,13 @@ int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
 static int add_overlay(FileStore *fs, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         AUTO(chain_deinit) Chain c = { 0 };
-        int r = chain_read(fs, vol, &c, err);
 
-        if (r == 0 && c.n == 0 && c.n_internal > 0)
+        TRY(chain_read(fs, vol, &c, err));
+        if (c.n == 0 && c.n_internal > 0)
                 return error_set(err, -EOPNOTSUPP,
                                  "volume \"%s\" has snapshots inside its image; delete them before starting a chain",
                                  vol->volname);
-        return r < 0 ? r : chain_snapshot(fs, vol, &c, snap, err);
+        return chain_snapshot(fs, vol, &c, snap, err);
 }
 
 /* Replaces the image `to`, if there is one. */
@@ -254,7 +250,9 @@ int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_s
         r = store_fault(fs, "chain.before", err);
         if (r == 0)
                 r = take_step(fs, vol, c, spec, err);
-        return r < 0 ? r : store_fault(fs, "chain.done", err);
+        if (r < 0)
+                return r;
+        return store_fault(fs, "chain.done", err);
 }
 
 int filestore_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, struct storaged_error *err)

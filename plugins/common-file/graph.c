@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/shell.h"
+#include "base/try.h"
 #include "common-file/chain.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
@@ -41,10 +42,10 @@ static void write_string(FILE *f, const char *s)
 static int write_level(Walk *w, const Level *l, bool is_first, struct storaged_error *err)
 {
         char path[TREE_PATH_MAX];
-        int r = store_absolute(w->fs, l->rel, path, err);
 
-        if (r < 0 || !w->out)
-                return r;
+        TRY(store_absolute(w->fs, l->rel, path, err));
+        if (!w->out)
+                return 0;
         (void) fprintf(w->out, "%s{\"driver\":\"%s\",\"file\":{\"driver\":\"file\",\"filename\":",
                        is_first ? "json:" : ",\"backing\":", layout_format_name(l->format));
         write_string(w->out, path);
@@ -104,7 +105,9 @@ static int descend(const Walk *w, Level *l, struct storaged_error *err)
                 r = layout_image_path(w->fs, vmid, file, l->rel, err);
         l->format = format;
         l->vmid = vmid;
-        return r < 0 ? r : 1;
+        if (r < 0)
+                return r;
+        return 1;
 }
 
 static int walk(Walk *w, const char *rel, uint32_t format, struct storaged_error *err)

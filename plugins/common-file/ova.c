@@ -104,7 +104,9 @@ int ova_read(const struct storaged_host *host, int fd, const char *name, size_t 
         free(result.out);
         if (r >= 0 && result.status != 0 && lseek(out, 0, SEEK_CUR) < (off_t) max / 2)
                 return error_set(err, -EINVAL, "can't read \"%.128s\" in the OVA: %s", name, result.last_error);
-        return r < 0 ? r : TAKE_FD(out);
+        if (r < 0)
+                return r;
+        return TAKE_FD(out);
 }
 
 bool ova_is_attributes(const char *name)

@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common-file/import.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
@@ -135,10 +136,9 @@ static int open_file(FileStore *fs, const char *rel, int flags, int *ret, struct
 static int publish(FileStore *fs, const struct storaged_partial_spec *spec, STORAGED_VOL, const char *partial,
                    const char *rel, struct storaged_error *err)
 {
-        int r = admit_file(fs, vol, rel, partial, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(admit_file(fs, vol, rel, partial, err));
         r = spec->step == STORAGED_PARTIAL_REPLACE ? store_replace(fs, partial, rel)
                                                    : fs->data->ops->rename(fs->data, partial, rel, TREE_NO_REPLACE);
         if (r < 0)
@@ -255,9 +255,7 @@ static int write_record(FileStore *fs, const char *rel, const struct storaged_pa
         if (tree_read_file(fs->data, rel, RECORD_MAX, &old, &n) == 0 &&
             (file->total_bytes == 0 || str_eq(old, text.data)))
                 return 0;
-        r = store_tmp_name(fs, rel, tmp, err);
-        if (r < 0)
-                return r;
+        TRY(store_tmp_name(fs, rel, tmp, err));
         r = tree_write_file(fs->data, rel, tmp, text.data, text.len, STORE_FILE_MODE);
         return r < 0 ? store_fail(fs, err, r, "write", rel) : 0;
 }
@@ -321,32 +319,28 @@ static int report(Walk *w, const char *name, const char *rel)
 int filestore_list_partials(void *self, storaged_partial_fn fn, void *userdata, struct storaged_error *err)
 {
         FileStore *fs = self;
-        int r = store_reach(fs, FILESTORE_CONTROL, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(store_reach(fs, FILESTORE_CONTROL, err));
         r = walk(&(Walk) { .fs = fs, .tree = fs->control, .visit = report, .fn = fn, .userdata = userdata });
         return r < 0 ? store_fail(fs, err, r, "list", "") : r;
 }
 
 static int remove_own(Walk *w, const char *name, const char *rel)
 {
-        int r;
-
         (void) rel;
         if (!str_eq(key_of(name, PREFIX), w->own))
                 return 0;
-        r = discard(w->tree, w->dir, w->own);
-        return r < 0 ? r : 1;
+        TRY(discard(w->tree, w->dir, w->own));
+        return 1;
 }
 
 int filestore_remove_partial(void *self, const char *key, struct storaged_error *err)
 {
         FileStore *fs = self;
-        int r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err));
         r = walk(&(Walk) { .fs = fs, .tree = fs->data, .visit = remove_own, .own = key });
         if (r == 0)
                 return error_set_param(err, -ENOENT, "id",

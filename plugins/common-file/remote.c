@@ -4,6 +4,7 @@
  * for a single call. Before a library or mount(2) connects to a port, which has no timeout either, we check with a
  * non-blocking connect that it answers. Invariant: every function here that uses the network ends at its deadline.
  */
+#include "base/try.h"
 #include "common-file/remote.h"
 
 #include <arpa/inet.h>
@@ -131,17 +132,12 @@ static int ask_resolver(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
 
 int remote_resolve(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
 {
-        int r;
-
         if (s->n_addrs > 0 && wait_now_ms() - s->resolved_ms < REMOTE_RESOLVED_MS)
                 return 0;
         s->n_addrs = 0;
         add_addresses(s, s->name);
-        if (s->n_addrs == 0) {
-                r = ask_resolver(s, deadline_ms, err);
-                if (r < 0)
-                        return r;
-        }
+        if (s->n_addrs == 0)
+                TRY(ask_resolver(s, deadline_ms, err));
         if (s->n_addrs == 0)
                 return error_set_param(err, -ENXIO, "server", "%s server '%s' has no%s address: check the name",
                                        s->kind, s->name,

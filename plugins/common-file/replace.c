@@ -10,6 +10,7 @@
 #include <sys/xattr.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
@@ -49,9 +50,7 @@ int store_replace(FileStore *fs, const char *from, const char *to)
         if (snprintf(aside, sizeof(aside), "%.*s%s" ASIDE "%x-%x-%s", dir_length(to), to, fs->tmp_prefix,
                      hash_name(basename(from)), arc4random(), basename(to)) >= TREE_PATH_MAX)
                 return -ENAMETOOLONG;
-        r = t->ops->rename(t, to, aside, TREE_NO_REPLACE);
-        if (r < 0)
-                return r;
+        TRY(t->ops->rename(t, to, aside, TREE_NO_REPLACE));
         r = store_fault(fs, "replace.aside", NULL) ?: t->ops->rename(t, from, to, TREE_NO_REPLACE);
         /* If either fails, it is a leftover. */
         (void) (r < 0 ? t->ops->rename(t, aside, to, TREE_NO_REPLACE) : t->ops->unlink(t, aside));

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common/qemu-img.h"
 
 #define NEW_IMAGE_BYTES (1u << 20)
@@ -71,10 +72,9 @@ static bool is_full(FileStore *fs)
 int store_qemu_img(FileStore *fs, const char *const *argv, const char *action, const char *rel,
                    struct storaged_error *err)
 {
-        int r = store_check_locks(fs, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(store_check_locks(fs, err));
         r = qemu_img_run(&(ImageDir) { fs->host, fs->kind->type, fs->storage, fs->path }, argv, action, rel, err);
         if (r == -ENOSPC || (r == -EIO && strcmp(argv[1], "create") == 0 && is_full(fs)))
                 return store_fail(fs, err, -ENOSPC, action, rel);

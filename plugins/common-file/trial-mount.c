@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common-file/filestore.h"
 #include "common-file/mountpoint.h"
 
@@ -65,9 +66,7 @@ int filestore_open_trial_mount(FileStore *fs, int (*mount)(FileStore *fs, const 
                 (void) remove_place(path, NULL);
                 return r;
         }
-        r = remove_place(path, err);
-        if (r < 0)
-                return r;
+        TRY(remove_place(path, err));
         return TAKE_FD(root);
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/sysmacros.h>
 
+#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "wire/json-rows.h"
 
@@ -30,13 +31,15 @@ static int add_active(void *rows, const char *lv, const DmDevice *d)
         AUTO(strlist_deinit) StrList luns = STRLIST_INIT;
         json_object *row = json_push_object(rows);
         json_object *list = row ? json_ensure(row, "luns", json_object_new_array) : NULL;
-        int r = list ? disk_list_luns(makedev(d->major, d->minor), &luns) : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < luns.n; i++)
-                r = luns.items[i][0] ? json_push_unique(list, luns.items[i]) : 0;
-        if (r >= 0)
-                r = json_add_string(row, "lv", lv);
-        return r < 0 ? r : json_add_uint(row, "open", d->is_error ? 0 : d->n_open);
+        if (!list)
+                return -ENOMEM;
+        TRY(disk_list_luns(makedev(d->major, d->minor), &luns));
+        for (size_t i = 0; i < luns.n; i++)
+                if (luns.items[i][0])
+                        TRY(json_push_unique(list, luns.items[i]));
+        TRY(json_add_string(row, "lv", lv));
+        return json_add_uint(row, "open", d->is_error ? 0 : d->n_open);
 }
 
 /* {"active": [{"lv", "open", "luns"}]}. Nothing is active without device-mapper, or before its module is loaded. */
@@ -92,18 +95,14 @@ static int accept_group(const struct storaged_host *host, const struct storaged_
         AUTO(lvm_cmd_deinit) LvmCmd cmd = { .what = id, .pin = { .wanted = storaged_config_get(args, "wwid") } };
         AUTO(strbuf_deinit) StrBuf luns = STRBUF_INIT;
         AUTO(vg_deinit) Vg v = { 0 };
-        int r;
 
         if (!id || !id[0] || strchr(id, '/'))
                 return error_set_param(err, -EINVAL, "id", "invalid storage id '%.100s'", id ?: "");
-        r = vg_refresh(&v, &cmd, vg, err); /* without the old record */
-        if (r == 0 && v.n_missing > 0)
-                r = error_set(err, -ENODEV, "%llu of %zu devices of volume group %s are missing on this node",
-                              (unsigned long long) v.n_missing, v.n_pvs, vg);
-        if (r == 0)
-                r = check_luns(&cmd.pin.record, args, err);
-        if (r < 0)
-                return r;
+        TRY(vg_refresh(&v, &cmd, vg, err)); /* without the old record */
+        if (v.n_missing > 0)
+                return error_set(err, -ENODEV, "%llu of %zu devices of volume group %s are missing on this node",
+                                 (unsigned long long) v.n_missing, v.n_pvs, vg);
+        TRY(check_luns(&cmd.pin.record, args, err));
         cmd.pin.host = host;
         cmd.pin.storage = id;
         cmd.pin.is_shared = storaged_config_get_bool(args, "shared");

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/try.h"
 #include "common/text.h"
 
 static char *locate(const VgPin *p, const char *dir, const char *storage)
@@ -27,13 +28,15 @@ static char *locate(const VgPin *p, const char *dir, const char *storage)
 static int read_record(const char *path, const char *vg, VgRecord *ret)
 {
         AUTO(freep) char *text = NULL;
-        int r = path ? text_read(path, VG_RECORD_BYTES_MAX, &text) : -ENOMEM;
 
-        if (r >= 0 && text)
-                r = vg_record_parse(text, strlen(text), ret);
-        if (r >= 0 && vg && !str_eq(ret->name, vg))
+        if (!path)
+                return -ENOMEM;
+        TRY(text_read(path, VG_RECORD_BYTES_MAX, &text));
+        if (text)
+                TRY(vg_record_parse(text, strlen(text), ret));
+        if (vg && !str_eq(ret->name, vg))
                 vg_record_deinit(ret);
-        return r;
+        return 0;
 }
 
 static int read_in(const VgPin *p, const char *dir, const char *vg, VgRecord *ret)
@@ -95,8 +98,11 @@ static int read_both(const VgPin *p, const char *vg, VgRecord *ret, bool *ret_is
         int r_shared = p->is_shared ? read_in(p, VG_RECORDS_CLUSTER, vg, &shared) : 0;
 
         *ret_is_saved = p->is_shared ? vg_record_equal(&shared, ret) : true;
-        if (!vg_record_exists(&shared))
-                return r < 0 ? r : vg_record_exists(ret) ? 0 : r_shared;
+        if (!vg_record_exists(&shared)) {
+                if (r < 0)
+                        return r;
+                return vg_record_exists(ret) ? 0 : r_shared;
+        }
         if (vg_record_supersedes(ret, &shared))
                 return -ESTALE;
         ret->chosen_usec = shared.chosen_usec;

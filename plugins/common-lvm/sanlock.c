@@ -10,6 +10,7 @@
 #include <poll.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/lockd.h"
 
@@ -72,9 +73,7 @@ int sanlock_forget_dropped(const struct storaged_host *host, const char *vg, str
 
         if (!sanlock_has_dropped(host, vg))
                 return 0;
-        r = dm_each(vg, "", count_live, &n_live, err);
-        if (r < 0)
-                return r;
+        TRY(dm_each(vg, "", count_live, &n_live, err));
         if (n_live > 0)
                 return error_set(err, -EBUSY,
                                  "volume group %s has lost its locks on node %s, where %zu of its volumes are active: "

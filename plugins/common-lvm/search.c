@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "wire/json-rows.h"
 
@@ -39,13 +40,11 @@ static int survey_read(const LvmCmd *c, bool is_hosts, Survey *s, struct storage
 {
         LvmCmd all = { .what = c->what, .is_hosts = is_hosts, .is_unlocked = true, .takes_partial = true };
         json_object *rows;
-        int r = lvm_cmd_report(&all, "list physical volumes", &s->report, err, LIST "%s",
-                               is_hosts ? " --config 'devices { hints=\"none\" preferred_names=[\"^/dev/mapper/\"] } "
-                                          "global { use_lvmlockd=0 }'"
-                                        : "");
 
-        if (r < 0)
-                return r;
+        TRY(lvm_cmd_report(&all, "list physical volumes", &s->report, err, LIST "%s",
+                           is_hosts ? " --config 'devices { hints=\"none\" preferred_names=[\"^/dev/mapper/\"] } "
+                                      "global { use_lvmlockd=0 }'"
+                                    : ""));
         rows = json_get(json_get_row(json_get(s->report, "report"), 0), "pv");
         s->items = calloc(json_count_rows(rows) + 1, sizeof(*s->items));
         if (!s->items)

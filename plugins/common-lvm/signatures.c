@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "base/try.h"
 #include "common-lvm/signatures.h"
 
 #include <errno.h>
@@ -39,10 +40,11 @@ int signatures_wipe(const char *device)
 {
         static const char zeroes[4096];
         AUTO(closep) int fd = open(device, O_RDWR | O_CLOEXEC);
-        int r = fd < 0 ? -errno : wipe_all(fd);
 
-        if (r < 0)
-                return r;
+        if (fd < 0)
+                TRY(-errno);
+        else
+                TRY(wipe_all(fd));
         if (pwrite(fd, zeroes, sizeof(zeroes), 0) != (ssize_t) sizeof(zeroes))
                 return -EIO;
         return fsync(fd) < 0 ? -errno : 0;

@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-san/dirs.h"
 #include "common/sysfs.h"
 
@@ -16,10 +17,10 @@
 static int open_file(const Target *t, const char *prefix, const Portal *p, int flags)
 {
         char path[PATH_MAX];
-        int r = flags & O_CREAT ? dirs_make(t->run_dir, 0700) : 0;
+        int r;
 
-        if (r < 0)
-                return r;
+        if (flags & O_CREAT)
+                TRY(dirs_make(t->run_dir, 0700));
         (void) snprintf(path, sizeof(path), "%s/%s%s", t->run_dir, prefix, p->text);
         r = open(path, flags | O_CLOEXEC, 0600);
         return r < 0 ? -errno : r;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "common-san/discovery.h"
 
+#include "base/try.h"
 #include "common-san/routes.h"
 #include "common/work.h"
 
@@ -73,10 +74,9 @@ int discovery_scan(const Target *t, storaged_scan_fn fn, void *userdata, STORAGE
         AUTO(offers_deinit) Offers offers = { 0 };
         char initiator[TARGET_NAME_MAX];
         Portal given, address;
-        int r = t->transport->get_initiator(t->host, initiator, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(t->transport->get_initiator(t->host, initiator, err));
         if (portal_parse(target_get(t, "portal") ?: "", t->transport->port, &given) < 0)
                 return error_set_param(err, -EINVAL, "portal", "the scan needs one portal");
         r = portal_resolve(&given, &address, &why) ?: t->transport->discover(t, &address, &offers, &why);
@@ -129,14 +129,13 @@ static int try_routes(const Target *t, Routes *routes)
 {
         Trial trials[ROUTES_MAX];
         Work works[ROUTES_MAX];
-        int r;
 
         for (size_t i = 0; i < routes->n; i++) {
                 trials[i] = (Trial) { t, &routes->items[i].portal };
                 works[i] = (Work) { try_portal, &trials[i] };
         }
-        r = work_run(works, routes->n, ROUTES_MAX, TRIAL_MS);
-        for (size_t i = 0; r >= 0 && i < routes->n; i++) {
+        TRY(work_run(works, routes->n, ROUTES_MAX, TRIAL_MS));
+        for (size_t i = 0; i < routes->n; i++) {
                 Route *route = &routes->items[i];
 
                 route->state = works[i].result < 0 ? ROUTE_DOWN : ROUTE_UP;
@@ -144,7 +143,7 @@ static int try_routes(const Target *t, Routes *routes)
                 (void) snprintf(route->last.cause, sizeof(route->last.cause), "%s", works[i].out ?: "no answer");
                 free(works[i].out);
         }
-        return r;
+        return 0;
 }
 
 /* A session of our own is no proof: the secret may have been changed since. Those of others have their own secrets. */
@@ -171,11 +170,9 @@ int discovery_identify(void *self, const struct storaged_identify_spec *spec, st
 {
         const Target *t = self;
         char initiator[TARGET_NAME_MAX];
-        int r = t->transport->get_initiator(t->host, initiator, err) ?: check_access(t, err);
 
         (void) spec;
-        if (r < 0)
-                return r;
+        TRY(t->transport->get_initiator(t->host, initiator, err) ?: check_access(t, err));
         (void) snprintf(ret->kind, sizeof(ret->kind), "%s-target", t->transport->type);
         (void) snprintf(ret->id, sizeof(ret->id), "%s", t->name);
         (void) snprintf(ret->detail, sizeof(ret->detail), "%s",

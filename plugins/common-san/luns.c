@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/proc.h"
+#include "base/try.h"
 #include "common-san/attempt.h"
 #include "common-san/dirs.h"
 #include "common/stream.h"
@@ -112,10 +113,8 @@ static void explain_missing(const Target *t, const char *name, const Disks *disk
 static int find_volume(const Target *t, STORAGED_VOL, Disk *ret, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
-        int r = read_volumes(t, &disks, err);
 
-        if (r < 0)
-                return r;
+        TRY(read_volumes(t, &disks, err));
         VEC_EACH (d, &disks)
                 if (str_eq(d->volname, vol->volname)) {
                         *ret = *d;
@@ -214,14 +213,13 @@ static int check_link(const Target *t, const Disk *d, STORAGED_ERR)
 int luns_make_link(const Target *t, const Disk *d)
 {
         char path[PATH_MAX], temporary[PATH_MAX], old[sizeof(d->link)] = "";
-        int r;
 
         (void) snprintf(path, sizeof(path), "%s/%s", t->link_dir, d->volname);
         if (readlink(path, old, sizeof(old) - 1) > 0 && str_eq(old, d->link))
                 return 0;
         (void) snprintf(temporary, sizeof(temporary), "%s/.%d", t->link_dir, getpid());
-        r = dirs_make(t->link_dir, 0755); /* QEMU may not be root */
-        return r ?: symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
+        TRY(dirs_make(t->link_dir, 0755)); /* QEMU may not be root */
+        return symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
 }
 
 /* An activation may have found a map after the disks were read. */
@@ -398,7 +396,8 @@ int luns_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, S
 {
         Disk d;
 
-        return find_volume(self, vol, &d, err) ?: give_row(&d, fn, userdata);
+        TRY(find_volume(self, vol, &d, err));
+        return give_row(&d, fn, userdata);
 }
 
 int luns_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
@@ -444,13 +443,11 @@ int luns_export(void *self, STORAGED_VOL, const char *stream_format, const char 
         struct storaged_disk disk = { .size = sizeof(disk), .name = vol->volname };
         AUTO(closep) int device = -EBADF;
         Disk d;
-        int r;
 
         if (snap || with_snapshots || !str_eq(stream_format, "raw+size"))
                 return error_set(err, -EINVAL, "storage '%s' exports only raw+size, without snapshots", t->storage);
-        r = find_volume(t, vol, &d, err) ?: check_link(t, &d, err);
-        if (r < 0)
-                return r;
+        TRY(find_volume(t, vol, &d, err));
+        TRY(check_link(t, &d, err));
         disk.fd = device = open(d.link, O_RDONLY | O_CLOEXEC);
         if (device < 0)
                 return error_set(err, -errno, "storage '%s': can't open %s: %m", t->storage, d.link);

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-san/dirs.h"
 #include "common-san/discovery.h"
 #include "common-san/luns.h"
@@ -31,7 +32,9 @@ static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
                 return r;
         if (!s && target_is_left_to_pve(t)) {
                 r = t->transport->try_login(t, here, err);
-                return r < 0 ? r : error_set(err, -EINPROGRESS, "Proxmox VE has not connected it yet");
+                if (r < 0)
+                        return r;
+                return error_set(err, -EINPROGRESS, "Proxmox VE has not connected it yet");
         }
         if (t->host->root[0])
                 return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
@@ -48,15 +51,16 @@ static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
 {
         AUTO(offers_deinit) Offers offers = { 0 };
         Offer here = { 0 };
-        int r = p->is_name ? portal_resolve(p, &here.portal, err) : discovery_ask(t, p, &offers, &here, err);
 
-        if (r < 0)
-                return r;
+        if (p->is_name)
+                TRY(portal_resolve(p, &here.portal, err));
+        else
+                TRY(discovery_ask(t, p, &offers, &here, err));
         routes_remember(t, p, p->is_name ? &(Offers) { &here, 1 } : &offers);
         if (p->is_name)
                 return 0;
-        r = log_in(t, &here, err);
-        return r < 0 ? r : offers.n == 0 ? TENDED_WITHOUT_DISCOVERY : 0;
+        TRY(log_in(t, &here, err));
+        return offers.n == 0 ? TENDED_WITHOUT_DISCOVERY : 0;
 }
 
 /* --- in the worker */
@@ -135,10 +139,8 @@ int reconcile_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         AUTO(routes_deinit) Routes routes = { 0 };
         Target *t = self;
         char initiator[TARGET_NAME_MAX];
-        int r = t->transport->get_initiator(t->host, initiator, err) ?: routes_read(t, &routes, err);
 
-        if (r < 0)
-                return r;
+        TRY(t->transport->get_initiator(t->host, initiator, err) ?: routes_read(t, &routes, err));
         VEC_EACH (route, &routes)
                 if (route_is_due(route, now_usec()) && attempt_begin(t, &route->portal, tend_portal, err) < 0)
                         t->host->log(t->host->handle, STORAGED_LOG_WARNING, "%s", err->text);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "common-san/store.h"
 
+#include "base/try.h"
 #include "wire/json.h"
 
 static const struct storaged_property no_params[] = { { 0 } };
@@ -30,7 +31,8 @@ int san_store_scan(const struct storaged_host *host, const struct storaged_confi
 {
         AUTO(target_freep) Target *t = NULL;
 
-        return target_new(host, &san_transport, args, &t, err) ?: discovery_scan(t, fn, userdata, err);
+        TRY(target_new(host, &san_transport, args, &t, err));
+        return discovery_scan(t, fn, userdata, err);
 }
 
 int san_store_act(const struct storaged_host *host, void *self, const char *action, const struct storaged_config *args,
@@ -38,12 +40,11 @@ int san_store_act(const struct storaged_host *host, void *self, const char *acti
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
         char name[TARGET_NAME_MAX];
-        int r = str_eq(action, "initiator") ? san_transport.get_initiator(host, name, err)
-                                            : error_set(err, -EOPNOTSUPP, "unknown action '%s'", action);
 
         (void) self, (void) args;
-        if (r < 0)
-                return r;
+        if (!str_eq(action, "initiator"))
+                return error_set(err, -EOPNOTSUPP, "unknown action '%s'", action);
+        TRY(san_transport.get_initiator(host, name, err));
         jsonw_object_begin(&b);
         jsonw_add_string(&b, "name", name);
         jsonw_add_string(&b, "file", san_transport.initiator_file);

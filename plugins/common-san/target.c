@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/try.h"
 #include "common/text.h"
 
 #define SECRET_FILE_MAX 8192
@@ -84,9 +85,9 @@ static int set_directories(Target *t)
         uint32_t hash = target_hash(t, t->name ?: "");
         const char *root = t->host->root;
 
-        return str_printf(&t->run_dir, "%s/portals/%s.%08x", t->host->run_dir, t->storage, hash) ?:
-                str_printf(&t->state_dir, "%s/var/lib/storaged/portals/%s.%08x", root, t->storage, hash) ?:
-                str_printf(&t->link_dir, "%s/dev/storaged/%s/%s", root, t->transport->type, t->storage);
+        TRY(str_printf(&t->run_dir, "%s/portals/%s.%08x", t->host->run_dir, t->storage, hash));
+        TRY(str_printf(&t->state_dir, "%s/var/lib/storaged/portals/%s.%08x", root, t->storage, hash));
+        return str_printf(&t->link_dir, "%s/dev/storaged/%s/%s", root, t->transport->type, t->storage);
 }
 
 int target_new(const struct storaged_host *host, const Transport *transport, const struct storaged_config *config,
@@ -109,9 +110,8 @@ int target_new(const struct storaged_host *host, const Transport *transport, con
                 return error_set_param(err, -EINVAL, target_get_name_key(t),
                                        "invalid target '%.230s': use a name that `pvesm scan %s` prints", t->name,
                                        transport->type);
-        r = add_portals(t, "portal", err) ?: add_portals(t, "portals", err);
-        if (r < 0)
-                return r;
+        TRY(add_portals(t, "portal", err));
+        TRY(add_portals(t, "portals", err));
         t->sys = open(sys, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* may be missing below --root */
         *ret = TAKE(t);
         return 0;

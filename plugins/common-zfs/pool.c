@@ -2,6 +2,7 @@
 /* Space and health. Commands hang on a suspended pool, so its state comes from the kernel's file, which never does. */
 #include <inttypes.h>
 
+#include "base/try.h"
 #include "common-zfs/operations.h"
 
 /* Returns 1 if the pool works, but is degraded. */
@@ -70,10 +71,8 @@ void zfs_check_devices(Zfs *z, struct storaged_status *status)
 int zfs_try(Zfs *z, struct storaged_trial *ret, STORAGED_ERR)
 {
         struct storaged_status status = { 0 };
-        int r = zfs_need_active(z, &status, err);
 
-        if (r < 0)
-                return r;
+        TRY(zfs_need_active(z, &status, err));
         ret->total_bytes = status.total_bytes;
         ret->avail_bytes = status.avail_bytes;
         (void) snprintf(ret->warning, sizeof(ret->warning), "%s", status.reason);

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/proc.h"
+#include "base/try.h"
 
 #define BUSY_USEC (5 * USEC_PER_SEC)
 #define POLL_MS 50
@@ -95,9 +96,8 @@ static int read_datasets(Zfs *z, const char *full, const char *types, Datasets *
         int r;
 
         datasets_deinit(ret);
-        r = ZFS_READ(z, &ret->text, err, "list", "-Hp", "-d1", "-screatetxg", "-t", types, "-o", DATASET_COLUMNS, full);
-        if (r < 0)
-                return r;
+        TRY(ZFS_READ(z, &ret->text, err, "list", "-Hp", "-d1", "-screatetxg", "-t", types, "-o", DATASET_COLUMNS,
+                     full));
         r = datasets_parse(ret, z->dataset);
         if (r == 0 && !str_eq(full, z->dataset) && (ret->n == 0 || !str_eq(ret->items[0].full, full)))
                 r = -EBADMSG;
@@ -116,17 +116,18 @@ int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR)
 
 int zfs_read_family(Zfs *z, const char *name, Datasets *ret, STORAGED_ERR)
 {
-        return zfs_check_name(z, name, err)
-                       ?: read_datasets(z, ZFS_FULL(z, name), "filesystem,volume,snapshot", ret, err);
+        TRY(zfs_check_name(z, name, err));
+        return read_datasets(z, ZFS_FULL(z, name), "filesystem,volume,snapshot", ret, err);
 }
 
 int zfs_find(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR)
 {
         int r = zfs_read_family(z, vol->name, ret, err);
 
-        if (r == -ENOENT || (r == 0 && !zfs_is_volume(z, ret->items, vol)))
-                return zfs_read_children(z, ret, err)
-                               ?: error_set(err, -ENOENT, "volume '%s:%s' does not exist", z->storage, vol->volname);
+        if (r == -ENOENT || (r == 0 && !zfs_is_volume(z, ret->items, vol))) {
+                TRY(zfs_read_children(z, ret, err));
+                return error_set(err, -ENOENT, "volume '%s:%s' does not exist", z->storage, vol->volname);
+        }
         if (r == 0 && snap && !family_find_snapshot(ret, snap))
                 return error_set(err, -ENOENT, "volume \"%s\" has no snapshot \"%s\"", vol->volname, snap);
         return r;

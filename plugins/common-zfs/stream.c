@@ -3,6 +3,7 @@
  */
 #include <fcntl.h>
 
+#include "base/try.h"
 #include "common-zfs/operations.h"
 #include "common/stream.h"
 #include "common/tar.h"
@@ -92,10 +93,9 @@ static int finish_import(Zfs *z, const struct storaged_import_spec *spec, STORAG
 int zfs_import_with(Zfs *z, zfs_fill_fn fill, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET,
                     STORAGED_ERR)
 {
-        int r = pick_name(z, spec, vol, ret_volname, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(pick_name(z, spec, vol, ret_volname, err));
         r = fill(z, vol, fd, err) ?: finish_import(z, spec, vol, ret_volname, err);
         if (r < 0)
                 zfs_discard(z, z->temporary);
@@ -113,7 +113,6 @@ static int fill_plain(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR)
 
 int zfs_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR)
 {
-        int r = check_format(vol, spec->stream_format, spec->with_snapshots || spec->base, err);
-
-        return r ?: zfs_import_with(self, fill_plain, spec, vol, fd, ret_volname, err);
+        TRY(check_format(vol, spec->stream_format, spec->with_snapshots || spec->base, err));
+        return zfs_import_with(self, fill_plain, spec, vol, fd, ret_volname, err);
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/try.h"
 #include "common-zfs/operations.h"
 
 #define CONTAINER_OPTIONS "-oacltype=posixacl", "-oxattr=sa"
@@ -69,8 +70,8 @@ int zfs_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, ST
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
 
-        return zfs_find(self, vol, NULL, &family, err)
-                       ?: give_row(family.items, vol, get_content(vol, NULL), true, fn, userdata);
+        TRY(zfs_find(self, vol, NULL, &family, err));
+        return give_row(family.items, vol, get_content(vol, NULL), true, fn, userdata);
 }
 
 int zfs_path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
@@ -89,10 +90,10 @@ int zfs_pick_name(Zfs *z, uint32_t vmid, bool is_filesystem, const char *wanted,
 {
         AUTO(datasets_deinit) Datasets all = { 0 };
         AUTO(strlist_deinit) StrList used = STRLIST_INIT;
-        int r = (wanted ? zfs_check_name(z, wanted, err) : 0) ?: zfs_read_children(z, &all, err);
 
-        if (r < 0)
-                return r;
+        if (wanted)
+                TRY(zfs_check_name(z, wanted, err));
+        TRY(zfs_read_children(z, &all, err));
         VEC_EACH (d, &all)
                 if (strlist_adds(&used, d->name) < 0)
                         return error_oom(err);

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
@@ -17,10 +18,8 @@ static int list(const ImageDir *dir, const char *image, const char *rel, json_ob
         const char *const argv[] = { "qemu-img", "info", "--output=json", image, NULL };
         AUTO(freep) char *text = NULL;
         AUTO_JSON *info = NULL;
-        int r = qemu_img_ask(dir, argv, "list the bitmaps of", rel, &text, err);
 
-        if (r < 0)
-                return r;
+        TRY(qemu_img_ask(dir, argv, "list the bitmaps of", rel, &text, err));
         info = json_tokener_parse(text ?: "");
         if (!info)
                 return error_set(err, -EIO, "the answer is invalid");

@@ -10,6 +10,7 @@
  * Its QEMU takes no locks. The evidence that QEMU has done its part is in the headers, and in which images it has open.
  * If C is the volume's own image, `drop` also gives S the volume's name, so that the volume never vanishes.
  */
+#include "base/try.h"
 #include "common/chain-step.h"
 
 #include <errno.h>
@@ -170,13 +171,10 @@ static int judge_resize(const LiveChain *c, const char *name, uint64_t bytes, st
 int chain_step_judge(const LiveChain *c, const struct storaged_chain_spec *spec, struct storaged_error *err)
 {
         const LiveImage *top = chain_find_image(c, STORAGED_CHAIN_TOP);
-        int r;
 
         if (spec->step == STORAGED_CHAIN_RENAME)
                 return judge_rename(c, spec->image, spec->target, err);
-        r = need_whole(c, err);
-        if (r < 0)
-                return r;
+        TRY(need_whole(c, err));
         if (spec->step == STORAGED_CHAIN_ADD)
                 return judge_add(c, top, spec->image, err);
         if (spec->step == STORAGED_CHAIN_DROP)

@@ -9,6 +9,7 @@
 #include <sys/xattr.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common-file/fuse-client.h"
 #include "common-file/netstore.h"
 #include "glusterfs/texts.h"
@@ -69,9 +70,10 @@ static int gluster_ping(NetStore *n, uint64_t deadline_ms, STORAGED_ERR)
 static int explain_mount(int log, const char *log_path, const char *said, STORAGED_ERR)
 {
         AUTO(freep) char *text = calloc(1, LOG_READ_MAX + 1);
-        int r = text && read(log, text, LOG_READ_MAX) > 0 ? gluster_explain_log(text, err) : 0;
 
-        return r ?: error_set(err, -EIO, "%s; see %s", said, log_path);
+        if (text && read(log, text, LOG_READ_MAX) > 0)
+                TRY(gluster_explain_log(text, err));
+        return error_set(err, -EIO, "%s; see %s", said, log_path);
 }
 
 static int start_client(const Gluster *g, const char *path, const char *log_path, STORAGED_ERR)
@@ -246,11 +248,10 @@ static int gluster_scan(const struct storaged_host *host, const struct storaged_
         struct storaged_proc_result result = { 0 };
         AUTO(remote_deinit) Remote server = { 0 };
         AUTO(freep) char *out = NULL;
-        int r = remote_init(&server, host, KIND, storaged_config_get(args, "server") ?: "", err)
-                        ?: ping_glusterd(&server, wait_now_ms() + WAIT_SILENCE_MS, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(remote_init(&server, host, KIND, storaged_config_get(args, "server") ?: "", err));
+        TRY(ping_glusterd(&server, wait_now_ms() + WAIT_SILENCE_MS, err));
         (void) snprintf(option, sizeof(option), "--remote-host=%s", server.name);
         r = netstore_run_scan(&server, argv, -1, "glusterfs-cli", &result, err);
         out = result.out;

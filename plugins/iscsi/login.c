@@ -12,6 +12,7 @@
 #include <poll.h>
 
 #include "base/proc.h"
+#include "base/try.h"
 #include "common-san/dirs.h"
 #include "common/text.h"
 #include "iscsi/probe.h"
@@ -30,11 +31,10 @@ static const char *const databases[] = { "/etc/iscsi", "/var/lib/iscsi" };
 static int run(const char *const *argv, STORAGED_ERR)
 {
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        int r = proc_run(&(ProcSpec) { argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = ISCSIADM_MS }, &result,
-                         err);
 
-        if (r < 0 || result.status == 0 || result.status == EXIT_SESSION_EXISTS)
-                return r;
+        TRY(proc_run(&(ProcSpec) { argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = ISCSIADM_MS }, &result, err));
+        if (result.status == 0 || result.status == EXIT_SESSION_EXISTS)
+                return 0;
         return error_set(err, -EIO, "%s", result.previous_error[0] ? result.previous_error : result.last_error);
 }
 
@@ -59,10 +59,8 @@ static int add_defaults(const Target *t, StrBuf *record, STORAGED_ERR)
 static int make_record(const Target *t, const Offer *o, const char *iface, StrBuf *ret, STORAGED_ERR)
 {
         Chap chap;
-        int r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: add_defaults(t, ret, err);
 
-        if (r < 0)
-                return r;
+        TRY(settings_get_chap(t, CHAP_SESSION, &chap, err) ?: add_defaults(t, ret, err));
         strbuf_addf(ret,
                     "node.name = %s\nnode.tpgt = %u\nnode.conn[0].address = %s\nnode.conn[0].port = %u\n"
                     "iface.iscsi_ifacename = %s\niface.transport_name = tcp\nnode.discovery_type = static\n"
@@ -189,12 +187,9 @@ int login_begin(const Target *t, const Offer *o, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strbuf_deinit) StrBuf record = STRBUF_INIT;
         char iface[IFACE_MAX];
-        int r;
 
         session_name_iface(t, &o->portal, iface);
-        r = make_record(t, o, iface, &record, err);
-        if (r < 0)
-                return r;
+        TRY(make_record(t, o, iface, &record, err));
         remove_records(t, iface);
         if ((log_in_as_bound(t, o) && wait_for_session(t, &o->portal)) || log_in(o, iface, record.data, &why) == 0)
                 return 0;

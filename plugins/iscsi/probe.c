@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "iscsi/settings.h"
 
 #define STEP_USEC (4 * USEC_PER_SEC)
@@ -92,10 +93,9 @@ static int explain(const Probe *p, int r, STORAGED_ERR)
 /* `name` NULL: for discovery. */
 static int log_in_at(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
 {
-        int r = settings_get_initiator(t->host, p->initiator, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(settings_get_initiator(t->host, p->initiator, err));
         p->context = iscsi_create_context(p->initiator);
         if (!p->context)
                 return error_oom(err);
@@ -178,10 +178,9 @@ static int discover_in_parts(const Target *t, const Portal *portal, const Chap *
 static int discover_with(const Target *t, const Portal *portal, const Chap *chap, Offers *ret, STORAGED_ERR)
 {
         AUTO(probe_deinit) Probe p = { .offers = ret };
-        int r = log_in(&p, t, portal, NULL, chap, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(log_in(&p, t, portal, NULL, chap, err));
         p.asked = portal;
         r = finish(&p, iscsi_discovery_async(p.context, on_targets, &p));
         if (r == -EPROTO && strstr(p.error, "unsupported flags"))

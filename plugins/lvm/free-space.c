@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "lvm/layers/layer.h"
 #include "lvm/share.h"
@@ -67,7 +68,9 @@ int free_space_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userda
                 r = thin_end(l, name, &t.start, err) ?: lvm_qcow2_size(l, name, &bytes, err);
                 t.start += lvm_qcow2_image_bytes(bytes) - bytes;
         }
-        return r < 0 ? r : fn(userdata, &disk);
+        if (r < 0)
+                return r;
+        return fn(userdata, &disk);
 }
 
 int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn, void *userdata,
@@ -112,10 +115,9 @@ int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **re
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
         uint64_t limit, wanted, spare, size, end = 0, written = 0;
-        int r = find_volume(l, args, &vol, &lv, err) ?: thin_end(l, vol.name, &end, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(find_volume(l, args, &vol, &lv, err) ?: thin_end(l, vol.name, &end, err));
         (void) dm_get_write_end(l->vg, vol.name, lv->bytes,
                                 &written); /* the watcher traces the targets of QEMU's jobs */
         end = MAX(end, written);
@@ -124,9 +126,7 @@ int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **re
                 wanted = MIN(limit, lvm_round_up(l, share_ahead(lv->bytes, end, FLEECING_STEPS * l->thin_step)));
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
         size = lvm_round_up(l, share_for_temp_extension(lv->bytes, end, wanted, spare));
-        r = lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err);
-        if (r < 0)
-                return r;
+        TRY(lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err));
         *ret = json_object_new_object();
         r = json_add_uint(*ret, "size", size) ?: json_add_uint(*ret, "limit", limit) ?: json_add_uint(*ret, "wanted", wanted);
         return r < 0 ? error_set(err, r, "out of memory") : 0;
@@ -151,11 +151,11 @@ static int trim(Lvm *l, const char *name, uint64_t size, struct storaged_error *
 static int trim_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         char name[LVM_NAME_MAX];
-        int r = lvm_snapshot_name(vol, snap, name, err);
 
-        if (r == 0 && layer_has_tag(l, name, LOOSE_TAG) && !layer_has_tag(l, name, DELETING_TAG))
+        TRY(lvm_snapshot_name(vol, snap, name, err));
+        if (layer_has_tag(l, name, LOOSE_TAG) && !layer_has_tag(l, name, DELETING_TAG))
                 layer_trim(l, name, 0);
-        return r;
+        return 0;
 }
 
 int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_error *err)

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 #include <sys/sysmacros.h>
 
+#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/links.h"
@@ -200,10 +201,9 @@ static uint64_t get_new_size(const Growth *g, const VgLv *lv)
 static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
 {
         Lvm *l = g->l;
-        int r = lvm_before(l, "thin.locked", err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(lvm_before(l, "thin.locked", err));
         /* LVM's own refresh of the other node does not work, so the daemon does that. */
         r = lvm_cmd(&l->cmd, "extend a volume", err, "lvextend -y %s -L %" PRIu64 "b %s/%s",
                     g->is_shared && vg_is_shared(&l->state) ? "--lockopt shupdate,norefresh" : "", bytes, l->vg,
@@ -211,7 +211,9 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
         vg_forget(&l->state);
         if (r < 0 && strstr(err->text, "incompatible mode"))
                 return error_set(err, -EUSERS, "volume %s:%s can't grow while its lock is shared", l->storage, g->name);
-        return r < 0 ? r : lvm_fault(l, "thin.extended", err);
+        if (r < 0)
+                return r;
+        return lvm_fault(l, "thin.extended", err);
 }
 
 /* An array's snapshot may have got the name of one of the group's devices. */
@@ -286,8 +288,10 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         }
         if (bytes <= lv->bytes)
                 return 0;
-        if (!g->is_for_guest)
-                return thin_spare_reserve(l, g->name, bytes - lv->bytes, err) ?: extend(g, bytes, err);
+        if (!g->is_for_guest) {
+                TRY(thin_spare_reserve(l, g->name, bytes - lv->bytes, err));
+                return extend(g, bytes, err);
+        }
         if (g->is_early)
                 return extend_early(g, lv, bytes, err);
         if (l->state.free == 0)
@@ -368,5 +372,7 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                 extend_commit_target(l, &vol, g.device.bytes - before);
         if (r == 0 && g.is_outgrown && !g.is_shared)
                 record_new_size(l, g.name);
-        return r < 0 ? r : answer_with("size", g.device.bytes, ret, err);
+        if (r < 0)
+                return r;
+        return answer_with("size", g.device.bytes, ret, err);
 }

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "base/try.h"
 #include "wire/json-rows.h"
 
 #define ALIGNMENT 4096u
@@ -57,13 +58,11 @@ int places_read(Lvm *l, bool only_first, Places *ret, struct storaged_error *err
         AUTO_JSON *report = NULL;
         json_object *rows, *row;
         Places p = { 0 };
-        int r = lvm_cmd_report(&l->cmd, "find its volumes on the LUNs", &report, err,
-                               "lvs --lockopt skipvg --reportformat json --units b --nosuffix "
-                               "-o lv_name,segtype,seg_start,seg_size,seg_pe_ranges %s %s",
-                               only_first ? "-S seg_start=0" : "", l->vg);
 
-        if (r < 0)
-                return r;
+        TRY(lvm_cmd_report(&l->cmd, "find its volumes on the LUNs", &report, err,
+                           "lvs --lockopt skipvg --reportformat json --units b --nosuffix "
+                           "-o lv_name,segtype,seg_start,seg_size,seg_pe_ranges %s %s",
+                           only_first ? "-S seg_start=0" : "", l->vg));
         rows = json_get(json_get_row(json_get(report, "report"), 0), "lv");
         p.items = calloc(json_count_rows(rows) + 1, sizeof(*p.items));
         if (!p.items)

@@ -10,7 +10,9 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "common/sysfs.h"
 #include "wire/json.h"
 
@@ -133,8 +135,7 @@ static int add_luns(const Vg *v, json_object *answer)
         for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++) {
                 if (!pv->lun[0])
                         return 0;
-                if (strlist_adds(&luns, pv->lun) < 0)
-                        return -ENOMEM;
+                strlist_append(&luns, pv->lun);
         }
         strlist_sort(&luns);
         joined = strlist_join(&luns, ",");
@@ -143,9 +144,6 @@ static int add_luns(const Vg *v, json_object *answer)
 
 int reach_describe(const char *name, const Vg *v, json_object *answer)
 {
-        int r = add_luns(v, answer);
-
-        if (r < 0)
-                return r;
+        TRY(add_luns(v, answer));
         return json_add_bool01(answer, "san", is_group_on_san(name, v));
 }

@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/template.h"
 #include "lvm/places.h"
@@ -247,20 +248,19 @@ int space_list(void *self, const struct storaged_list_filter *filter, storaged_v
                struct storaged_error *err)
 {
         Lvm *l = self;
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
-        if (r == 0 && has_thin(l))
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        if (has_thin(l))
                 measure(l, NULL, 0);
-        return r < 0 ? r : lvm_list(l, filter, complete_row, &(Listing) { l, fn, userdata }, err);
+        return lvm_list(l, filter, complete_row, &(Listing) { l, fn, userdata }, err);
 }
 
 int space_list_stamp(void *self, uint64_t *ret, struct storaged_error *err)
 {
-        int r = lvm_list_stamp(self, ret, err);
-
-        if (r == 0 && has_thin(self))
+        TRY(lvm_list_stamp(self, ret, err));
+        if (has_thin(self))
                 *ret = 0;
-        return r;
+        return 0;
 }
 
 /* QEMU enlarges an image without telling LVM. *ret stays as it is if the header can't be read. */
@@ -277,11 +277,11 @@ int space_stat(void *self, STORAGED_VOL, storaged_volume_fn fn, void *userdata, 
 {
         Lvm *l = self;
         Listing listing = { l, fn, userdata };
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
-        if (r == 0 && layer_is_thin(l, vol->name))
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        if (layer_is_thin(l, vol->name))
                 measure(l, vol->name, 0);
-        if (r == 0 && str_eq(vol->format, "qcow2") && vg_find(&l->state, vol->name))
+        if (str_eq(vol->format, "qcow2") && vg_find(&l->state, vol->name))
                 read_header(l, vol->name, &listing.image);
-        return r < 0 ? r : lvm_stat(l, vol, complete_row, &listing, err);
+        return lvm_stat(l, vol, complete_row, &listing, err);
 }

@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/param.h>
 
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "common-lvm/unfinished.h"
 #include "lvm/places.h"
@@ -32,10 +33,9 @@ int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const cha
 int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
 {
         char path[PATH_MAX];
-        int r = lvm_device_path(l, name, path, sizeof(path), err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
         r = places_read_end(l, NULL, name, ret);
         return r < 0 ? error_set(err, r, "cannot read the qcow2 image in %s: %s", path, strerror(-r)) : 0;
 }
@@ -43,10 +43,7 @@ int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err
 /* Also finds an LV that is unfinished. */
 static int find_current(Lvm *l, const char *name, const VgLv **ret, struct storaged_error *err)
 {
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-
-        if (r < 0)
-                return r;
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
         *ret = vg_find(&l->state, name);
         return *ret ? 0 : lvm_find(l, name, ret, err);
 }
@@ -54,11 +51,10 @@ static int find_current(Lvm *l, const char *name, const VgLv **ret, struct stora
 int thin_need(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
-        int r = find_current(l, name, &lv, err);
 
-        if (r == 0)
-                r = lvm_extend(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+        TRY(find_current(l, name, &lv, err));
+        TRY(lvm_extend(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err));
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct storaged_error *err)
@@ -77,7 +73,9 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct
                                  l->storage, name, (least - lv->bytes) >> 20, l->state.free >> 20);
         bytes = MAX(least, MIN(bytes, lv->bytes + l->state.free / 2));
         r = lvm_extend_freely(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+        if (r < 0)
+                return r;
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 /* Unlike thin_end(), this does not trust the reference counts: it compares them with all tables. */
@@ -88,12 +86,9 @@ static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_er
         const struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = -1, .stdout_fd = -1 };
         struct storaged_proc_result result = { .size = sizeof(result) };
         AUTO_JSON *report = NULL;
-        int r;
 
         (void) snprintf(image, sizeof(image), THIN_IMAGE_ALONE, l->vg, name);
-        r = l->host->proc_run(l->host->handle, &proc, &result, err);
-        if (r < 0)
-                return r;
+        TRY(l->host->proc_run(l->host->handle, &proc, &result, err));
         if (result.out && (result.status == 0 || result.status == CHECK_LEAKS))
                 report = json_tokener_parse(result.out);
         free(result.out);
@@ -132,7 +127,9 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
                 r = lvm_clear_from(l, name, end, err);
         if (r == 0)
                 r = thin_reduce(l, name, end, err);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+        if (r < 0)
+                return r;
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 /* --- under a running guest */
@@ -143,10 +140,8 @@ int thin_lock_size(const Lvm *l, const char *volume, bool waits, struct storaged
         AUTO(closep) int fd = -EBADF;
         char path[64];
         DmDevice d;
-        int r = dm_lookup(l->vg, volume, &d, err);
 
-        if (r < 0)
-                return r;
+        TRY(dm_lookup(l->vg, volume, &d, err));
         (void) snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", d.major, d.minor);
         fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (fd < 0 || TEMP_FAILURE_RETRY(flock(fd, waits ? LOCK_EX : LOCK_EX | LOCK_NB)) < 0)
@@ -182,5 +177,6 @@ int thin_fit(Lvm *l, const char *volume, const char *name, struct storaged_error
         r = thin_end(l, name, &end, err) ?: lvm_before(l, "thin.fit", err);
         if (r < 0 || end > d.bytes)
                 return r;
-        return thin_reduce(l, name, lvm_round_up(l, d.bytes), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
+        TRY(thin_reduce(l, name, lvm_round_up(l, d.bytes), err));
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }

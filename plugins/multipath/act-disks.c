@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/try.h"
 #include "multipath/actions.h"
 
 #define COLUMNS "NAME,TYPE,SIZE,MODEL,VENDOR,SERIAL,WWN,ROTA,TRAN,PTTYPE,FSTYPE,MOUNTPOINT"
@@ -54,18 +55,16 @@ static int add_row(json_object *rows, json_object *device, const char *parent, b
 
 static int add_devices(json_object *rows, json_object *devices, const char *parent, bool has_udev)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && devices && i < json_object_array_length(devices); i++) {
+        for (size_t i = 0; devices && i < json_object_array_length(devices); i++) {
                 json_object *device = json_object_array_get_idx(devices, i);
 
                 if (!str_eq(act_text(device, "type"), parent ? "part" : "disk"))
                         continue;
-                r = add_row(rows, device, parent, has_udev);
-                if (r >= 0 && !parent)
-                        r = add_devices(rows, json_get(device, "children"), act_text(device, "name"), has_udev);
+                TRY(add_row(rows, device, parent, has_udev));
+                if (!parent)
+                        TRY(add_devices(rows, json_get(device, "children"), act_text(device, "name"), has_udev));
         }
-        return r;
+        return 0;
 }
 
 int act_disks(Act *a)
@@ -84,5 +83,7 @@ int act_disks(Act *a)
                 return error_set(a->err, -EIO, "can't list the disks: %s",
                                  result.status ? result.last_error : "lsblk printed invalid JSON");
         r = add_devices(rows, json_get(report, "blockdevices"), NULL, access("/run/udev/data", F_OK) == 0);
-        return r < 0 ? r : json_add_new(a->reply, "disks", TAKE(rows));
+        if (r < 0)
+                return r;
+        return json_add_new(a->reply, "disks", TAKE(rows));
 }

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/try.h"
 #include "multipath/apply.h"
 #include "multipath/partitions.h"
 #include "multipath/settings.h"
@@ -40,10 +41,9 @@ static int read_settings(const Apply *p, const char *name, Settings *to)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *text = NULL;
-        int r = apply_read_drop_in(p, name, &text);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(apply_read_drop_in(p, name, &text));
         r = settings_read(to, text, &why);
         return r < 0 ? error_set(p->act->err, r, "/etc/multipath/conf.d/%s: %s", name, why.text) : 0;
 }
@@ -116,43 +116,36 @@ static int add_skip_kpartx(Handover *h)
 {
         AUTO(freep) char *previous = NULL;
         Apply *p = &h->apply;
-        int r;
 
         if (!has_own_entry(p) || apply_has_site_kpartx(p) || settings_find(&h->kept, "", "skip_kpartx"))
                 return 0;
-        r = apply_read_drop_in(p, DROP_IN_PREVIOUS, &previous);
-        if (r >= 0)
-                r = partitions_decide(p->act, previous, &p->cfg);
-        for (size_t i = 0; r >= 0 && i < p->cfg.n_wwids; i++)
+        TRY(apply_read_drop_in(p, DROP_IN_PREVIOUS, &previous));
+        TRY(partitions_decide(p->act, previous, &p->cfg));
+        for (size_t i = 0; i < p->cfg.n_wwids; i++)
                 if (!settings_find(&h->kept, p->cfg.wwids[i], "skip_kpartx"))
-                        r = settings_set(&h->kept, p->cfg.wwids[i], "skip_kpartx",
-                                         p->cfg.maps_partitions[i] ? "no" : "yes", true);
-        return r;
+                        TRY(settings_set(&h->kept, p->cfg.wwids[i], "skip_kpartx",
+                                         p->cfg.maps_partitions[i] ? "no" : "yes", true));
+        return 0;
 }
 
 static int decide_settings(Handover *h)
 {
         Apply *p = &h->apply;
         size_t n_needed = 0;
-        int r = read_settings(p, DROP_IN_PREVIOUS, &h->kept);
 
-        if (r >= 0)
-                r = read_settings(p, DROP_IN, &h->kept);
-        if (r < 0)
-                return r;
+        TRY(read_settings(p, DROP_IN_PREVIOUS, &h->kept));
+        TRY(read_settings(p, DROP_IN, &h->kept));
         cfg_each_setting(&p->cfg, add_extra, h);
         if (h->error < 0)
                 return h->error;
-        r = add_skip_kpartx(h);
-        if (r < 0 || h->kept.n == 0)
-                return r;
+        TRY(add_skip_kpartx(h));
+        if (h->kept.n == 0)
+                return 0;
 
         /* It may be an administrator's file of that name. What can't be read only keeps our settings for longer. */
         (void) read_settings(p, PVE_ALIASES, &h->of_pve);
         *p->act->err = (struct storaged_error) STORAGED_ERROR_INIT;
-        r = act_collect(p->act, NULL, false, &h->inventory);
-        if (r < 0)
-                return r;
+        TRY(act_collect(p->act, NULL, false, &h->inventory));
         for (size_t i = 0; i < h->kept.n; i++)
                 if (is_still_needed(h, &h->kept.items[i]))
                         h->kept.items[n_needed++] = h->kept.items[i];
@@ -168,13 +161,13 @@ static int decide_overrides(Apply *p)
 {
         const char *wanted = storaged_config_get(p->act->args, "overrides");
         AUTO(freep) char *of_pve = NULL;
-        int r = apply_read_drop_in(p, PVE_OVERRIDES, &of_pve);
 
-        if (r < 0 || of_pve || !wanted || !wanted[strspn(wanted, " \t\r\n")])
-                return r;
-        r = apply_read_drop_in(p, DROP_IN_OVERRIDES, &p->previous_overrides);
-        if (r < 0 || p->previous_overrides)
-                return r;
+        TRY(apply_read_drop_in(p, PVE_OVERRIDES, &of_pve));
+        if (of_pve || !wanted || !wanted[strspn(wanted, " \t\r\n")])
+                return 0;
+        TRY(apply_read_drop_in(p, DROP_IN_OVERRIDES, &p->previous_overrides));
+        if (p->previous_overrides)
+                return 0;
         return apply_read_drop_in(p, DROP_IN_PREVIOUS_OVERRIDES, &p->previous_overrides);
 }
 
@@ -210,18 +203,12 @@ int act_hand_over(Act *a)
                                   .differences = json_object_new_array(),
                                   .is_real = !a->host->root[0] } };
         bool is_changed = false;
-        int r;
 
         json_add_new(a->reply, "differences", h.apply.differences);
-        r = apply_read(&h.apply);
-        if (r >= 0)
-                r = decide_settings(&h);
-        if (r >= 0)
-                r = decide_overrides(&h.apply);
-        if (r >= 0)
-                r = apply_replace_files(&h.apply, &is_changed);
-        if (r < 0)
-                return r;
+        TRY(apply_read(&h.apply));
+        TRY(decide_settings(&h));
+        TRY(decide_overrides(&h.apply));
+        TRY(apply_replace_files(&h.apply, &is_changed));
         apply_reconfigure(&h.apply, is_changed);
         if (has_own_entry(&h.apply))
                 enable_recheck(a);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common/sysfs.h"
 #include "common/work.h"
 #include "multipath/actions.h"
@@ -54,7 +55,6 @@ int act_park_path(Act *a, const char *dev)
 static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
 {
         char rescan[96];
-        int r;
 
         (void) snprintf(rescan, sizeof(rescan), "/sys/block/%.31s/device/rescan", disk->dev);
         if (access(rescan, F_OK) < 0)
@@ -67,11 +67,8 @@ static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
                         return error_set(a->err, -ESTALE,
                                          "node %s: path %s leads to LUN %s, not to %s; run pvesm lun scan",
                                          a->host->node, disk->dev, disk->wwid, act_text(lun, "wwid"));
-        r = work_write(rescan, "1", DEADLINE_MS, a->err);
-        if (r >= 0)
-                r = tell_multipathd("add", disk->dev, a->err);
-        if (r < 0)
-                return r;
+        TRY(work_write(rescan, "1", DEADLINE_MS, a->err));
+        TRY(tell_multipathd("add", disk->dev, a->err));
         return 1;
 }
 

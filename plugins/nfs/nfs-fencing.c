@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
+#include "base/try.h"
 #include "common-file/layout.h"
 #include "nfs/nfs-mount.h"
 
@@ -243,23 +244,19 @@ int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         AUTO(freep) char *hook = NULL;
         char line[256] = "";
-        int r;
 
-        r = find_hook(f, fs->storage, &hook, err);
-        if (r < 0 || str_eq(f->action, "fence-probe"))
-                return r;
-        r = fencing_get_addresses(f, "addresses", &addresses, err);
-        if (r < 0)
-                return r;
+        TRY(find_hook(f, fs->storage, &hook, err));
+        if (str_eq(f->action, "fence-probe"))
+                return 0;
+        TRY(fencing_get_addresses(f, "addresses", &addresses, err));
         if (str_eq(f->action, "unfence"))
                 return run_hook(l, f, hook, "unfence-export", NULL, line, err);
         if (str_eq(f->action, "fence-unlock"))
                 return run_hook(l, f, hook, "expire-client", NULL, line, err);
         if (str_eq(f->action, "fence"))
-                r = run_hook(l, f, hook, "fence-export", NULL, line, err);
-        if (r >= 0)
-                r = check_export(l, fs, f, hook, line, err);
-        if (r >= 0 && !line[0])
+                TRY(run_hook(l, f, hook, "fence-export", NULL, line, err));
+        TRY(check_export(l, fs, f, hook, line, err));
+        if (!line[0])
                 return error_set(err, -EIO, "%s check-export printed no proof", hook);
-        return r < 0 ? r : fencing_answer(f, true, "export hook", "%s", line);
+        return fencing_answer(f, true, "export hook", "%s", line);
 }

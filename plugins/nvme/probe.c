@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <netdb.h>
 
+#include "base/try.h"
 #include "common/sysfs.h"
 
 #define DISCOVERY_NQN "nqn.2014-08.org.nvmexpress.discovery"
@@ -90,10 +91,10 @@ static int visit(const Target *t, const Portal *p, const char *subsystem, Offers
         AUTO(queue_deinit) Queue q = { -EBADF };
         char nqn[TARGET_NAME_MAX];
         uint8_t id[HOST_ID_SIZE];
-        int r = probe_get_host_nqn(t->host, nqn, err) ?: read_uuid(t->host, id, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(probe_get_host_nqn(t->host, nqn, err));
+        TRY(read_uuid(t->host, id, err));
         r = open_socket(&q, p);
         if (r < 0)
                 return error_set(err, -EHOSTUNREACH, "can't connect (%s)", strerror(-r));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reference: NVM Express TCP Transport 1.0, 3.6; Base Specification 2.0, 5.16.1.23 and 6. */
+#include "base/try.h"
 #include "nvme/tcp.h"
 
 #include <endian.h>
@@ -73,10 +74,8 @@ static int send_pdu(const Queue *q, Pdu *pdu, size_t size)
 static int receive_pdu(const Queue *q, Pdu *ret)
 {
         const size_t head = offsetof(Pdu, command);
-        int r = check_transfer(recv(q->fd, ret, head, MSG_WAITALL), head);
 
-        if (r < 0)
-                return r;
+        TRY(check_transfer(recv(q->fd, ret, head, MSG_WAITALL), head));
         ret->size = le32toh(ret->size);
         if (ret->size < head + sizeof(ret->answer) || ret->size > sizeof(*ret))
                 return -EPROTO;
@@ -125,7 +124,8 @@ static int run(Queue *q, Command c, const void *out, void *in)
                 pdu.data_offset = (uint8_t) roundup(header_size, q->alignment);
                 memcpy(pdu.bytes + pdu.data_offset, out, PAGE);
         }
-        return send_pdu(q, &pdu, out ? pdu.data_offset + PAGE : pdu.header_size) ?: receive_answer(q, in);
+        TRY(send_pdu(q, &pdu, out ? pdu.data_offset + PAGE : pdu.header_size));
+        return receive_answer(q, in);
 }
 
 int tcp_connect(Queue *q, const char *subsystem, const char *host, const uint8_t host_id[static HOST_ID_SIZE])
@@ -136,10 +136,11 @@ int tcp_connect(Queue *q, const char *subsystem, const char *host, const uint8_t
                 char reserved[238], subsystem[256], host[256], more[256];
         } data = { .controller = UINT16_MAX };
         Pdu pdu = { .bytes = { PDU_INIT, 0, INIT_SIZE } };
-        int r = send_pdu(q, &pdu, INIT_SIZE) ?: receive_pdu(q, &pdu);
 
-        if (r < 0 || pdu.type != PDU_INIT_ANSWER)
-                return r ?: -EPROTO;
+        TRY(send_pdu(q, &pdu, INIT_SIZE));
+        TRY(receive_pdu(q, &pdu));
+        if (pdu.type != PDU_INIT_ANSWER)
+                return -EPROTO;
         q->alignment = ((pdu.init.alignment & 31u) + 1) * 4;
         memcpy(data.host_id, host_id, HOST_ID_SIZE);
         (void) snprintf(data.subsystem, sizeof(data.subsystem), "%s", subsystem);
@@ -149,17 +150,16 @@ int tcp_connect(Queue *q, const char *subsystem, const char *host, const uint8_t
 
 static int enable(Queue *q)
 {
-        int r = run(q, (Command) { FABRICS, .fabrics_type = PROPERTY_SET, .words = { 0, REGISTER_CC, CC_ENABLE } },
-                    NULL, NULL);
-
-        for (unsigned i = 0; r >= 0 && i < READY_TRIES; i++) {
-                r = run(q, (Command) { FABRICS, .fabrics_type = PROPERTY_GET, .words = { 0, REGISTER_CSTS } }, NULL,
-                        NULL);
-                if (r < 0 || (q->result & CSTS_READY))
-                        return r;
+        TRY(run(q, (Command) { FABRICS, .fabrics_type = PROPERTY_SET, .words = { 0, REGISTER_CC, CC_ENABLE } }, NULL,
+                NULL));
+        for (unsigned i = 0; i < READY_TRIES; i++) {
+                TRY(run(q, (Command) { FABRICS, .fabrics_type = PROPERTY_GET, .words = { 0, REGISTER_CSTS } }, NULL,
+                        NULL));
+                if ((q->result & CSTS_READY))
+                        return 0;
                 (void) poll(NULL, 0, 20); /* no event tells it */
         }
-        return r ?: -ETIMEDOUT;
+        return -ETIMEDOUT;
 }
 
 static int read_log(Queue *q, uint32_t index, void *ret)

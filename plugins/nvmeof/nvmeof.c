@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Storage type nvmeof: the type nvme with the properties and volume names that Proxmox VE has chosen. */
+#include "base/try.h"
 #include "common-san/store.h"
 #include "nvme/controller.h"
 #include "nvme/probe.h"
@@ -23,10 +24,8 @@ const Transport san_transport = {
 static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
 {
         AUTO(target_freep) Target *t = NULL;
-        int r = target_new(host, &san_transport, config, &t, err);
 
-        if (r < 0)
-                return r;
+        TRY(target_new(host, &san_transport, config, &t, err));
         if (target_has_pve_module(t, "Storage/Plugin.pm") && !is_left_to_pve(t))
                 return error_set_param(err, -EOPNOTSUPP, "type",
                                        "this Proxmox VE does not know the type '%s': upgrade it first",

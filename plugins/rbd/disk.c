@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "base/str.h"
+#include "base/try.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
 #define WINDOW (64 * PART)       /* of a map for which Ceph is asked about each object */
@@ -25,7 +26,9 @@ static int end_request(RbdDisk *d, ssize_t done, size_t n)
         (void) pthread_mutex_lock(&d->mutex);
         (--d->n_requests == 0 ? ceph_watch_pause : ceph_watch_again)(&d->store->cluster.watch);
         (void) pthread_mutex_unlock(&d->mutex);
-        return done < 0 ? (int) done : (size_t) done < n ? -EIO : 0;
+        if (done < 0)
+                return (int) done;
+        return (size_t) done < n ? -EIO : 0;
 }
 
 static int disk_read(void *self, void *buf, size_t n, uint64_t offset)
@@ -123,10 +126,9 @@ static int make_map(RbdDisk *d, STORAGED_ERR)
 
 int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
 {
-        int r = make_map(d, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(make_map(d, err));
         d->disk.is_hole = disk_is_hole;
         r = image_scan(d->store, d->image, NULL, d->disk.bytes, true, on_extent, d);
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
@@ -145,10 +147,9 @@ static int on_change(uint64_t offset, size_t n, int exists, void *userdata)
  */
 int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR)
 {
-        int r = make_map(d, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(make_map(d, err));
         d->disk.is_hole = disk_is_hole;
         r = image_scan(d->store, d->image, since, d->disk.bytes, false, on_change, d);
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
@@ -226,9 +227,10 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
                 d.disk.flush = target_flush;
                 d.disk.is_hole = target_is_hole;
         }
-        r = is_writable ? make_map(&d, err) : rbd_disk_read_map(&d, err);
-        if (r < 0)
-                return r;
+        if (is_writable)
+                TRY(make_map(&d, err));
+        else
+                TRY(rbd_disk_read_map(&d, err));
         ceph_watch_pause(&s->cluster.watch);
         r = fn(userdata, &d.disk);
         ceph_watch_resume(&s->cluster.watch);

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
 
@@ -36,9 +37,9 @@ static bool is_for_storage(const RbdStore *s, const char *grant)
 static int split_grants(const RbdStore *s, const char *caps, StrList *ret, StrBuf *others)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        int r = strlist_split(&all, caps, ",;");
 
-        for (size_t i = 0; r >= 0 && i < all.n; i++) {
+        TRY(strlist_split(&all, caps, ",;"));
+        for (size_t i = 0; i < all.n; i++) {
                 char *grant = all.items[i] + strspn(all.items[i], " "), *network = strstr(grant, NETWORK);
 
                 if (!is_for_storage(s, grant)) {
@@ -50,9 +51,9 @@ static int split_grants(const RbdStore *s, const char *caps, StrList *ret, StrBu
                 if (network)
                         *network = '\0';
                 if (!strlist_has(ret, grant))
-                        r = strlist_adds(ret, grant);
+                        TRY(strlist_adds(ret, grant));
         }
-        return r;
+        return 0;
 }
 
 /* Without addresses the grants are valid everywhere. */
@@ -89,15 +90,11 @@ static int limit_user(CephCluster *admin, const RbdStore *s, const StrList *addr
         json_object *caps;
         char entity[256];
         const char *osd;
-        int r;
 
         (void) snprintf(entity, sizeof(entity), "client.%s", s->cluster.user);
         CEPH_WATCH(&admin->watch, CEPH_LONG_MS, "change the caps of %s", entity);
-        r = ceph_cluster_connect(admin, err);
-        if (r >= 0)
-                r = ceph_mon(admin, &found, err, "auth get", "entity", entity, NULL);
-        if (r < 0)
-                return r;
+        TRY(ceph_cluster_connect(admin, err));
+        TRY(ceph_mon(admin, &found, err, "auth get", "entity", entity, NULL));
         caps = json_get(ceph_json_find(found, "entity", entity), "caps");
         osd = json_get_string(caps, "osd");
         if (!osd || strpbrk(osd, "\"'") || split_grants(s, osd, &grants, &wanted) < 0 || grants.n == 0)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Tries the logins of the storage's other consumers, which may fail although that of storaged works. */
+#include "base/try.h"
 #include "common-ceph/ceph-kernel.h"
 #include "common-ceph/ceph-login.h"
 #include "rbd/store.h"
@@ -78,12 +79,8 @@ static int fail_with_finding(void *err, const struct storaged_finding *f)
 
 int rbdstore_try_logins(RbdStore *s, STORAGED_ERR)
 {
-        int r;
-
         STORE_WATCH(s, "reach pool '%s'", s->pool);
         s->cluster.is_stale = true; /* the key may be newer than the connection */
-        r = store_open(s, err);
-        if (r < 0)
-                return r;
+        TRY(store_open(s, err));
         return logins_report(s, fail_with_finding, err);
 }

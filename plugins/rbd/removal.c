@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/try.h"
 #include "common-ceph/ceph-fence.h"
 #include "rbd/header.h"
 
@@ -192,10 +193,9 @@ int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
         AUTO(freep) char *image = NULL;
         char id[IMAGE_ID_MAX] = "";
         Removal removal = { .name = name, .id = id, .node = s->cluster.host->node };
-        int r = check_free(s, name, id, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(check_free(s, name, id, err));
         r = has_trash_policy(s);
         if (r < 0)
                 return image_fail(s, r, "free", name, err);
@@ -221,12 +221,9 @@ int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
 int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
 {
         RbdStore *s = self;
-        int r;
 
         STORE_WATCH(s, "free '%s'", vol->name);
-        r = store_open_patiently(s, err);
-        if (r < 0)
-                return r;
+        TRY(store_open_patiently(s, err));
         return removal_begin(s, vol->name, err);
 }
 
@@ -406,8 +403,11 @@ static int repair_one(RbdStore *s, const Removal *removal, const Report *to)
         };
         int r = finish_removal(s, removal, false, to->err);
 
-        if (r < 0 || r == REMOVAL_E_LEFT)
-                return r < 0 ? r : 0;
+        if (r < 0 || r == REMOVAL_E_LEFT) {
+                if (r < 0)
+                        return r;
+                return 0;
+        }
         (void) snprintf(summary, sizeof(summary), "%s the interrupted removal of '%s'", r > 0 ? "undid" : "finished",
                         removal->name);
         return to->fn(to->userdata, &f);
@@ -416,15 +416,12 @@ static int repair_one(RbdStore *s, const Removal *removal, const Report *to)
 int rbdstore_repair(void *self, const char *code, bool dry_run, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {
         RbdStore *s = self;
-        int r;
 
         STORE_WATCH(s, "finish removals in pool '%s'", s->pool);
         if (strcmp(code, CODE_UNFINISHED) != 0)
                 return error_set_param(
                         err, -EOPNOTSUPP, "code",
                         "type rbd has no repair for '%.64s'; for Ceph's own checks use `pvesm ceph repair`", code);
-        r = store_open(s, err);
-        if (r < 0)
-                return r;
+        TRY(store_open(s, err));
         return each_removal(s, false, dry_run ? report_one : repair_one, &(Report) { fn, userdata, err });
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The pools of a cluster, with what each is for and its free space. */
+#include "base/try.h"
 #include "common-ceph/ceph-mon.h"
 #include "rbd/store.h"
 
@@ -48,10 +49,9 @@ int rbdstore_scan(const struct storaged_host *host, const struct storaged_config
                   void *userdata, STORAGED_ERR)
 {
         CephCluster c;
-        int r = ceph_cluster_init(&c, host, args, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(ceph_cluster_init(&c, host, args, err));
         r = list_pools(&c, fn, userdata, err);
         ceph_cluster_deinit(&c);
         return r;

@@ -2,6 +2,7 @@
 /* What an administrator has set on one image with Ceph's tools. A copy has the settings of its own pool instead. */
 #include <errno.h>
 
+#include "base/try.h"
 #include "rbd/store.h"
 #include "wire/json.h"
 
@@ -14,10 +15,9 @@ static int list_settings(rbd_image_t image, StrBuf *to)
         size_t n_keys = sizeof(keys), n_values = sizeof(values);
         rbd_mirror_image_info_t mirror = { 0 };
         const char *value = values;
-        int r = rbd_mirror_image_get_info(image, &mirror, sizeof(mirror));
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(rbd_mirror_image_get_info(image, &mirror, sizeof(mirror)));
         if (mirror.state == RBD_MIRROR_IMAGE_ENABLED)
                 strbuf_adds(to, "mirroring to another Ceph cluster");
         (void) rbd_mirror_image_get_info_cleanup(&mirror);
@@ -26,7 +26,9 @@ static int list_settings(rbd_image_t image, StrBuf *to)
                 strbuf_addf(to, "%s%s=%s", to->len ? ", " : "", key + strlen(OVERRIDE), value);
                 value += strlen(value) + 1;
         }
-        return r < 0 ? r : strbuf_error(to);
+        if (r < 0)
+                return r;
+        return strbuf_error(to);
 }
 
 int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_json_fn fn, void *userdata,
@@ -38,14 +40,11 @@ int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_
         AUTO(strbuf_deinit) StrBuf found = STRBUF_INIT;
         AUTO_JSON *answer = json_object_new_object();
         const char *text;
-        int r = host->parse_volname(host->handle, storaged_config_get(args, "volume"), &vol, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(host->parse_volname(host->handle, storaged_config_get(args, "volume"), &vol, err));
         STORE_WATCH(s, "read the settings of '%s'", vol.name);
-        r = store_open(s, err) ?: image_open(s, vol.name, NULL, IMAGE_READ, &image, err);
-        if (r < 0)
-                return r;
+        TRY(store_open(s, err) ?: image_open(s, vol.name, NULL, IMAGE_READ, &image, err));
         r = list_settings(image, &found) ?: json_add_text(answer, "settings", found.data);
         text = r < 0 ? NULL : json_object_to_json_string(answer);
         return text ? fn(userdata, text, strlen(text))

@@ -6,6 +6,7 @@
  * watchers of any object, and the reply lists who received it. rbd-mirror confirms messages of an unknown type and
  * ignores them.
  */
+#include "base/try.h"
 #include "rbd/watchers.h"
 
 #include <errno.h>
@@ -63,10 +64,8 @@ int watchers_read(rados_ioctx_t io, rbd_image_t image, Watchers *ret)
 {
         AUTO(mirrors_deinit) Mirrors mirrors = { 0 };
         size_t n = WATCHERS_MAX;
-        int r = rbd_watchers_list(image, ret->items, &n);
 
-        if (r < 0)
-                return r;
+        TRY(rbd_watchers_list(image, ret->items, &n));
         ret->n = n;
         if (n > 0)
                 mirrors_find(io, &mirrors);

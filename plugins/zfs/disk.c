@@ -2,6 +2,7 @@
 /* A volume is active here while it has a link, which leads to udev's link for its WWID. */
 #include "zfs/disk.h"
 
+#include "base/try.h"
 #include "common-zfs/operations.h"
 #include "zfs/paths.h"
 
@@ -27,11 +28,11 @@ static int activate(Server *s, const char *name, Disk *ret, STORAGED_ERR)
 static int deactivate(const Server *s, const char *name, STORAGED_ERR)
 {
         ZfsWord wwid = paths_get_linked_wwid(LINK_OF(s, name));
-        int r = wwid.text[0] ? paths_remove(s->target, wwid.text, err) : 0;
 
-        if (r == 0)
-                (void) unlink(LINK_OF(s, name)); /* it leads nowhere now */
-        return r;
+        if (wwid.text[0])
+                TRY(paths_remove(s->target, wwid.text, err));
+        (void) unlink(LINK_OF(s, name)); /* it leads nowhere now */
+        return 0;
 }
 
 int disk_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR)
@@ -68,10 +69,13 @@ int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
 static int publish(Zfs *z, const char *name, bool is_filesystem, int was_active, STORAGED_ERR)
 {
         Server *s = (Server *) z;
-        int r = was_active ? activate(s, name, &(Disk) { 0 }, err) : server_add_lun(s, name, s->attached, err);
 
         (void) is_filesystem;
-        return r < 0 ? r : 0;
+        if (was_active)
+                TRY(activate(s, name, &(Disk) { 0 }, err));
+        else
+                TRY(server_add_lun(s, name, s->attached, err));
+        return 0;
 }
 
 static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "zfs/node.h"
 
+#include "base/try.h"
 #include "common-san/dirs.h"
 #include "common/text.h"
 
@@ -45,13 +46,12 @@ int node_configure_multipath(const Zfs *z, bool is_wanted, STORAGED_ERR)
 {
         ZfsWord name = zfs_word("storaged-zfs-%s.conf", z->storage), settings = make_settings(z);
         AUTO(freep) char *old = NULL;
-        int r;
 
         (void) text_read(ZFS_WORD(SETTINGS "/%s", name.text), sizeof(settings), &old);
         if (z->host->root[0] || (is_wanted ? str_eq(old, settings.text) : !old))
                 return 0;
-        r = write_file(SETTINGS, name.text, is_wanted ? settings.text : NULL, err);
-        if (r == 0 && is_wanted)
+        TRY(write_file(SETTINGS, name.text, is_wanted ? settings.text : NULL, err));
+        if (is_wanted)
                 (void) zfs_exec(ZFS_ARGS("multipathd", "reconfigure"), NULL, NULL); /* it is optional */
-        return r;
+        return 0;
 }

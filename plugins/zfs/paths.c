@@ -8,6 +8,7 @@
 #include <glob.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-san/attempt.h"
 #include "common-san/luns.h"
 #include "common/sysfs.h"
@@ -74,7 +75,8 @@ static int paths_read(const Target *t, Disks *ret, STORAGED_ERR)
         AUTO(sessions_deinit) Sessions sessions = { 0 };
 
         ret->n = 0;
-        return target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, ret, err);
+        TRY(target_list_sessions(t, &sessions, err));
+        return luns_read_disks(t, &sessions, ret, err);
 }
 
 static int read_lun(const Target *t, const char *wwid, Disks *ret, STORAGED_ERR)
@@ -310,5 +312,6 @@ int paths_tend(Server *s, STORAGED_ERR)
         VEC_EACH (d, &disks)
                 if (get_wwid(d)[0])
                         tend_path(s->target, d, &table);
-        return complete_sessions(s->target, &table, err) ?: check_links(s, &links, &table, err);
+        TRY(complete_sessions(s->target, &table, err));
+        return check_links(s, &links, &table, err);
 }

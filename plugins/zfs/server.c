@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/shell.h"
+#include "base/try.h"
 #include "common/text.h"
 
 #define SCRIPT(s, ret, err, script, ...) \
@@ -119,9 +120,7 @@ int server_read_table(Server *s, Table *ret, STORAGED_ERR)
         int r;
 
         table_deinit(ret);
-        r = SCRIPT(s, &ret->text, err, TABLE_SCRIPT, group.text);
-        if (r < 0)
-                return r;
+        TRY(SCRIPT(s, &ret->text, err, TABLE_SCRIPT, group.text));
         r = table_parse(ret, group.text);
         if (r == -ENODEV)
                 return error_set_param(err, r, "lio_tpg",

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-san/attempt.h"
 #include "common-san/dirs.h"
 #include "common-san/store.h"
@@ -57,15 +58,12 @@ static int start(const struct storaged_host *host, const struct storaged_config 
 {
         AUTO(stopp) void *self = calloc(1, sizeof(Server));
         Server *s = self;
-        int r;
 
         if (!s)
                 return error_oom(err);
-        r = zfs_init(&s->zfs, host, &disk_access, config, err)
-                    ?: target_new(host, &san_transport, config, &s->target, err);
-        r = r ?: read_properties(s, err);
-        if (r < 0)
-                return r;
+        TRY(zfs_init(&s->zfs, host, &disk_access, config, err));
+        TRY(target_new(host, &san_transport, config, &s->target, err));
+        TRY(read_properties(s, err));
         s->target->lun_owner = s;
         (void) snprintf(s->zfs.device_dir, sizeof(s->zfs.device_dir), "%s", s->target->link_dir);
         *ret_self = TAKE(self);
@@ -141,7 +139,8 @@ static int activate_storage(void *self, STORAGED_ERR)
 
 static int deactivate_storage(void *self, STORAGED_ERR)
 {
-        return reconcile_deactivate(((Server *) self)->target, err) ?: node_configure_multipath(self, false, err);
+        TRY(reconcile_deactivate(((Server *) self)->target, err));
+        return node_configure_multipath(self, false, err);
 }
 
 /* Who can log in to the target reaches all its disks. */
@@ -154,9 +153,12 @@ static int try_storage(void *self, const struct storaged_identify_spec *spec, st
                        struct storaged_identity *ret_identity, STORAGED_ERR)
 {
         AUTO(table_deinit) Table table = { 0 };
-        int r = spec->mark == STORAGED_MARK_NONE ? server_read_table(self, &table, err) ?: zfs_try(self, ret, err) : 0;
 
-        return r ?: identify(self, spec, ret_identity, err);
+        if (spec->mark == STORAGED_MARK_NONE) {
+                TRY(server_read_table(self, &table, err));
+                TRY(zfs_try(self, ret, err));
+        }
+        return identify(self, spec, ret_identity, err);
 }
 
 /* --- what it is, as data */

@@ -3,6 +3,7 @@
  */
 #include <inttypes.h>
 
+#include "base/try.h"
 #include "common/work.h"
 #include "zfspool/send.h"
 
@@ -20,10 +21,10 @@ static int start(const struct storaged_host *host, const struct storaged_config 
 {
         AUTO(freep) Local *l = calloc(1, sizeof(*l));
         const char *mountpoint = storaged_config_get(config, "mountpoint");
-        int r = l ? zfs_init(&l->zfs, host, &local_access, config, err) : error_oom(err);
 
-        if (r < 0)
-                return r;
+        if (!l)
+                return error_oom(err);
+        TRY(zfs_init(&l->zfs, host, &local_access, config, err));
         (void) snprintf(l->zfs.device_dir, sizeof(l->zfs.device_dir), "/dev/zvol/%s", l->zfs.dataset);
         (void) snprintf(l->mountpoint, sizeof(l->mountpoint), "%s%s", mountpoint ? "" : "/",
                         mountpoint ?: l->zfs.dataset);
@@ -88,12 +89,10 @@ static int identify(void *self, const struct storaged_identify_spec *spec, struc
 {
         Zfs *z = self;
         uint64_t guid = 0;
-        int r = zfs_need_active(z, &(struct storaged_status) { 0 }, err)
-                        ?: zfs_get_number(z, z->dataset, "guid", &guid, err);
 
         (void) spec;
-        if (r < 0)
-                return r;
+        TRY(zfs_need_active(z, &(struct storaged_status) { 0 }, err)
+                    ?: zfs_get_number(z, z->dataset, "guid", &guid, err));
         (void) snprintf(ret->kind, sizeof(ret->kind), "zfs-dataset");
         (void) snprintf(ret->id, sizeof(ret->id), "%" PRIu64, guid);
         (void) snprintf(ret->detail, sizeof(ret->detail), "%s", z->dataset);
@@ -103,16 +102,16 @@ static int identify(void *self, const struct storaged_identify_spec *spec, struc
 static int try_storage(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                        struct storaged_identity *ret_identity, STORAGED_ERR)
 {
-        return zfs_try(self, ret, err) ?: identify(self, spec, ret_identity, err);
+        TRY(zfs_try(self, ret, err));
+        return identify(self, spec, ret_identity, err);
 }
 
 static int path(void *self, STORAGED_VOL, const char *snap, char *ret, size_t ret_size, STORAGED_ERR)
 {
-        int r = zfs_path(self, vol, snap, ret, ret_size, err);
-
-        if (r == 0 && zfs_is_subvol(vol))
+        TRY(zfs_path(self, vol, snap, ret, ret_size, err));
+        if (zfs_is_subvol(vol))
                 (void) snprintf(ret, ret_size, "%s/%s", local_get_mountpoint(self), vol->name);
-        return r;
+        return 0;
 }
 
 static int activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STORAGED_ERR)

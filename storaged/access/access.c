@@ -4,6 +4,7 @@
 
 #include <time.h>
 
+#include "base/try.h"
 #include "core/config/cluster-file.h"
 #include "access/login.h"
 #include "access/names.h"
@@ -16,14 +17,10 @@ static int parse_users(const char *text, size_t len, void **ret)
 {
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
         AUTO(users_freep) UserConfig *u = NULL;
-        int r = users_parse(text, len, &u);
 
-        if (r >= 0)
-                r = rights_index(u);
-        if (r >= 0)
-                r = users_check(text, len, u, &ignored);
-        if (r < 0)
-                return r;
+        TRY(users_parse(text, len, &u));
+        TRY(rights_index(u));
+        TRY(users_check(text, len, u, &ignored));
         ignored_report("user.cfg", &ignored);
         *ret = TAKE(u);
         return 0;
@@ -62,10 +59,8 @@ int access_check_known(Core *c, struct storaged_error *err)
 int access_check_caller(Core *c, const char *caller, struct storaged_error *err)
 {
         const char *obstacle;
-        int r = access_check_known(c, err);
 
-        if (r < 0)
-                return r;
+        TRY(access_check_known(c, err));
         if (!caller)
                 return error_set(err, -EACCES, "Permission check failed: not logged in");
         obstacle = rights_get_obstacle(access_get_users(c), caller, time(NULL));

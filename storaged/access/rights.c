@@ -6,6 +6,7 @@
 #include "access/rights.h"
 
 #include "access/names.h"
+#include "base/try.h"
 
 /* Two more bits while a check runs. A role without privileges still replaces what was inherited. */
 #define HAS_ROLE PRIV(62)
@@ -234,9 +235,8 @@ const char *rights_get_obstacle(const UserConfig *u, const char *caller, int64_t
 
 int rights_list_paths(const UserConfig *u, StrList *ret)
 {
-        int r = strlist_split(ret, "/ /access /access/groups /mapping /nodes /pool /sdn /storage /vms", " ");
-
-        for (size_t i = 0; r >= 0 && i < u->places.n; i++)
-                r = members_set(ret, ((const Place *) u->places.items[i])->record.id, true);
-        return r;
+        TRY(strlist_split(ret, "/ /access /access/groups /mapping /nodes /pool /sdn /storage /vms", " "));
+        for (size_t i = 0; i < u->places.n; i++)
+                TRY(members_set(ret, ((const Place *) u->places.items[i])->record.id, true));
+        return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "access/names.h"
 #include "base/textfile.h"
+#include "base/try.h"
 #include "wire/json.h"
 
 #define BLANKS " \t\v\f"
@@ -73,8 +74,10 @@ static int check_line(const Check *c, char *rest)
                 return check_list(c, f[2], "user", is_subject);
         if (str_eq(f[0], "role"))
                 return check_list(c, f[2], "privilege", is_privilege);
-        if (str_eq(f[0], "acl"))
-                return check_list(c, f[3], "user, group or token", is_subject) ?: check_list(c, f[4], "role", is_role);
+        if (str_eq(f[0], "acl")) {
+                TRY(check_list(c, f[3], "user, group or token", is_subject));
+                return check_list(c, f[4], "role", is_role);
+        }
         return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "access/names.h"
 #include "base/parse.h"
 #include "base/textfile.h"
+#include "base/try.h"
 
 #define BLANKS " \t\v\f"
 #define SEPARATORS ",;" BLANKS
@@ -288,10 +289,9 @@ int users_parse(const char *text, size_t len, UserConfig **ret)
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
         AUTO(users_freep) UserConfig *u = NULL;
         AUTO(freep) bool *is_known = NULL;
-        int r = textfile_read(text, len, TEXTFILE_TRIM, &file);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
         if (file.nul_line > 0)
                 return -EBADMSG; /* damaged: what is missing may have been a NoAccess */
         is_known = calloc(file.n_lines + 1, sizeof(*is_known));

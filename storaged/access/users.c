@@ -4,6 +4,7 @@
 
 #include "access/names.h"
 #include "access/rights.h"
+#include "base/alloc.h"
 
 /* Where the id is, or would have to be inserted. */
 static bool records_locate(const Records *records, const char *id, size_t *ret_index)
@@ -256,8 +257,7 @@ int members_set(StrList *members, const char *name, bool is_member)
         } else if (is_member && !was_member) {
                 char *added;
 
-                if (strlist_adds(members, name) < 0)
-                        return -ENOMEM;
+                strlist_append(members, name);
                 added = members->items[members->n - 1];
                 (void) memmove(members->items + i + 1, members->items + i, (members->n - 1 - i) * sizeof(char *));
                 members->items[i] = added;

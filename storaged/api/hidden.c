@@ -10,6 +10,7 @@
 #include "access/names.h"
 #include "api/disk-owners.h"
 #include "api/visible.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/upid.h"
 #include "core/module.h"
@@ -451,7 +452,8 @@ int hidden_filter(const Request *r, Slice json, StrBuf *to)
                 json = (Slice) { repaired.data, repaired.len };
         }
         n = strbuf_error(&repaired) ?: filter(view_of(r), (Slice) { "\"\"", 2 }, json, to);
-        return strbuf_error(to) ?: n;
+        TRY(strbuf_error(to));
+        return n;
 }
 
 bool hidden_prune(const Request *r, json_object *o)

@@ -260,8 +260,11 @@ int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len)
                 r = fs_read_file(path, max, &text, &len);
                 remember(&l, r, text, len);
         }
-        if (r < 0 || len > max)
-                return r < 0 ? r : -EFBIG;
+        if (r < 0 || len > max) {
+                if (r < 0)
+                        return r;
+                return -EFBIG;
+        }
         *ret = TAKE(text);
         if (ret_len)
                 *ret_len = len;

@@ -10,8 +10,10 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/hostname.h"
+#include "base/try.h"
 
 #define OWN_CA "authority.pem"
 #define RENEW_SEC (60 * 24 * 60 * 60)
@@ -35,9 +37,9 @@ void https_file_deinit(HttpsFile *f)
 static int read_text(const char *dir, const char *name, char **ret)
 {
         AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/%s", dir, name);
 
-        return r < 0 ? r : fs_read_file(path, 2 * HTTPS_PEM_MAX, ret, NULL);
+        path = xasprintf("%s/%s", dir, name);
+        return fs_read_file(path, 2 * HTTPS_PEM_MAX, ret, NULL);
 }
 
 static int write_text(const char *dir, const char *name, const char *text, struct storaged_error *err)
@@ -70,9 +72,8 @@ static int file_parse(HttpsFile *f)
 
 int https_file_read(HttpsFile *f, const char *dir, const char *name)
 {
-        int r = read_text(dir, name, &f->pem);
-
-        return r < 0 ? r : file_parse(f);
+        TRY(read_text(dir, name, &f->pem));
+        return file_parse(f);
 }
 
 static bool is_valid_for(gnutls_x509_crt_t cert, time_t seconds)
@@ -110,11 +111,8 @@ int https_files_set_custom(const char *dir, const char *chain, const char *key, 
         int r;
 
         /* One file may hold both, as for HAProxy. */
-        if (str_printf(&f.pem, "%s\n%s\n", chain, str_eq(key, chain) ? "" : key) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = check_chain(f.pem, err);
-        if (r < 0)
-                return r;
+        f.pem = xasprintf("%s\n%s\n", chain, str_eq(key, chain) ? "" : key);
+        TRY(check_chain(f.pem, err));
         if (file_parse(&f) < 0 || !f.pair.key)
                 return error_set_param(err, -EINVAL, "key",
                                        "expected a private key in PEM format, without a passphrase");
@@ -218,7 +216,9 @@ static int make_own(const char *dir, const X509Pair *ca, const StrList *required
         if (r < 0)
                 return error_set(err, -EIO, "can't create a certificate for HTTPS: %s", gnutls_strerror(r));
         r = write_pair(dir, HTTPS_CA, &(X509Pair) { .cert = ca->cert }, err);
-        return r < 0 ? r : write_pair(dir, HTTPS_OWN, &own, err);
+        if (r < 0)
+                return r;
+        return write_pair(dir, HTTPS_OWN, &own, err);
 }
 
 int https_files_renew(const char *dir, const char *shared, const StrList *names, struct storaged_error *err)

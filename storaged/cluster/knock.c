@@ -55,7 +55,9 @@ static int begin(const char *ip, unsigned port, int type)
         else if (connect(fd, to->ai_addr, to->ai_addrlen) < 0 && errno != EINPROGRESS)
                 r = -EHOSTUNREACH;
         freeaddrinfo(to);
-        return r < 0 ? r : TAKE_FD(fd);
+        if (r < 0)
+                return r;
+        return TAKE_FD(fd);
 }
 
 static void look(Knock *k)

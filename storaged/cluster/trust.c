@@ -18,7 +18,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "cluster/certs.h"
 #include "cluster/file-cache.h"
@@ -40,10 +42,8 @@ struct Trust {
 
 int trust_new(Trust **ret, const char *dir)
 {
-        AUTO(trust_freep) Trust *t = calloc(1, sizeof(*t));
+        AUTO(trust_freep) Trust *t = xcalloc(1, sizeof(*t));
 
-        if (!t)
-                return -ENOMEM;
         t->dir = strdup(dir);
         if (!t->dir)
                 return -ENOMEM;
@@ -97,10 +97,9 @@ static int get_name(gnutls_x509_crt_t cert, char *ret, size_t size)
 int trust_get_name(gnutls_session_t session, char *ret, size_t size)
 {
         gnutls_x509_crt_t cert = NULL;
-        int r = get_cert(session, &cert);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(get_cert(session, &cert));
         r = get_name(cert, ret, size);
         gnutls_x509_crt_deinit(cert);
         return r;
@@ -113,10 +112,8 @@ static int read_id(const char *path, unsigned char ret[static X509_ID_SIZE])
 {
         AUTO(freep) char *pem = NULL;
         gnutls_x509_crt_t cert = NULL;
-        int r = fs_read_file(path, PEM_MAX, &pem, NULL);
 
-        if (r < 0)
-                return r;
+        TRY(fs_read_file(path, PEM_MAX, &pem, NULL));
         (void) memset(ret, 0, X509_ID_SIZE);
         if (x509_read_cert(pem, &cert) < 0)
                 return 0;
@@ -202,10 +199,9 @@ int trust_check(Trust *t, gnutls_session_t session, const char *node, enum trust
         const char *purpose = role == TRUST_CLIENT ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER;
         gnutls_x509_crt_t cert = NULL;
         char name[CERTS_NODE_MAX];
-        int r = get_cert(session, &cert);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(get_cert(session, &cert));
         r = get_name(cert, name, sizeof(name));
         if (r == 0 && (!str_eq(name, node) || !gnutls_x509_crt_check_key_purpose(cert, purpose, 0) ||
                        (!has_key_of(t, cert, node) && !has_announced_key(t, cert, node) &&

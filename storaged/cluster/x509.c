@@ -5,6 +5,7 @@
  * of the previous release do not. So certificates are valid from long ago until far in the future, even if they are
  * made while the clock is wrong.
  */
+#include "base/try.h"
 #include "cluster/x509.h"
 
 #include <arpa/inet.h>
@@ -114,7 +115,9 @@ static int set_times(gnutls_x509_crt_t cert)
 
         if (now < NOT_BEFORE)
                 now = NOT_BEFORE;
-        return r < 0 ? r : gnutls_x509_crt_set_expiration_time(cert, now + (time_t) VALID_DAYS * DAY_SEC);
+        if (r < 0)
+                return r;
+        return gnutls_x509_crt_set_expiration_time(cert, now + (time_t) VALID_DAYS * DAY_SEC);
 }
 
 /* Sets everything that does not depend on the purpose of the certificate. */
@@ -145,41 +148,32 @@ static int cert_begin(X509Pair *p, const char *name)
                 r = gnutls_x509_crt_set_key(p->cert, p->key);
         if (r >= 0)
                 r = x509_get_id(p->cert, id);
-        return r < 0 ? r : gnutls_x509_crt_set_subject_key_id(p->cert, id, sizeof(id));
+        if (r < 0)
+                return r;
+        return gnutls_x509_crt_set_subject_key_id(p->cert, id, sizeof(id));
 }
 
 /* All authorities have the same name, because a client selects its certificate by the names that the server accepts. */
 int x509_make_ca(X509Pair *ret)
 {
-        int r;
-
         x509_pair_deinit(ret);
-        r = x509_make_key(&ret->key);
-        if (r >= 0)
-                r = cert_begin(ret, "storaged cluster");
-        if (r >= 0)
-                r = gnutls_x509_crt_set_basic_constraints(ret->cert, 1, 0);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_KEY_CERT_SIGN);
-        return r < 0 ? r : gnutls_x509_crt_sign2(ret->cert, ret->cert, ret->key, GNUTLS_DIG_SHA256, 0);
+        TRY(x509_make_key(&ret->key));
+        TRY(cert_begin(ret, "storaged cluster"));
+        TRY(gnutls_x509_crt_set_basic_constraints(ret->cert, 1, 0));
+        TRY(gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_KEY_CERT_SIGN));
+        return gnutls_x509_crt_sign2(ret->cert, ret->cert, ret->key, GNUTLS_DIG_SHA256, 0);
 }
 
 int x509_make_node(X509Pair *ret, const X509Pair *ca, const char *node)
 {
-        int r = cert_begin(ret, node);
-
-        if (r >= 0)
-                r = gnutls_x509_crt_set_subject_alt_name(ret->cert, GNUTLS_SAN_DNSNAME, node, (unsigned) strlen(node),
-                                                         GNUTLS_FSAN_SET);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_basic_constraints(ret->cert, 0, -1);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_DIGITAL_SIGNATURE);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_CLIENT, 0);
-        return r < 0 ? r : gnutls_x509_crt_sign2(ret->cert, ca->cert, ca->key, GNUTLS_DIG_SHA256, 0);
+        TRY(cert_begin(ret, node));
+        TRY(gnutls_x509_crt_set_subject_alt_name(ret->cert, GNUTLS_SAN_DNSNAME, node, (unsigned) strlen(node),
+                                                 GNUTLS_FSAN_SET));
+        TRY(gnutls_x509_crt_set_basic_constraints(ret->cert, 0, -1));
+        TRY(gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_DIGITAL_SIGNATURE));
+        TRY(gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0));
+        TRY(gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_CLIENT, 0));
+        return gnutls_x509_crt_sign2(ret->cert, ca->cert, ca->key, GNUTLS_DIG_SHA256, 0);
 }
 
 static int add_name(gnutls_x509_crt_t cert, const char *name)
@@ -197,21 +191,16 @@ int x509_make_server(X509Pair *ret, const X509Pair *ca, const StrList *names)
 {
         unsigned char id[X509_ID_SIZE];
         size_t id_size = sizeof(id);
-        int r = cert_begin(ret, names->items[0]);
 
-        for (size_t i = 0; r >= 0 && i < names->n; i++)
-                r = add_name(ret->cert, names->items[i]);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_activation_time(ret->cert, time(NULL) - DAY_SEC);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_expiration_time(ret->cert, time(NULL) + (time_t) SERVER_DAYS * DAY_SEC);
-        if (r >= 0 && gnutls_x509_crt_get_subject_key_id(ca->cert, id, &id_size, NULL) >= 0)
-                r = gnutls_x509_crt_set_authority_key_id(ret->cert, id, id_size); /* Python 3.13 requires it */
-        if (r >= 0)
-                r = gnutls_x509_crt_set_basic_constraints(ret->cert, 0, -1);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_DIGITAL_SIGNATURE);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0);
-        return r < 0 ? r : gnutls_x509_crt_sign2(ret->cert, ca->cert, ca->key, GNUTLS_DIG_SHA256, 0);
+        TRY(cert_begin(ret, names->items[0]));
+        for (size_t i = 0; i < names->n; i++)
+                TRY(add_name(ret->cert, names->items[i]));
+        TRY(gnutls_x509_crt_set_activation_time(ret->cert, time(NULL) - DAY_SEC));
+        TRY(gnutls_x509_crt_set_expiration_time(ret->cert, time(NULL) + (time_t) SERVER_DAYS * DAY_SEC));
+        if (gnutls_x509_crt_get_subject_key_id(ca->cert, id, &id_size, NULL) >= 0)
+                TRY(gnutls_x509_crt_set_authority_key_id(ret->cert, id, id_size)); /* Python 3.13 requires it */
+        TRY(gnutls_x509_crt_set_basic_constraints(ret->cert, 0, -1));
+        TRY(gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_DIGITAL_SIGNATURE));
+        TRY(gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0));
+        return gnutls_x509_crt_sign2(ret->cert, ca->cert, ca->key, GNUTLS_DIG_SHA256, 0);
 }

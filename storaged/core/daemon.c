@@ -13,6 +13,7 @@
 
 #include "access/access.h"
 #include "access/login.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/guard.h"
@@ -71,7 +72,6 @@ static int describe(const char *worker_path, char *const *paths, size_t n, StrLi
         AUTO(freep) const char **argv = calloc(n + 3, sizeof(*argv));
         ProcSpec spec = PROC_SPEC_INIT;
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        int r;
 
         if (!argv)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -80,9 +80,7 @@ static int describe(const char *worker_path, char *const *paths, size_t n, StrLi
         (void) memcpy(argv + 2, paths, n * sizeof(*argv));
         spec.argv = argv;
         spec.deadline_ms = n > 1 ? DESCRIBE_ALL_TIMEOUT_MS : DESCRIBE_TIMEOUT_MS;
-        r = proc_run(&spec, &result, err);
-        if (r < 0)
-                return r;
+        TRY(proc_run(&spec, &result, err));
         if (result.status != 0)
                 return error_set(err, -EINVAL, "%s",
                                  result.last_error[0] ? result.last_error : "it exited without a message");
@@ -307,13 +305,9 @@ static int init_members(Core *c)
 {
         AUTO(freep) char *corosync = NULL, *shared = NULL;
         const char *conf[3] = { NULL };
-        int r;
 
-        r = str_printf(&corosync, "%s/etc/corosync/corosync.conf", c->paths.root);
-        if (r >= 0)
-                r = str_printf(&shared, "%s/corosync.conf", c->paths.cluster);
-        if (r < 0)
-                return r;
+        corosync = xasprintf("%s/etc/corosync/corosync.conf", c->paths.root);
+        shared = xasprintf("%s/corosync.conf", c->paths.cluster);
         if (!c->is_passive) {
                 conf[0] = corosync;
                 conf[1] = shared;
@@ -421,8 +415,12 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
         TRY(MODULES_CHECK(check_definition, j, d, err));
         if (!d->storage) /* its leases must still be found afterwards */
                 TRY(job_storage_aliases_update(j, d->id, err));
-        if (d->storage && !d->is_forced)
-                TRY(d->is_new ? job_held_check_new_id(j, d->storage, err) : check_change(j, d->storage, err));
+        if (d->storage && !d->is_forced) {
+                if (d->is_new)
+                        TRY(job_held_check_new_id(j, d->storage, err));
+                else
+                        TRY(check_change(j, d->storage, err));
+        }
         return MODULES_CHECK(before_definition, j, d, err);
 }
 
@@ -508,16 +506,12 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         MODULE_EACH (module)
                 if (module->init)
                         module->init(c);
-        r = load_plugins(c, o, err);
-        if (r < 0)
-                return r;
+        TRY(load_plugins(c, o, err));
         c->is_config_unknown = c->is_late;
         r = c->is_late ? config_parse(c->schema, "", 0, &c->config) : config_reload(c, err);
         if (r < 0 || c->is_passive)
                 return r;
-        r = cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err);
-        if (r < 0)
-                return r;
+        TRY(cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err));
         if (schema_is_beside_pve(c->schema) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         cluster_locks_set_membership(c->locks, c->members);
@@ -525,9 +519,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         if (o->lock_life_s > 0)
                 cluster_locks_set_life(c->locks, o->lock_life_s);
         renamed_node_take_leases(c);
-        r = task_store_new(&c->tasks, &c->paths, c->node, c->event, err);
-        if (r < 0)
-                return r;
+        TRY(task_store_new(&c->tasks, &c->paths, c->node, c->event, err));
         r = storage_table_new(&c->storages, c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
@@ -542,9 +534,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                         r = module->open(c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        r = links_new(&c->links, c, o->listen, o->port, err);
-        if (r < 0)
-                return r;
+        TRY(links_new(&c->links, c, o->listen, o->port, err));
         r = recovery_new(&c->recovery, c);
         if (r < 0)
                 return error_set(err, r, "can't resume migrations: %s", strerror(-r));
@@ -596,9 +586,7 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
                 *ret = TAKE(c);
                 return 0;
         }
-        r = watch(c, err);
-        if (r < 0)
-                return r;
+        TRY(watch(c, err));
         background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_START });
         if (c->is_late)
                 config_read_later(c);

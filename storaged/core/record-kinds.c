@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "core/record-kinds.h"
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/job/record-table.h"
 #include "wire/volname.h"
 
@@ -43,8 +45,7 @@ static int work_of_removal(json_object *record, Work w, WorkList *list)
 {
         AUTO(freep) char *resume = NULL;
 
-        if (str_printf(&resume, "pvesm snapshot remove {name} %s", WORK_TEXT(record, "snapshot")) < 0)
-                return -ENOMEM;
+        resume = xasprintf("pvesm snapshot remove {name} %s", WORK_TEXT(record, "snapshot"));
         w.object = WORK_TEXT(record, "volume");
         w.resume = resume;
         return work_list_add(list, &w);
@@ -62,8 +63,7 @@ static int work_of_mark(json_object *record, Work w, WorkList *list)
         w.state = WORK_UNKNOWN;
         w.undo = "pvesm unmark {name}";
         if (str_eq(w.step, "rolling-back")) {
-                if (str_printf(&resume, "pvesm snapshot rollback {name} %s", WORK_TEXT(record, "id")) < 0)
-                        return -ENOMEM;
+                resume = xasprintf("pvesm snapshot rollback {name} %s", WORK_TEXT(record, "id"));
                 w.resume = resume;
                 w.kind = "snapshot";
                 w.state = WORK_STOPPED;
@@ -86,7 +86,8 @@ static int work_of_drain(json_object *record, Work w, WorkList *list)
         w.state = str_eq(WORK_TEXT(record, "state"), "stopped") ? WORK_STOPPED : WORK_RUNNING;
         w.resume = resume.data;
         w.undo = "pvesm undrain {name}";
-        return strbuf_error(&resume) ?: work_list_add(list, &w);
+        TRY(strbuf_error(&resume));
+        return work_list_add(list, &w);
 }
 
 static int work_of_separation(json_object *record, Work w, WorkList *list)

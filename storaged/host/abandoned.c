@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/str.h"
 #include "host/worker-process.h"
@@ -39,8 +40,8 @@ int abandoned_count_all(const WorkerPool *pool, const char *run_dir)
         char line[LINE_SIZE];
         int n = 0;
 
-        if (str_printf(&path, "%s/abandoned-workers", run_dir) < 0 ||
-            (fs_read_file(path, FILE_MAX, &old, NULL) >= 0 && strlist_split(&known, old, "\n") < 0))
+        path = xasprintf("%s/abandoned-workers", run_dir);
+        if ((fs_read_file(path, FILE_MAX, &old, NULL) >= 0 && strlist_split(&known, old, "\n") < 0))
                 return -ENOMEM;
         for (const Process *p = pool->processes; p; p = p->next)
                 if (p->is_abandoned && describe_process(p->pid, line) && !strlist_has(&known, line) &&

@@ -11,6 +11,7 @@
 #include "base/fs.h"
 #include "base/parse.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
@@ -33,14 +34,12 @@ int guest_process_get_start(pid_t pid, char **ret)
         AUTO(strlist_deinit) StrList fields = STRLIST_INIT;
         AUTO(freep) char *stat = NULL;
         char boot[BOOT_ID_SIZE];
-        int r = boot_id_read(boot);
 
-        if (r >= 0)
-                r = read_proc(pid, "stat", &stat, NULL);
-        if (r >= 0)
-                r = strlist_split(&fields, strrchr(stat, ')') ?: "", ") ");
-        if (r < 0 || fields.n <= STAT_START)
-                return r < 0 ? r : -EBADMSG;
+        TRY(boot_id_read(boot));
+        TRY(read_proc(pid, "stat", &stat, NULL));
+        TRY(strlist_split(&fields, strrchr(stat, ')') ?: "", ") "));
+        if (fields.n <= STAT_START)
+                return -EBADMSG;
         /* The other threads of a zombie may still be writing. */
         if (strchr("ZX", fields.items[0][0]) && atoi(fields.items[STAT_THREADS]) <= 1)
                 return -ESRCH;

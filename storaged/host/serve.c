@@ -6,6 +6,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
+#include "base/try.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
@@ -25,7 +26,8 @@ static int read_args(int fd, json_object *call)
                 return -ENOMEM;
         if (pread(fd, text, (size_t) len, 0) != len)
                 return -EIO;
-        return json_parse(text, (size_t) len, &args) ?: json_add(call, "args", args);
+        TRY(json_parse(text, (size_t) len, &args));
+        return json_add(call, "args", args);
 }
 
 static int answer(const Frame *f, serve_fn fn)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* libvirt has escaped the user's texts, so a search for an element finds no text. */
+#include "base/try.h"
 #include "wire/domain-xml.h"
 
 #include <stdio.h>
@@ -113,7 +114,9 @@ static int add_disk(const char *xml, const char *end, DomainDisks *d)
         if (VEC_PUSH(&d->all, (DomainDisk) { 0 }) < 0)
                 return -ENOMEM;
         disk = &d->all.items[d->all.n - 1];
-        return copy_value(slot, &disk->slot) ?: copy_value(image, &disk->image) ?: copy_value(mirror, &disk->mirror);
+        TRY(copy_value(slot, &disk->slot));
+        TRY(copy_value(image, &disk->image));
+        return copy_value(mirror, &disk->mirror);
 }
 
 int domain_xml_read_disks(const char *xml, DomainDisks *ret)

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <storaged/types.h>
 
+#include "base/try.h"
 #include "wire/config/guestconf.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
@@ -499,9 +500,7 @@ int disk_ref_from_json(json_object *o, DiskRef *ret)
 /* Adds a need like `model` for each of these volumes that the guest does not have in that way yet. */
 static int add_listed(Guest *g, json_object *volids, const DiskRef *model)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < json_count_rows(volids); i++) {
+        for (size_t i = 0; i < json_count_rows(volids); i++) {
                 const char *volid = json_object_get_string(json_get_row(volids, i)) ?: "";
                 DiskRef *known = (DiskRef *) guest_find_disk_ref(g, volid), n = *model;
 
@@ -511,9 +510,9 @@ static int add_listed(Guest *g, json_object *volids, const DiskRef *model)
                 }
                 n.volid = strdup(volid);
                 n.slot = n.volid ? strdup(model->slot) : NULL;
-                r = guest_add_disk_ref(g, &n);
+                TRY(guest_add_disk_ref(g, &n));
         }
-        return r;
+        return 0;
 }
 
 int guest_from_json(json_object *o, Guest *ret)
@@ -540,18 +539,20 @@ int guest_from_json(json_object *o, Guest *ret)
                 r = add_listed(ret, json_get(o, "open"), &written);
         if (r >= 0)
                 r = add_listed(ret, json_get(o, "read"), &read);
-        return r < 0 ? r : add_listed(ret, json_get(o, "volumes"), &unused);
+        if (r < 0)
+                return r;
+        return add_listed(ret, json_get(o, "volumes"), &unused);
 }
 
 /* --- to JSON */
 
 static int push_all(json_object *array, const StrList *texts)
 {
-        int r = array ? 0 : -ENOMEM;
-
-        for (size_t i = 0; r >= 0 && i < texts->n; i++)
-                r = json_push_unique(array, texts->items[i]);
-        return r;
+        if (!array)
+                return -ENOMEM;
+        for (size_t i = 0; i < texts->n; i++)
+                TRY(json_push_unique(array, texts->items[i]));
+        return 0;
 }
 
 json_object *disk_ref_to_json(const Guest *g, const DiskRef *n)
@@ -578,17 +579,20 @@ static int add_views(const DiskRef *n, json_object *row, json_object *o)
 {
         json_object *volumes = json_get(o, "volumes"), *open = json_get(o, "open");
         bool is_listed = false;
-        int r = disk_ref_is_drive(n) ? json_push(json_get(o, "disks"), json_object_get(row)) : 0;
 
-        if (r < 0 || !n->volid || !disk_ref_is_own(n))
-                return r;
+        if (disk_ref_is_drive(n))
+                TRY(json_push(json_get(o, "disks"), json_object_get(row)));
+        if (!n->volid || !disk_ref_is_own(n))
+                return 0;
         for (size_t i = 0; !is_listed && i < json_count_rows(volumes); i++)
                 is_listed = volid_is_same(json_object_get_string(json_get_row(volumes, i)), n->volid);
         if (!is_listed)
-                r = json_push_unique(volumes, n->volid);
-        if (r >= 0 && open && n->is_written)
-                r = json_push_unique(open, n->volid) ?: push_all(open, &n->aliases);
-        return r;
+                TRY(json_push_unique(volumes, n->volid));
+        if (open && n->is_written) {
+                TRY(json_push_unique(open, n->volid));
+                TRY(push_all(open, &n->aliases));
+        }
+        return 0;
 }
 
 json_object *guest_to_json(const Guest *g)

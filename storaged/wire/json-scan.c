@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "base/try.h"
 #include "wire/json-scan.h"
 
 #include <errno.h>
@@ -83,7 +84,10 @@ int json_scan_parse_next(JsonScan *s, json_object **row)
         int r = json_scan_next(s);
 
         json_object_put(TAKE(*row));
-        return r <= 0 ? r : json_parse(s->value.data, s->value.len, row) ?: 1;
+        if (r <= 0)
+                return r;
+        TRY(json_parse(s->value.data, s->value.len, row));
+        return 1;
 }
 
 bool json_scan_is_named(const JsonScan *s, const char *name)

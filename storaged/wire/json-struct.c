@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A member is copied with memcpy() where only its size is known, not its type. */
+#include "base/try.h"
 #include "wire/json-struct.h"
 
 #include <assert.h>
@@ -209,7 +210,9 @@ int json_struct_read(const JsonField *fields, json_object *o, void *ret, struct 
         }
         if (r < 0)
                 json_struct_deinit(fields, ret);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 /* --- writing */
@@ -217,11 +220,11 @@ int json_struct_read(const JsonField *fields, json_object *o, void *ret, struct 
 static int write_strings(const char *key, const StrList *list, json_object *o)
 {
         json_object *rows = json_object_new_array();
-        int r = json_add_new(o, key, rows);
 
-        for (size_t i = 0; r >= 0 && i < list->n; i++)
-                r = json_push(rows, json_object_new_string(list->items[i]));
-        return r;
+        TRY(json_add_new(o, key, rows));
+        for (size_t i = 0; i < list->n; i++)
+                TRY(json_push(rows, json_object_new_string(list->items[i])));
+        return 0;
 }
 
 static int write_structs(const JsonField *f, AnyVec v, json_object *o)

@@ -2,6 +2,7 @@
 /* An option's value is JSON or a list of KEY=VALUE, in which a comma is doubled and the first key may be implied. */
 #include "wire/qemu-args.h"
 
+#include "base/try.h"
 #include "wire/json-rows.h"
 
 static int parse_list(const char *text, const char *implied, json_object *ret)
@@ -53,13 +54,12 @@ static int add_drive(json_object *files, const char *value, json_object *list)
         const char *pool = json_get_string(list, "pool") ?: json_get_string(list, "file.pool");
         const char *space = json_get_string(list, "namespace") ?: json_get_string(list, "file.namespace");
         const char *image = json_get_string(list, "image") ?: json_get_string(list, "file.image");
-        int r = 0;
 
         if (value[0] == '{')
-                r = str_printf(&name, "json:%s", value);
+                TRY(str_printf(&name, "json:%s", value));
         else if (pool && image)
-                r = str_printf(&name, "rbd:%s/%s%s%s", pool, space ?: "", space ? "/" : "", image);
-        return r < 0 ? r : push_text(files, name ?: json_get_string(list, "file"));
+                TRY(str_printf(&name, "rbd:%s/%s%s%s", pool, space ?: "", space ? "/" : "", image));
+        return push_text(files, name ?: json_get_string(list, "file"));
 }
 
 /* `sockets` has the paths of character devices by id; `monitors` has "unix:PATH" and "chardev:ID". */
@@ -68,10 +68,8 @@ static int add_option(const char *option, const char *value, json_object *socket
         AUTO_JSON *list = json_object_new_object();
         AUTO(freep) char *monitor = NULL;
         const char *first;
-        int r = parse_list(value, "", list);
 
-        if (r < 0)
-                return r;
+        TRY(parse_list(value, "", list));
         first = json_get_string(list, "") ?: "";
         if (str_eq(option, "name"))
                 return json_add_text(ret, "name", json_get_string(list, "guest") ?: first);
@@ -85,8 +83,8 @@ static int add_option(const char *option, const char *value, json_object *socket
                 return strlist_adds(monitors, first);
         if (!is_control_monitor(option, list))
                 return 0;
-        r = str_printf(&monitor, "chardev:%s", json_get_string(list, "chardev") ?: first);
-        return r < 0 ? r : strlist_adds(monitors, monitor);
+        TRY(str_printf(&monitor, "chardev:%s", json_get_string(list, "chardev") ?: first));
+        return strlist_adds(monitors, monitor);
 }
 
 int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
@@ -177,24 +175,23 @@ static int parse_node(json_object *node, json_object *ret)
         const char *file = json_get_string(node, "filename");
         json_object *child = json_get(node, "file") ?: json_get(node, "next") ?: json_get(node, "backing");
         AUTO(freep) char *path = NULL;
-        int r = 0;
 
         if (str_eq(driver, "raw") || str_eq(driver, "qcow2") || str_eq(driver, "vmdk"))
-                r = json_add_string(ret, "format", driver);
-        if (r >= 0 && json_object_get_int64(json_get(node, "offset")) != 0)
-                r = json_add_bool01(ret, "has_offset", true);
-        if (r < 0 || child)
-                return r < 0 ? r : parse_node(child, ret);
+                TRY(json_add_string(ret, "format", driver));
+        if (json_object_get_int64(json_get(node, "offset")) != 0)
+                TRY(json_add_bool01(ret, "has_offset", true));
+        if (child)
+                return parse_node(child, ret);
         if (file && str_skip(file, "rbd:"))
                 return parse_rbd(file + strlen("rbd:"), ret);
         if (str_eq(driver, "rbd") && pool && image)
-                r = str_printf(&path, "rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image);
+                TRY(str_printf(&path, "rbd:%s/%s%s%s", pool, space, space[0] ? "/" : "", image));
         else if (str_eq(driver, "gluster") && volume && below)
-                r = str_printf(&path, "gluster:%s/%s", volume, below + strspn(below, "/"));
+                TRY(str_printf(&path, "gluster:%s/%s", volume, below + strspn(below, "/")));
         else if (str_eq(driver, "iscsi") && !file)
-                r = str_printf(&path, "iscsi://%s/%s/%d", json_get_string(node, "portal") ?: "",
-                               json_get_string(node, "target") ?: "", json_object_get_int(json_get(node, "lun")));
-        return r < 0 ? r : add_path(ret, path ?: file);
+                TRY(str_printf(&path, "iscsi://%s/%s/%d", json_get_string(node, "portal") ?: "",
+                               json_get_string(node, "target") ?: "", json_object_get_int(json_get(node, "lun"))));
+        return add_path(ret, path ?: file);
 }
 
 int qemu_file_parse(const char *name, json_object **ret)
@@ -202,7 +199,6 @@ int qemu_file_parse(const char *name, json_object **ret)
         AUTO_JSON *file = json_object_new_object(), *node = NULL;
         const char *inner = str_skip(name, "zeroinit:") ?: name; /* a filter in the QEMU of Proxmox VE */
         const char *json = str_skip(inner, "json:"), *rbd = str_skip(inner, "rbd:");
-        int r;
 
         if (!file)
                 return -ENOMEM;
@@ -214,11 +210,12 @@ int qemu_file_parse(const char *name, json_object **ret)
                         return -ENOMEM;
                 node = json_tokener_parse_ex(tokener, json, -1);
                 json_tokener_free(tokener);
-                r = parse_node(node, file);
+                TRY(parse_node(node, file));
+        } else if (rbd) {
+                TRY(parse_rbd(rbd, file));
         } else {
-                r = rbd ? parse_rbd(rbd, file) : add_path(file, str_skip(inner, "file:") ?: inner);
+                TRY(add_path(file, str_skip(inner, "file:") ?: inner));
         }
-        if (r >= 0)
-                *ret = TAKE(file);
-        return r;
+        *ret = TAKE(file);
+        return 0;
 }

@@ -59,7 +59,9 @@ static int unpack(const char *data, size_t len, size_t max, StrBuf *ret)
         (void) inflateEnd(&z);
         if (status == Z_MEM_ERROR || strbuf_error(ret) < 0)
                 return -ENOMEM;
-        return ret->len > max ? -EFBIG : status == Z_STREAM_END ? 0 : -EBADMSG;
+        if (ret->len > max)
+                return -EFBIG;
+        return status == Z_STREAM_END ? 0 : -EBADMSG;
 }
 
 static bool parse_octal(const char *field, size_t size, uint64_t *ret)
@@ -150,7 +152,9 @@ static int parse_members(Tar *t)
                         r = add_member(t, &h, data, (size_t) size, &long_name);
                 at += BLOCK + round_up((size_t) size);
         }
-        return r < 0 ? r : -EBADMSG;
+        if (r < 0)
+                return r;
+        return -EBADMSG;
 }
 
 int tar_parse(const char *data, size_t len, size_t max, Tar *ret, struct storaged_error *err)

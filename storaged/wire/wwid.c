@@ -88,7 +88,9 @@ static int type_of(const char *digits, bool is_naa)
                 return digits[0] == '6' ? NAA : EUI;
         if (n != 16)
                 return -1;
-        return digits[0] == '5' ? NAA : strchr("23", digits[0]) ? 0 : EUI;
+        if (digits[0] == '5')
+                return NAA;
+        return strchr("23", digits[0]) ? 0 : EUI;
 }
 
 static int check_device(const char *text, const char *name, struct storaged_error *err)

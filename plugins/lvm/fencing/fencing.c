@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
 #include "lvm/locks/cutoff.h"
 #include "lvm/locks/dlm.h"
@@ -98,18 +99,17 @@ static int check_not_foreign(const Walk *w, const Reservation *lun, STORAGED_ERR
 static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
 {
         bool is_admitted = w->call && storaged_config_get_bool(w->call->args, "admitted");
-        int r = 0;
 
         if (!reservation_has_key(lun, w->key)) {
-                r = check_not_foreign(w, lun, err);
-                if (r >= 0 && lun->type != 0 && !is_admitted)
-                        r = error_set(err, -ESHUTDOWN, "%s is reserved, and this node's key is not on it", w->device);
+                TRY(check_not_foreign(w, lun, err));
+                if (lun->type != 0 && !is_admitted)
+                        return error_set(err, -ESHUTDOWN, "%s is reserved, and this node's key is not on it",
+                                         w->device);
         }
-        if (r >= 0)
-                r = fail(w, reservation_register(lun, w->key), "register this node's key on", err);
-        if (r >= 0 && w->call && lun->map[0] && lun->protocol == &reservation_scsi && reservation_read(lun) == 0)
+        TRY(fail(w, reservation_register(lun, w->key), "register this node's key on", err));
+        if (w->call && lun->map[0] && lun->protocol == &reservation_scsi && reservation_read(lun) == 0)
                 tell_multipathd(w, lun);
-        return r;
+        return 0;
 }
 
 static int withdraw_key(Walk *w, Reservation *lun, STORAGED_ERR)
@@ -226,31 +226,25 @@ static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
 
 static int act_check(Lvm *l, Walk *w, STORAGED_ERR)
 {
-        int r = each_lun(w, confirm, err);
-
-        return r < 0 ? r
-                     : fencing_answer(w->call, true, w->protocol->method,
-                                      "%zu of %zu LUNs of volume group %s reserved without its key", w->vg->n_pvs,
-                                      w->vg->n_pvs, l->vg);
+        TRY(each_lun(w, confirm, err));
+        return fencing_answer(w->call, true, w->protocol->method,
+                              "%zu of %zu LUNs of volume group %s reserved without its key", w->vg->n_pvs, w->vg->n_pvs,
+                              l->vg);
 }
 
 static int act_fence(Lvm *l, Walk *w, STORAGED_ERR)
 {
-        int r = each_lun(w, check_others, err);
-
-        if (r >= 0)
-                r = each_lun(w, shut_out, err);
-        return r < 0 ? r : act_check(l, w, err);
+        TRY(each_lun(w, check_others, err));
+        TRY(each_lun(w, shut_out, err));
+        return act_check(l, w, err);
 }
 
 static int act_try(Walk *w, STORAGED_ERR)
 {
-        int r = each_lun(w, try_write, err);
-
-        return r < 0 ? r
-                     : fencing_answer(w->call, w->n_accepted == 0, w->protocol->trial, "%s on %u of %u paths",
-                                      w->n_accepted ? "accepted" : "reservation conflict",
-                                      w->n_accepted ? w->n_accepted : w->n_refused, w->n_accepted + w->n_refused);
+        TRY(each_lun(w, try_write, err));
+        return fencing_answer(w->call, w->n_accepted == 0, w->protocol->trial, "%s on %u of %u paths",
+                              w->n_accepted ? "accepted" : "reservation conflict",
+                              w->n_accepted ? w->n_accepted : w->n_refused, w->n_accepted + w->n_refused);
 }
 
 /* sanlock gives a host's leases away at once if its host id is free. The host can't write to take it again. */
@@ -258,10 +252,11 @@ static int free_host_id(Lvm *l, const char *id, STORAGED_ERR)
 {
         char space[LVM_NAME_MAX + 64];
         DmDevice d = { 0 };
-        int r = *id ? dm_lookup(l->vg, LVMLOCK, &d, err) : error_set(err, -ENOENT, "its sanlock host id is unknown");
 
-        if (r < 0)
-                return r;
+        if (*id)
+                TRY(dm_lookup(l->vg, LVMLOCK, &d, err));
+        else
+                return error_set(err, -ENOENT, "its sanlock host id is unknown");
         if (!d.exists)
                 return error_set(err, -ENOENT, "the locks of volume group %s are not started on this node", l->vg);
         (void) snprintf(space, sizeof(space), "lvm_%s:%lu:/dev/dm-%u:0", l->vg, strtoul(id, NULL, 10), d.minor);

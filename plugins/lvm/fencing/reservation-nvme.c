@@ -43,7 +43,9 @@ static int nvme_command(int fd, struct nvme_passthru_cmd c)
                 status &= 0x7ff;
                 if (status == INVALID_OPCODE || status == INVALID_FIELD || status == SHORT_HOST_ID)
                         return -EOPNOTSUPP;
-                return status == 0 ? 0 : status == CONFLICT ? -EBADE : -EIO;
+                if (status == 0)
+                        return 0;
+                return status == CONFLICT ? -EBADE : -EIO;
         }
         return status >= 0 || errno == EAGAIN || errno == ENODEV ? -ENOLINK : -errno;
 }

@@ -35,8 +35,11 @@ static int command(int fd, uint8_t cdb[static 10], int direction, void *data, ui
                 if (io.status == 0)
                         return io.host_status == 0 ? 0 : -ENOLINK;
                 key = ((sense[0] & 0x7f) >= 0x72 ? sense[1] : sense[2]) & 15;
-                if (key != SENSE_UNIT_ATTENTION)
-                        return key == SENSE_ILLEGAL_REQUEST ? -EOPNOTSUPP : key == SENSE_NOT_READY ? -ENOLINK : -EIO;
+                if (key != SENSE_UNIT_ATTENTION) {
+                        if (key == SENSE_ILLEGAL_REQUEST)
+                                return -EOPNOTSUPP;
+                        return key == SENSE_NOT_READY ? -ENOLINK : -EIO;
+                }
         }
         return -EAGAIN;
 }

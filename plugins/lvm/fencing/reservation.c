@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "lvm/fencing/reservation-protocol.h"
 
 /* --- paths */
@@ -53,8 +54,7 @@ static int find_paths(Reservation *r, const char *link)
         is_map = str_skip(read_line(dir, "dm/uuid", line), "mpath-");
         if (is_map)
                 (void) read_line(dir, "dm/name", r->map);
-        if (str_printf(&below, "%s/slaves", dir) < 0)
-                return -ENOMEM;
+        below = xasprintf("%s/slaves", dir);
         slaves = opendir(below);
         for (const struct dirent *d; e >= 0 && slaves && (d = readdir(slaves));) {
                 AUTO(freep) char *slave = NULL;
@@ -76,7 +76,9 @@ static int open_path(const char *disk)
 
         (void) snprintf(path, sizeof(path), "/dev/%.32s", disk);
         fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-        return fd >= 0 ? fd : errno == ENXIO || errno == ENODEV || errno == ENOENT ? -ENOLINK : -errno;
+        if (fd >= 0)
+                return fd;
+        return errno == ENXIO || errno == ENODEV || errno == ENOENT ? -ENOLINK : -errno;
 }
 
 static int change(const Reservation *r, const char *disk, Change c)

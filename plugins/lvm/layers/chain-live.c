@@ -13,6 +13,7 @@
 #include <sys/param.h>
 
 #include "base/blockdev.h"
+#include "base/try.h"
 #include "common-lvm/owner.h"
 #include "common/chain-step.h"
 #include "common/open-files.h"
@@ -98,7 +99,9 @@ static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *
         if (r == 0)
                 r = lvm_fault(l, "chain.promoted", err);
         (void) snprintf(t->lv, sizeof(t->lv), "%.*s", LVM_NAME_MAX - 1, vol->name);
-        return r < 0 ? r : change_tag(l, "deltag", t, err);
+        if (r < 0)
+                return r;
+        return change_tag(l, "deltag", t, err);
 }
 
 /* Corrects the headers that name `old`. Returns how many are left, as QEMU has them open. */
@@ -134,7 +137,9 @@ static int finish_rename(Lvm *l, STORAGED_VOL, const Tagged *t, struct storaged_
                 r = redirect(l, vol, all, old, t->lv, err);
         if (r > 0)
                 return 0; /* QEMU may still do it */
-        return r < 0 ? r : drop_tag(l, t, err);
+        if (r < 0)
+                return r;
+        return drop_tag(l, t, err);
 }
 
 int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
@@ -295,14 +300,12 @@ void chain_unprotect(Lvm *l, STORAGED_VOL, bool for_merge)
 static int drop_top(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
 {
         Tagged t = { .prefix = MERGED_TAG };
-        int r;
 
         (void) snprintf(t.lv, sizeof(t.lv), "%s", all->on);
         (void) snprintf(t.value, sizeof(t.value), "%s", vg_find(&l->state, vol->name)->uuid);
-        r = change_tag(l, "addtag", &t, err);
-        if (r == 0)
-                r = lvm_fault(l, "chain.tagged", err);
-        return r < 0 ? r : finish_merge(l, vol, &t, err);
+        TRY(change_tag(l, "addtag", &t, err));
+        TRY(lvm_fault(l, "chain.tagged", err));
+        return finish_merge(l, vol, &t, err);
 }
 
 static int rename_snapshot(Lvm *l, STORAGED_VOL, const char *lv, const struct storaged_chain_spec *spec,
@@ -326,8 +329,8 @@ static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, st
 {
         uint64_t promised = MAX(all->bytes, layer_get_size(vg_find(&l->state, vol->name)));
 
-        return space_may_promise(l, vol->name, bytes - MIN(bytes, promised), err)
-                       ?: layer_allow_size(l, vol->name, bytes, err);
+        TRY(space_may_promise(l, vol->name, bytes - MIN(bytes, promised), err));
+        return layer_allow_size(l, vol->name, bytes, err);
 }
 
 /*
@@ -356,9 +359,11 @@ static int replace_child(Lvm *l, STORAGED_VOL, const char *heir, const char *chi
 
         if (chain_is_top(child)) {
                 (void) thin_fit(l, vol->name, heir, NULL); /* else its rename restores the device's size */
-                return vg_refresh(&l->state, &l->cmd, l->vg, err) ?: replace_swap(l, vol, vol->name, heir, err);
+                TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+                return replace_swap(l, vol, vol->name, heir, err);
         }
-        return lvm_snapshot_name(vol, child, lv, err) ?: replace_swap(l, vol, lv, heir, err);
+        TRY(lvm_snapshot_name(vol, child, lv, err));
+        return replace_swap(l, vol, lv, heir, err);
 }
 
 static int trim_snapshot(Lvm *l, const char *lv, struct storaged_error *err)
@@ -451,7 +456,9 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
         if (r < 0 || spec->step != STORAGED_CHAIN_ADD)
                 return r;
         r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-        return r < 0 ? r : lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* for QEMU to open */
+        if (r < 0)
+                return r;
+        return lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* for QEMU to open */
 }
 
 /* The guest is paused meanwhile, so this runs no command of LVM. */
@@ -461,10 +468,8 @@ int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct s
         AUTO(open_files_deinit) OpenFiles open = { 0 };
         char snap[LVM_NAME_MAX];
         ImageInfo top;
-        int r = l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: open_files_read(&open, err);
 
-        if (r < 0)
-                return r;
+        TRY(l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: open_files_read(&open, err));
         if (places_read_header(l, NULL, vol.name, &top) < 0 || !chain_is_snapshot_of(top.backing, vol.name, snap) ||
             find_holder(l, &open, top.backing, err) != HOLDER_WRITER)
                 return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,

@@ -8,8 +8,11 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "lvm/layers/layer.h"
 #include "wire/image/layer-link.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 typedef struct Linking {
@@ -40,10 +43,8 @@ static int make_link(const Linking *k, const char *lv, char **ret)
         const char *uuid;
         struct stat st;
         DmDevice d;
-        int r = dm_lookup(l->vg, lv, &d, k->err);
 
-        if (r < 0)
-                return r;
+        TRY(dm_lookup(l->vg, lv, &d, k->err));
         if (!d.exists || !dm_is_of_vg(&d, l->state.uuid, &uuid) ||
             vg_find_uuid(&l->state, uuid) != vg_find(&l->state, lv))
                 return error_set(k->err, -EBUSY, "%s/%s is not active on node %s: activate its volume", l->vg, lv,
@@ -52,8 +53,7 @@ static int make_link(const Linking *k, const char *lv, char **ret)
         if (stat(target, &st) < 0 || st.st_rdev != makedev(d.major, d.minor))
                 return error_set(k->err, -ENOENT, "%s/%s has no link %s: check udev's rules for device-mapper", l->vg,
                                  lv, target);
-        if (str_printf(ret, LAYER_LINKS "/%s@%s@%s", l->vg, k->vol.name, uuid) < 0)
-                return -ENOMEM;
+        *ret = xasprintf(LAYER_LINKS "/%s@%s@%s", l->vg, k->vol.name, uuid);
         if (symlink(target, *ret) < 0 && errno != EEXIST)
                 return error_set(k->err, -errno, "can't create the link %s: %s", *ret, strerror(errno));
         return 0;
@@ -65,11 +65,11 @@ static int add_layer(void *userdata, const struct storaged_snapshot *s)
         json_object *row = json_push_object(k->rows);
         AUTO(freep) char *link = NULL;
         char path[PATH_MAX];
-        int r = lvm_path(k->l, &k->vol, str_eq(s->name, STORAGED_CHAIN_TOP) ? NULL : s->name, path, sizeof(path),
-                         k->err);
 
-        r = r ?: make_link(k, basename(path), &link);
-        return r ?: json_add_string(row, "name", s->name) ?: json_add_string(row, "path", path) ?: json_add_string(row, "link", link);
+        TRY(lvm_path(k->l, &k->vol, str_eq(s->name, STORAGED_CHAIN_TOP) ? NULL : s->name, path, sizeof(path), k->err));
+        TRY(make_link(k, basename(path), &link));
+        JSON_SET(row, J_STRING("name", s->name), J_STRING("path", path));
+        return json_add_string(row, "link", link);
 }
 
 /* QEMU may run as another user. If this fails, so does the first link. */

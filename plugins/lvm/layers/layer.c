@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "common-lvm/dm.h"
 #include "lvm/places.h"
 #include "lvm/share.h"
@@ -56,7 +57,9 @@ bool layer_is_thin(const Lvm *l, const char *name)
 static int after_change(Lvm *l, int r, struct storaged_error *err)
 {
         vg_forget(&l->state);
-        return r < 0 ? r : vg_refresh(&l->state, &l->cmd, l->vg, err);
+        if (r < 0)
+                return r;
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 int layer_change(Lvm *l, const char *name, struct storaged_error *err, const char *fmt, ...)
@@ -169,8 +172,8 @@ int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, 
         };
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, bytes);
-        return lvm_device_path(l, name, path, sizeof(path), err)
-                       ?: qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err)
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
+        return qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err)
                        ?: add_tables(l, name, path, bytes, err);
 }
 
@@ -189,10 +192,10 @@ int layer_empty(Lvm *l, const char *name, struct storaged_error *err)
         AUTO(closep) int fd = -EBADF;
         char path[PATH_MAX];
         ImageInfo image = { 0 };
-        int r = lvm_device_path(l, name, path, sizeof(path), err) ?: lvm_refuse_open(l, name, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
+        TRY(lvm_refuse_open(l, name, err));
         fd = open(path, O_WRONLY | O_CLOEXEC);
         r = fd < 0 ? -errno : places_read_header(l, NULL, name, &image);
         if (r == 0 && image.has_bitmaps)
@@ -231,7 +234,8 @@ int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *
 
         lvm_unlock(l);
         r = qemu_img_run(&l->dir, argv, action, name, err);
-        return after_change(l, lvm_lock(l, err), err) ?: r;
+        TRY(after_change(l, lvm_lock(l, err), err));
+        return r;
 }
 
 /* --- its bitmaps */

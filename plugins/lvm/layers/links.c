@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/try.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/template.h"
 #include "lvm/places.h"
@@ -194,10 +195,8 @@ static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error 
         const VgLv *lv = vg_find(&l->state, vol->name);
         AUTO(places_deinit) Places places = { 0 };
         char top[LVM_NAME_MAX];
-        int r = places_read(l, true, &places, err);
 
-        if (r < 0)
-                return r;
+        TRY(places_read(l, true, &places, err));
         (void) snprintf(top, sizeof(top), "%s", lvm_get_present_name(l, vol->name));
         for (size_t i = 0; i < all->n; i++)
                 all->links[i].is_sound = read_on(l, &places, all->links[i].lv, all, all->links[i].on,

@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/replace.h"
 #include "lvm/places.h"
@@ -56,13 +57,12 @@ static int run_commit(const Merge *m, const char *child, struct storaged_error *
         const char *const argv[] = { "qemu-img", "commit", "-p", "-d",    "-t",  "none",
                                      "-r",       rate,     "-f", "qcow2", image, NULL };
         Lvm *l = m->l;
-        int r;
 
         layer_name_for_scan(l, child, false, image);
         (void) snprintf(rate, sizeof(rate), "%" PRIu64, layer_get_rate(l));
-        r = layer_change(l, m->snapshot->lv, err, "--addtag " DELETING_TAG);
-        r = r ?: lvm_fault(l, "merge.tagged", err);
-        return r ?: layer_copy(l, argv, "merge", child, err);
+        TRY(layer_change(l, m->snapshot->lv, err, "--addtag " DELETING_TAG));
+        TRY(lvm_fault(l, "merge.tagged", err));
+        return layer_copy(l, argv, "merge", child, err);
 }
 
 /*
@@ -208,10 +208,9 @@ static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
 /* A rebase skips data that is equal, so it would not mark all that the snapshot's bitmaps have. */
 static int raise_bitmaps(const Merge *m, const char *child, struct storaged_error *err)
 {
-        int r = lvm_refuse_open(m->l, child, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(lvm_refuse_open(m->l, child, err));
         r = layer_raise_bitmaps(m->l, m->snapshot->lv, child, UINT64_MAX, err);
         return r == -EBUSY ? 0 : r; /* those of the child are broken anyway */
 }
@@ -264,19 +263,20 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
         const char *lv = m->snapshot->lv;
         const Link *above = links_of(m->all, child);
         uint64_t more = (above ? 1 : 2) * l->thin_step, most, need;
-        int r;
 
         if (!commits && links_of(m->all, m->snapshot->on)) {
-                r = above ? layer_change(l, child, err, "--addtag " LOOSE_TAG) : 0;
-                return r ?: make_room(m, child, measure_need(l, lv, child, space_used_now(l, lv)), more, err);
+                if (above)
+                        TRY(layer_change(l, child, err, "--addtag " LOOSE_TAG));
+                return make_room(m, child, measure_need(l, lv, child, space_used_now(l, lv)), more, err);
         }
         if (above && above->is_deleting)
                 return links_need_content(l, m->vol, above, err);
         /* The tables of the guest's layer may be in QEMU's cache. */
         most = above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes;
         need = measure_need(l, child, lv, most);
-        r = allow_size_of(m, child, err) ?: make_room(m, lv, need, most - need + more, err);
-        return r ?: layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
+        TRY(allow_size_of(m, child, err));
+        TRY(make_room(m, lv, need, most - need + more, err));
+        return layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
 }
 
 int chain_check_merge(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)

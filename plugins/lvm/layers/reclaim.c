@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/try.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/replace.h"
 #include "lvm/layers/template.h"
@@ -27,12 +28,9 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         struct storaged_proc_result result = { .size = sizeof(result) };
         AUTO_JSON *report = NULL;
         uint64_t bytes;
-        int r;
 
         layer_name_for_scan(l, k->lv, true, image);
-        r = l->host->proc_run(l->host->handle, &proc, &result, err);
-        if (r < 0)
-                return r;
+        TRY(l->host->proc_run(l->host->handle, &proc, &result, err));
         report = result.out && result.status == 0 ? json_tokener_parse(result.out) : NULL;
         free(result.out);
         if (!json_get(report, "required"))
@@ -110,8 +108,9 @@ int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, struct storaged_e
         AUTO(freep) Links *all = NULL;
         AUTO(chain_let_go) ChainHold hold = { 0 };
         uint64_t before, after;
-        int r = chain_begin(l, vol, false, &all, err);
+        int r;
 
+        r = chain_begin(l, vol, false, &all, err);
         if (r == -EOPNOTSUPP || (r == 0 && !layer_is_thin(l, vol->name)))
                 return error_set_param(err, -EOPNOTSUPP, "volume",
                                        "volume %s:%s is not thin, so it has no space to return; a move converts it",
@@ -120,9 +119,7 @@ int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, struct storaged_e
         if (r != 0)
                 return r;
         before = space_of_volume(l, vol).allocated;
-        r = reclaim_layers(l, vol, all, err);
-        if (r < 0)
-                return r;
+        TRY(reclaim_layers(l, vol, all, err));
         after = space_of_volume(l, vol).allocated;
         *ret_bytes = before > after ? before - after : 0;
         return 0;

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "lvm/layers/links.h"
 
 #define HEIR_TAG "storaged-becomes/" /* + the name of an LV */
@@ -50,7 +51,9 @@ static int inherit(Lvm *l, const char *heir, const char *name, struct storaged_e
                 r = 0;
         if (r == 0)
                 r = lvm_fault(l, "replace.renamed", err);
-        return r < 0 ? r : layer_change(l, name, err, "--deltag " HEIR_TAG "%s --deltag " DELETING_TAG, name);
+        if (r < 0)
+                return r;
+        return layer_change(l, name, err, "--deltag " HEIR_TAG "%s --deltag " DELETING_TAG, name);
 }
 
 static int purge(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *err)
@@ -107,7 +110,9 @@ int replace_drop(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *
         if (!layer_is_thin(l, name))
                 return lvm_discard(l, name, err);
         name_old(vol, old);
-        return lvm_refuse_open(l, name, err) ?: layer_rename(l, name, old, err) ?: purge(l, vol, old, err);
+        TRY(lvm_refuse_open(l, name, err));
+        TRY(layer_rename(l, name, old, err));
+        return purge(l, vol, old, err);
 }
 
 int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
@@ -115,7 +120,6 @@ int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_erro
         char old[LVM_NAME_MAX], copy[LVM_NAME_MAX];
         Heir h;
         bool has_heir = find_heir(l, vol->name, &h), has_gap = has_heir && !vg_find(&l->state, h.name);
-        int r = 0;
 
         if (!may_write && has_gap)
                 return error_set(err, -EBUSY,
@@ -132,10 +136,10 @@ int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_erro
                                  "want that copy, rename it with lvrename",
                                  l->storage, vol->name, h.name, h.lv);
         if (has_gap || (has_heir && str_eq(h.lv, h.name)))
-                r = inherit(l, h.lv, h.name, err);
+                TRY(inherit(l, h.lv, h.name, err));
         else if (has_heir)
-                r = layer_change(l, h.lv, err, "--deltag " HEIR_TAG "%s", h.name);
-        return r ?: purge(l, vol, old, err) ?: purge(l, vol, copy, err);
+                TRY(layer_change(l, h.lv, err, "--deltag " HEIR_TAG "%s", h.name));
+        return purge(l, vol, old, err) ?: purge(l, vol, copy, err);
 }
 
 void replace_repair(Lvm *l)

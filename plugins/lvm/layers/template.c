@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "lvm/layers/chain.h"
 #include "lvm/layers/layer.h"
 #include "lvm/space.h"
@@ -71,11 +72,10 @@ static int seal(Lvm *l, const char *base, struct storaged_error *err)
 {
         if (layer_has_tag(l, base, SEALED_TAG))
                 return 0;
-        return lvm_deactivate(l, base, err)
-                       ?: layer_change(l, base, err,
-                                       "-pr --addtag " SEALED_TAG " --deltag " LVM_CHAIN_TAG
-                                       "vm-%s --addtag " LVM_CHAIN_TAG "%s",
-                                       base + strlen("base-"), base);
+        TRY(lvm_deactivate(l, base, err));
+        return layer_change(l, base, err,
+                            "-pr --addtag " SEALED_TAG " --deltag " LVM_CHAIN_TAG "vm-%s --addtag " LVM_CHAIN_TAG "%s",
+                            base + strlen("base-"), base);
 }
 
 int template_unseal(Lvm *l, const char *base, struct storaged_error *err)
@@ -137,11 +137,12 @@ int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLN
 static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid, uint64_t bytes,
                       struct storaged_error *err)
 {
-        int r = l->is_thin || layer_is_thin(l, base) ? thin_make(l, name, vmid, bytes, name, l->thin_step, err)
-                                                     : unfinished_make(l, name, vmid, bytes, name, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        if (l->is_thin || layer_is_thin(l, base))
+                TRY(thin_make(l, name, vmid, bytes, name, l->thin_step, err));
+        else
+                TRY(unfinished_make(l, name, vmid, bytes, name, err));
         r = layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base);
         r = r ?: layer_format(l, name, base, bytes, err);
         r = r ?: lvm_fault(l, "clone.created", err);

@@ -10,6 +10,7 @@
 #include "access/names.h"
 #include "access/rights.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 
 typedef struct Outcome {
@@ -110,14 +111,14 @@ static int prove(Job *j, const LoginAttempt *a, Outcome *o, struct storaged_erro
                 if (signed_check(&ring, SIGNED_CHALLENGE, o->user, text, time(NULL)) < 0)
                         return error_set(err, -EKEYREJECTED, "the tfa-challenge is invalid or has expired");
                 r = login_check_session(c, o->user, signed_get_time(SIGNED_CHALLENGE, text), err);
-                return r < 0 ? r : job_tfa_verify(j, o->user, a->password, err);
+                if (r < 0)
+                        return r;
+                return job_tfa_verify(j, o->user, a->password, err);
         }
         r = renew(c, a->password, o, err);
         if (r != -EBADMSG)
                 return r;
-        r = job_check_password(j, o->user, a->password, a->address, err);
-        if (r < 0)
-                return r;
+        TRY(job_check_password(j, o->user, a->password, a->address, err));
         return a->otp && a->otp[0] ? job_tfa_verify(j, o->user, a->otp, err)
                                    : tfa_get_challenge(c, o->user, &o->challenge, err);
 }
@@ -171,11 +172,9 @@ static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
 /* The user may have been replaced while the proof was checked. Nothing may wait between this and the signature. */
 static int check_same_user(Core *c, Outcome *o, struct storaged_error *err)
 {
-        int r;
-
         cluster_files_expire(c);
-        r = check_user(c, o->user, err);
-        return r < 0 ? r : login_check_session(c, o->user, o->since, err);
+        TRY(check_user(c, o->user, err));
+        return login_check_session(c, o->user, o->since, err);
 }
 
 int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_error *err)

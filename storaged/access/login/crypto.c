@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "access/login/crypto.h"
+#include "base/try.h"
 
 #include <errno.h>
 #include <string.h>
@@ -24,10 +25,7 @@ int crypto_make_hex(char *ret, size_t size)
 
 int crypto_make_uuid(char ret[static CRYPTO_UUID_SIZE])
 {
-        int r = crypto_make_hex(ret, CRYPTO_UUID_SIZE);
-
-        if (r < 0)
-                return r;
+        TRY(crypto_make_hex(ret, CRYPTO_UUID_SIZE));
         ret[8] = ret[13] = ret[18] = ret[23] = '-';
         ret[14] = '4';
         ret[19] = "89ab"[ret[19] & 3];

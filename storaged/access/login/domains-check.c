@@ -9,6 +9,7 @@
 
 #include "access/names.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "wire/config/section.h"
 
 #define BLANKS " \t"
@@ -123,8 +124,6 @@ static bool is_realm(const Section *s)
 
 static int check_section(const Check *c, const Section *s)
 {
-        int r = 0;
-
         if (!is_realm(s))
                 return ignored_add(c->ignored, s->line,
                                    "unknown type or invalid name of a realm; the section is ignored");
@@ -133,9 +132,9 @@ static int check_section(const Check *c, const Section *s)
                         return ignored_add(c->ignored, s->line,
                                            "realm '%s' is defined again in line %u; this section is ignored", s->id,
                                            later->line);
-        for (size_t i = 0; r >= 0 && i < s->n_pairs; i++)
-                r = check_pair(c, s, &s->pairs[i]);
-        return r;
+        for (size_t i = 0; i < s->n_pairs; i++)
+                TRY(check_pair(c, s, &s->pairs[i]));
+        return 0;
 }
 
 /* The same, but for one letter that is missing, added, replaced, or swapped with the next. */
@@ -173,25 +172,24 @@ static int find_unprotected(const Check *c)
 {
         const Section *s = c->file.sections, *end = s ? s + c->file.n_sections : NULL;
         const char *realm = NULL;
-        int r = 0;
 
-        for (unsigned n = 1; r >= 0 && n <= c->text.n_lines; n++) {
+        for (unsigned n = 1; n <= c->text.n_lines; n++) {
                 const TextLine *line = &c->text.lines[n - 1];
                 AUTO(freep) char *copy = strndup(line->s, line->len);
 
                 if (!copy)
                         return -ENOMEM;
-                if (s < end && s->line == n && is_realm(s++))
+                if (s < end && s->line == n && is_realm(s++)) {
                         realm = s[-1].id;
-                else if (realm && !json_get(c->unprotected, realm) &&
-                         lacks_protection(json_get(c->realms, realm), copy))
-                        r = json_add_uint(c->unprotected, realm, n)
-                                    ?: ignored_add(
-                                               c->ignored, n,
-                                               "realm '%s' refuses all logins until this line is corrected or removed",
-                                               realm);
+                } else if (realm && !json_get(c->unprotected, realm) &&
+                           lacks_protection(json_get(c->realms, realm), copy)) {
+                        TRY(json_add_uint(c->unprotected, realm, n));
+                        TRY(ignored_add(c->ignored, n,
+                                        "realm '%s' refuses all logins until this line is corrected or removed",
+                                        realm));
+                }
         }
-        return r;
+        return 0;
 }
 
 int domains_check(const char *text, json_object *realms, IgnoredLines *ignored, json_object **ret_unprotected)

@@ -5,24 +5,26 @@
 #include <errno.h>
 
 #include "base/parse.h"
+#include "base/try.h"
 #include "wire/config/section-edit.h"
+#include "wire/json-literal.h"
 #include "wire/protocol/http.h"
 
 static int add_section(json_object *realms, const Section *s)
 {
         AUTO_JSON *realm = json_object_new_object();
-        int r = json_add_string(realm, "type", s->type);
 
-        for (size_t i = 0; r >= 0 && i < s->n_pairs; i++) {
+        JSON_SET(realm, J_STRING("type", s->type));
+        for (size_t i = 0; i < s->n_pairs; i++) {
                 const SectionPair *p = &s->pairs[i];
                 AUTO(freep) char *decoded = NULL;
 
                 if (str_eq(p->key, "comment"))
                         (void) http_decode(p->value, strlen(p->value), false, &decoded); /* or show it as it is */
                 if (!json_get(realm, p->key))
-                        r = json_add_string(realm, p->key, decoded ?: p->value);
+                        JSON_SET(realm, J_STRING(p->key, decoded ?: p->value));
         }
-        return r < 0 ? r : json_add(realms, s->id, TAKE(realm));
+        return json_add(realms, s->id, TAKE(realm));
 }
 
 static int add_builtin(json_object *realms, const char *name, const char *comment)
@@ -32,7 +34,9 @@ static int add_builtin(json_object *realms, const char *name, const char *commen
 
         if (r >= 0 && !json_get(realm, "comment"))
                 r = json_add_string(realm, "comment", comment);
-        return r < 0 ? r : json_add_string(realm, "type", name);
+        if (r < 0)
+                return r;
+        return json_add_string(realm, "type", name);
 }
 
 int domains_parse(const char *text, json_object **ret)
@@ -40,16 +44,12 @@ int domains_parse(const char *text, json_object **ret)
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         AUTO_JSON *realms = json_object_new_object();
         bool has_default = false;
-        int r = section_edit_begin(&e, text, strlen(text), 0);
 
-        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++)
-                r = add_section(realms, &e.file.sections[i]);
-        if (r >= 0)
-                r = add_builtin(realms, "pam", "Linux PAM standard authentication");
-        if (r >= 0)
-                r = add_builtin(realms, "pve", "Built-in authentication");
-        if (r < 0)
-                return r;
+        TRY(section_edit_begin(&e, text, strlen(text), 0));
+        for (size_t i = 0; i < e.file.n_sections; i++)
+                TRY(add_section(realms, &e.file.sections[i]));
+        TRY(add_builtin(realms, "pam", "Linux PAM standard authentication"));
+        TRY(add_builtin(realms, "pve", "Built-in authentication"));
         json_object_object_foreach (realms, name, realm) {
                 (void) name;
                 if (has_default)
@@ -63,10 +63,10 @@ int domains_parse(const char *text, json_object **ret)
 int domains_decode(const char *bytes, size_t len, char **ret)
 {
         AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
-        int r = textfile_read(bytes, len, 0, &t);
 
-        if (r < 0 || t.nul_line > 0)
-                return r < 0 ? r : -EBADMSG;
+        TRY(textfile_read(bytes, len, 0, &t));
+        if (t.nul_line > 0)
+                return -EBADMSG;
         *ret = str_eq(t.encoding, "UTF-8") ? strndup(bytes, len) : strdup(t.text ?: "");
         return *ret ? 0 : -ENOMEM;
 }
@@ -91,10 +91,8 @@ int domains_set(const char *text, const char *realm, const char *type, json_obje
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         bool is_default = domain_get_flag(changes, "default", false), is_found = false;
-        int r = section_edit_begin(&e, text, strlen(text), 0);
 
-        if (r < 0)
-                return r;
+        TRY(section_edit_begin(&e, text, strlen(text), 0));
         for (size_t i = 0; i < e.file.n_sections; i++) {
                 const Section *s = &e.file.sections[i];
 
@@ -113,12 +111,12 @@ int domains_set(const char *text, const char *realm, const char *type, json_obje
 int domains_remove(const char *text, const char *realm, StrBuf *ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = section_edit_begin(&e, text, strlen(text), 0);
 
-        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++)
+        TRY(section_edit_begin(&e, text, strlen(text), 0));
+        for (size_t i = 0; i < e.file.n_sections; i++)
                 if (str_eq(e.file.sections[i].id, realm))
                         section_edit_remove(&e, &e.file.sections[i]);
-        return r < 0 ? r : section_edit_finish(&e, ret);
+        return section_edit_finish(&e, ret);
 }
 
 bool domain_is_type(json_object *realm, const char *type)

@@ -11,6 +11,8 @@
 
 #include "access/login/crypto.h"
 #include "access/login/totp.h"
+#include "base/try.h"
+#include "wire/json-literal.h"
 
 #define RECOVERY_KEYS 10
 #define HASH_SIZE (2 * SHA256_DIGEST_SIZE + 1)
@@ -39,9 +41,9 @@ bool factors_is_old_format(const char *text)
 static int parse_old_format(const char *text, json_object *users)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
-        int r = strlist_split(&lines, text, "\r\n");
 
-        for (size_t i = 0; r >= 0 && i < lines.n; i++) {
+        TRY(strlist_split(&lines, text, "\r\n"));
+        for (size_t i = 0; i < lines.n; i++) {
                 char *user = lines.items[i] + strspn(lines.items[i], " \t"), *rest = strchrnul(user, ':');
 
                 if (!*user || *user == '#')
@@ -49,9 +51,9 @@ static int parse_old_format(const char *text, json_object *users)
                 if (!str_skip(rest, ":oath:") && !str_skip(rest, ":u2f:") && !str_skip(rest, ":yubico:"))
                         return -EBADMSG;
                 *rest = '\0';
-                r = json_add_new(users, user, json_tokener_parse("{\"old-format\":{}}"));
+                TRY(json_add_new(users, user, json_tokener_parse("{\"old-format\":{}}")));
         }
-        return r;
+        return 0;
 }
 
 int factors_parse(const char *text, json_object **ret)
@@ -191,12 +193,9 @@ static int push_row(json_object *rows, const char *type, json_object *entry)
 {
         AUTO_JSON *row = json_object_new_object();
 
-        if (json_add_string(row, "type", type) < 0 ||
-            json_add_string(row, "id", json_get_string(entry, "id") ?: type) < 0 ||
-            json_add_int(row, "created", json_get_int(entry, "created", 0)) < 0 ||
-            json_add_bool01(row, "enable", is_enabled(entry)) < 0 ||
-            json_add_string(row, "description", json_get_string(entry, "description") ?: "") < 0)
-                return -ENOMEM;
+        JSON_SET(row, J_STRING("type", type), J_STRING("id", json_get_string(entry, "id") ?: type),
+                 J_INT("created", json_get_int(entry, "created", 0)), J_BOOL01("enable", is_enabled(entry)),
+                 J_STRING("description", json_get_string(entry, "description") ?: ""));
         return json_push(rows, TAKE(row));
 }
 
@@ -257,9 +256,8 @@ int factors_add_totp(json_object *factors, const char *id, const char *uri, cons
 {
         AUTO_JSON *entry = json_object_new_object();
 
-        if (json_add_string(entry, "id", id) < 0 || json_add_text(entry, "description", description ?: "") < 0 ||
-            json_add_int(entry, "created", now) < 0 || json_add_string(entry, "entry", uri) < 0)
-                return -ENOMEM;
+        JSON_SET(entry, J_STRING("id", id), J_TEXT("description", description ?: ""), J_INT("created", now),
+                 J_STRING("entry", uri));
         if (count(json_get(factors, "totp")) == 0 && json_add_new(factors, "totp", json_object_new_array()) < 0)
                 return -ENOMEM;
         return json_push(json_get(factors, "totp"), TAKE(entry));
@@ -268,14 +266,12 @@ int factors_add_totp(json_object *factors, const char *id, const char *uri, cons
 static int push_key(const char *secret, json_object *keys, json_object *hashes)
 {
         char key[sizeof("0000-0000-0000-0000")], hash[HASH_SIZE];
-        int r = crypto_make_hex(key, sizeof(key));
 
-        if (r < 0)
-                return r;
+        TRY(crypto_make_hex(key, sizeof(key)));
         key[4] = key[9] = key[14] = '-';
         hash_key(secret, key, hash);
-        r = json_push(keys, json_object_new_string(key));
-        return r < 0 ? r : json_push(hashes, json_object_new_string(hash));
+        TRY(json_push(keys, json_object_new_string(key)));
+        return json_push(hashes, json_object_new_string(hash));
 }
 
 int factors_add_recovery(json_object *factors, int64_t now, json_object **ret_keys)
@@ -284,14 +280,16 @@ int factors_add_recovery(json_object *factors, int64_t now, json_object **ret_ke
         AUTO_JSON *keys = json_object_new_array();
         AUTO_JSON *hashes = json_object_new_array();
         char secret[17];
-        int r = keys && hashes ? crypto_make_hex(secret, sizeof(secret)) : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < RECOVERY_KEYS; i++)
-                r = push_key(secret, keys, hashes);
-        if (r < 0)
-                return r;
-        if (json_add_string(recovery, "secret", secret) < 0 || json_add(recovery, "entries", TAKE(hashes)) < 0 ||
-            json_add_int(recovery, "created", now) < 0 || json_add(factors, "recovery", TAKE(recovery)) < 0)
+        if (keys && hashes)
+                TRY(crypto_make_hex(secret, sizeof(secret)));
+        else
+                return -ENOMEM;
+        for (size_t i = 0; i < RECOVERY_KEYS; i++)
+                TRY(push_key(secret, keys, hashes));
+        JSON_SET(recovery, J_STRING("secret", secret));
+        if (json_add(recovery, "entries", TAKE(hashes)) < 0 || json_add_int(recovery, "created", now) < 0 ||
+            json_add(factors, "recovery", TAKE(recovery)) < 0)
                 return -ENOMEM;
         *ret_keys = TAKE(keys);
         return 0;

@@ -7,6 +7,7 @@
 #include "access/login/state.h"
 #include "access/login/tfa.h"
 #include "access/names.h"
+#include "base/try.h"
 
 #define PASSWORD_MIN 8
 #define PASSWORD_MAX 64
@@ -14,12 +15,11 @@
 static int parse_secrets(SecretFormat format, const char *name, const char *text, size_t len, void **ret)
 {
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
-        int r = strlen(text) == len
-                        ? secret_lines_check(format, text, &ignored)
-                        : ignored_add(&ignored, 0, "all that follows its first NUL byte is ignored: save it as UTF-8");
 
-        if (r < 0)
-                return r;
+        if (strlen(text) == len)
+                TRY(secret_lines_check(format, text, &ignored));
+        else
+                TRY(ignored_add(&ignored, 0, "all that follows its first NUL byte is ignored: save it as UTF-8"));
         ignored_report(name, &ignored);
         return secret_index_new(format, text, (SecretIndex **) ret);
 }
@@ -111,7 +111,9 @@ int job_check_password(Job *j, const char *userid, const char *password, const c
                 r = error_set(err, -EOPNOTSUPP, "realms of type '%s' are not supported",
                               login_get_realm_type(c, call.realm));
         }
-        return r < 0 ? r : job_verify(j, c->login->verifiers, &call, NULL, err);
+        if (r < 0)
+                return r;
+        return job_verify(j, c->login->verifiers, &call, NULL, err);
 }
 
 typedef struct Change {

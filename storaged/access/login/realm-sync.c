@@ -10,7 +10,9 @@
 #include "access/login/realm.h"
 #include "access/login/state.h"
 #include "access/names.h"
+#include "base/alloc.h"
 #include "base/parse.h"
+#include "base/try.h"
 
 #define LIST_TIMEOUT_S 600
 
@@ -100,8 +102,7 @@ static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_g
 
                 if (!name || json_get(found, is_group ? name : spell(s, name) ?: name) || (is_group && is_foreign_group(j, s, id)))
                         continue;
-                if (strlist_adds(&vanished, id) < 0)
-                        return -ENOMEM;
+                strlist_append(&vanished, id);
                 job_log(j, "%s '%s' has vanished: %s it, %s its ACLs", kind, id,
                         s->removes_entries ? "removing" : "keeping", s->removes_acls ? "removing" : "keeping");
         }
@@ -159,8 +160,7 @@ static int sync_user(const Job *j, UserConfig *u, const Sync *s, const char *nam
         User *user;
         bool is_new;
 
-        if (str_printf(&id, "%s@%s", name, s->realm) < 0)
-                return -ENOMEM;
+        id = xasprintf("%s@%s", name, s->realm);
         if (!user_id_is_valid(id) || !user_id_is_safe(id))
                 return skip(j, "user", id);
         is_new = !records_find(&u->users, id);
@@ -239,7 +239,9 @@ static int edit_copy(Job *j, Sync *s, struct storaged_error *err)
         if (r >= 0)
                 r = users_parse(text.data ?: "", text.len, &copy);
         job_log(j, "dry run: nothing is changed");
-        return r < 0 ? r : edit(j, copy, s, err);
+        if (r < 0)
+                return r;
+        return edit(j, copy, s, err);
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -249,15 +251,14 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         json_object *realm = realm_find(c, s->realm, err);
         AUTO_JSON *args = realm_make_args(c, s->realm, realm);
         const VerifierCall call = { "ldap-list", args, s->realm, .timeout_s = LIST_TIMEOUT_S };
-        int r = realm ? json_add_bool01(args, "groups", s->has_groups) : err->code;
 
         (void) ret;
-        if (r >= 0)
-                r = realm_check_protected(c, s->realm, err);
-        if (r >= 0)
-                r = job_verify(j, c->login->verifiers, &call, &s->found, err);
-        if (r < 0)
-                return r;
+        if (realm)
+                TRY(json_add_bool01(args, "groups", s->has_groups));
+        else
+                TRY(err->code);
+        TRY(realm_check_protected(c, s->realm, err));
+        TRY(job_verify(j, c->login->verifiers, &call, &s->found, err));
         return s->is_dry_run ? edit_copy(j, s, err) : job_edit_users(j, edit, s, err);
 }
 

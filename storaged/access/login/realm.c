@@ -7,7 +7,9 @@
 #include "access/login/domains.h"
 #include "access/login/state.h"
 #include "access/names.h"
+#include "base/alloc.h"
 #include "base/digest.h"
+#include "base/try.h"
 
 typedef struct Realms {
         json_object *all, *unprotected;
@@ -190,10 +192,9 @@ static int store_password(Core *c, void *data, struct storaged_error *err)
         AUTO(freep) char *directory = NULL, *path = NULL, *old_path = NULL;
         int r;
 
-        if (str_printf(&directory, "%s/realm", c->paths.priv) < 0 ||
-            str_printf(&path, "%s/%s.pw", directory, change->name) < 0 ||
-            str_printf(&old_path, "%s/ldap/%s.pw", c->paths.priv, change->name) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        directory = xasprintf("%s/realm", c->paths.priv);
+        path = xasprintf("%s/%s.pw", directory, change->name);
+        old_path = xasprintf("%s/ldap/%s.pw", c->paths.priv, change->name);
         if (change->password && change->password[0])
                 r = fs_mkdir_p(directory, 0700)
                             ?: fs_write_atomic(path, change->password, strlen(change->password), 0600);
@@ -296,11 +297,10 @@ static int remove_realm(Job *j, const char *bytes, size_t len, void *data, StrBu
 {
         const RealmChange *change = data;
         AUTO(freep) char *text = NULL;
-        int r = check_target(bytes, len, change, &text, err);
 
-        if (r >= 0)
-                r = domains_remove(text, change->name, to);
-        return r < 0 ? r : job_in_io_thread(j, store_password, data, err);
+        TRY(check_target(bytes, len, change, &text, err));
+        TRY(domains_remove(text, change->name, to));
+        return job_in_io_thread(j, store_password, data, err);
 }
 
 int job_realm_remove(Job *j, const char *name, struct storaged_error *err)

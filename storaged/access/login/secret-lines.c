@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "access/login/secret-lines.h"
 
+#include "base/alloc.h"
 #include "wire/json.h"
 
 #define BLANKS " \t\r"
@@ -137,10 +138,8 @@ static int index_line(SecretIndex *index, const char *line)
 
 int secret_index_new(SecretFormat format, const char *text, SecretIndex **ret)
 {
-        AUTO(secret_index_freep) SecretIndex *index = calloc(1, sizeof(*index));
+        AUTO(secret_index_freep) SecretIndex *index = xcalloc(1, sizeof(*index));
 
-        if (!index)
-                return -ENOMEM;
         index->format = format;
         for (const char *line = text; *line; line = next_line(line))
                 if (index_line(index, line) < 0)

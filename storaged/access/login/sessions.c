@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/background-task.h"
 
 #define RETRY_USEC (10 * USEC_PER_SEC)
@@ -245,11 +246,11 @@ int login_get_valid_since(Core *c, const char *user, int64_t *ret, struct storag
 int login_check_session(Core *c, const char *user, int64_t issued, struct storaged_error *err)
 {
         int64_t since = 0;
-        int r = login_get_valid_since(c, user, &since, err);
 
-        if (r >= 0 && issued < since)
+        TRY(login_get_valid_since(c, user, &since, err));
+        if (issued < since)
                 return error_set(err, -EKEYREJECTED, "the user was disabled, deleted or replaced since this login");
-        return r;
+        return 0;
 }
 
 void job_login_announce_hash(Job *j, const char *user, const char *hash)

@@ -12,6 +12,7 @@
 
 #include "access/login/crypto.h"
 #include "base/parse.h"
+#include "base/try.h"
 
 #define PREFIX "PVE:"
 #define PREFIX_LEN (sizeof(PREFIX) - 1)
@@ -52,10 +53,8 @@ static void key_print(const SigningKey *key, StrBuf *ret)
 int keyring_rotate(const KeyRing *ring, int64_t now, StrBuf *ret)
 {
         SigningKey key = { .created = now };
-        int r = crypto_make_hex(key.secret, sizeof(key.secret));
 
-        if (r < 0)
-                return r;
+        TRY(crypto_make_hex(key.secret, sizeof(key.secret)));
         key_print(&key, ret);
         key_print(&ring->current, ret);
         return strbuf_error(ret);

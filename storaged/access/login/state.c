@@ -7,20 +7,21 @@
 
 #include "access/login/crypto.h"
 #include "access/login/session-table.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define ROTATION_CHECK_USEC (900 * USEC_PER_SEC)
 
 static int parse_keys(const char *text, size_t len, void **ret)
 {
-        KeyRing *ring = calloc(1, sizeof(*ring));
+        KeyRing *ring = xcalloc(1, sizeof(*ring));
 
         (void) len;
-        if (!ring)
-                return -ENOMEM;
         keyring_parse(ring, text);
         *ret = ring;
         return 0;
@@ -103,18 +104,15 @@ int login_open(Core *c, const char *worker_path)
         const char *slash = strrchr(worker_path, '/');
         AUTO(freep) char *program = NULL;
         Login *l = c->login = calloc(1, sizeof(*l));
-        int r;
 
         if (!l)
                 return -ENOMEM;
         l->attempts = json_object_new_object();
-        r = l->attempts ? crypto_make_hex(l->local_key.secret, sizeof(l->local_key.secret)) : -ENOMEM;
-        if (r >= 0)
-                r = str_printf(&program, "%.*sstoraged-login", slash ? (int) (slash + 1 - worker_path) : 0,
-                               worker_path);
-        if (r >= 0)
-                r = verifiers_new(&l->verifiers, c->event, program);
-        return r;
+        if (!l->attempts)
+                return -ENOMEM;
+        TRY(crypto_make_hex(l->local_key.secret, sizeof(l->local_key.secret)));
+        program = xasprintf("%.*sstoraged-login", slash ? (int) (slash + 1 - worker_path) : 0, worker_path);
+        return verifiers_new(&l->verifiers, c->event, program);
 }
 
 void login_close(Core *c)
@@ -132,8 +130,7 @@ int job_login_resolve_path(Job *j, const char *path, json_object **ret, struct s
         AUTO_JSON *args = json_object_new_object();
         const VerifierCall call = { "path-resolve", args, "file system" }; /* a queue that no realm shares */
 
-        if (json_add_string(args, "path", path) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        JSON_SET(args, J_STRING("path", path));
         return job_verify(j, job_get_core(j)->login->verifiers, &call, ret, err);
 }
 

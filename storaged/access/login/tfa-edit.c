@@ -8,6 +8,7 @@
 #include "access/login/factors.h"
 #include "access/login/tfa.h"
 #include "access/login/totp.h"
+#include "base/try.h"
 
 #define FACTORS_MAX 32 /* of one user, who must not be able to fill the file */
 
@@ -20,10 +21,9 @@ static int edit_locked(Job *j, const ClusterLock *lock, const char *userid, tfa_
         json_object *users;
         const char *next;
         size_t len = 0;
-        int r = job_read_file(j, &login_tfa_file, &text, &len, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_read_file(j, &login_tfa_file, &text, &len, err));
         if (strlen(text) != len || factors_parse(text, &file) < 0)
                 return error_set(err, -EBADMSG, "priv/tfa.cfg is damaged: repair it first");
         users = json_get(file, "users");
@@ -99,7 +99,6 @@ static int add_totp(json_object *factors, const void *data, struct storaged_erro
         const Addition *a = data;
         char id[CRYPTO_UUID_SIZE];
         Totp totp;
-        int r;
 
         if (totp_parse(a->change->uri, &totp) < 0)
                 return error_set_param(err, -EINVAL, "totp",
@@ -110,24 +109,21 @@ static int add_totp(json_object *factors, const void *data, struct storaged_erro
                                        "this is not the current code of the key: check it, and the clocks");
         if (count_factors(factors) >= FACTORS_MAX)
                 return error_set(err, -EPERM, "the user has %d second factors: remove one first", FACTORS_MAX);
-        r = crypto_make_uuid(id);
-        if (r >= 0)
-                r = factors_add_totp(factors, id, a->change->uri, a->change->description, time(NULL));
-        return r < 0 ? r : json_add_string(a->answer, "id", id);
+        TRY(crypto_make_uuid(id));
+        TRY(factors_add_totp(factors, id, a->change->uri, a->change->description, time(NULL)));
+        return json_add_string(a->answer, "id", id);
 }
 
 static int add_recovery(json_object *factors, const void *data, struct storaged_error *err)
 {
         const Addition *a = data;
         json_object *keys = NULL;
-        int r;
 
         if (json_get(factors, "recovery"))
                 return error_set_param(err, -EEXIST, "type", "the user already has recovery keys: remove them first");
-        r = factors_add_recovery(factors, time(NULL), &keys);
-        if (r >= 0)
-                r = json_add(a->answer, "recovery", keys);
-        return r < 0 ? r : json_add_string(a->answer, "id", "recovery");
+        TRY(factors_add_recovery(factors, time(NULL), &keys));
+        TRY(json_add(a->answer, "recovery", keys));
+        return json_add_string(a->answer, "id", "recovery");
 }
 
 int job_tfa_add(Job *j, const char *userid, const TfaChange *change, json_object **ret, struct storaged_error *err)

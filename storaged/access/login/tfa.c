@@ -16,6 +16,7 @@
 #include "access/login/totp.h"
 #include "access/names.h"
 #include "base/log.h"
+#include "base/try.h"
 
 /* The limits of Proxmox VE. */
 #define TOTP_FAILURES_MAX 8
@@ -57,16 +58,16 @@ static int add_old_keys(Core *c, const char *userid, json_object *realm, json_ob
         const User *user = records_find(&access_get_users(c)->users, userid);
         AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
         char digits[DOMAIN_PART_SIZE], step[DOMAIN_PART_SIZE];
-        int r = strlist_split(&keys, user && user->keys ? user->keys : "", ",; ");
 
-        for (size_t i = 0; r >= 0 && i < keys.n; i++) {
+        TRY(strlist_split(&keys, user && user->keys ? user->keys : "", ",; "));
+        for (size_t i = 0; i < keys.n; i++) {
                 AUTO(freep) char *uri = NULL;
 
                 if (totp_convert_key(keys.items[i], domain_get_part(realm, "tfa", "digits", digits),
                                      domain_get_part(realm, "tfa", "step", step), &uri) >= 0)
-                        r = factors_add_totp(factors, "user.cfg", uri, NULL, 0);
+                        TRY(factors_add_totp(factors, "user.cfg", uri, NULL, 0));
         }
-        return r;
+        return 0;
 }
 
 /* A copy of the factors that the user's realm accepts. Leaves *ret alone if none is needed. */
@@ -76,7 +77,6 @@ static int get_factors(Core *c, const char *userid, json_object **ret, struct st
         json_object *stored = json_get(users, userid);
         AUTO_JSON *factors = NULL;
         char type[DOMAIN_PART_SIZE];
-        int r = 0;
 
         if (!realm || !users)
                 return err->code;
@@ -85,12 +85,11 @@ static int get_factors(Core *c, const char *userid, json_object **ret, struct st
         if (stored ? json_object_deep_copy(stored, &factors, NULL) < 0 : !(factors = json_object_new_object()))
                 return -ENOMEM;
         if (str_eq(domain_get_part(realm, "tfa", "type", type), "oath"))
-                r = add_old_keys(c, userid, realm, factors);
+                TRY(add_old_keys(c, userid, realm, factors));
         else if (json_get(realm, "tfa"))
                 json_object_object_del(factors, "totp");
-        if (r >= 0)
-                *ret = TAKE(factors);
-        return r;
+        *ret = TAKE(factors);
+        return 0;
 }
 
 int tfa_get_challenge(Core *c, const char *userid, json_object **ret, struct storaged_error *err)

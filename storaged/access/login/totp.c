@@ -4,8 +4,10 @@
 #include <liboath/oath.h>
 
 #include "access/login/crypto.h"
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/str.h"
+#include "base/try.h"
 
 #define DIGITS_MAX 8
 
@@ -80,7 +82,6 @@ int totp_convert_key(const char *key, const char *digits, const char *period, ch
         const char *hex = str_skip(key, "v2-0x"), *base32 = str_skip(key, "v2-");
         AUTO(freep) char *encoded = NULL, *uri = NULL;
         Totp totp = { .secret_len = sizeof(totp.secret) };
-        int r;
 
         if (!base32 && strlen(key) == 40)
                 hex = key;
@@ -94,13 +95,11 @@ int totp_convert_key(const char *key, const char *digits, const char *period, ch
         }
         if (!base32)
                 return -EINVAL;
-        r = str_printf(&uri, "otpauth://totp/user.cfg?secret=%.*s&digits=%s&period=%s", (int) strcspn(base32, "="),
-                       base32, digits ?: "6", period ?: "30");
-        if (r >= 0)
-                r = totp_parse(uri, &totp);
-        if (r >= 0)
-                *ret = TAKE(uri);
-        return r;
+        uri = xasprintf("otpauth://totp/user.cfg?secret=%.*s&digits=%s&period=%s", (int) strcspn(base32, "="), base32,
+                        digits ?: "6", period ?: "30");
+        TRY(totp_parse(uri, &totp));
+        *ret = TAKE(uri);
+        return 0;
 }
 
 int64_t totp_check(const Totp *totp, const char *code, int64_t now)

@@ -8,6 +8,8 @@
 #include "access/names.h"
 #include "access/verifier/directory.h"
 #include "base/parse.h"
+#include "base/try.h"
+#include "wire/json-literal.h"
 
 #define PAGE_ENTRIES 500
 #define RANGE ";range="
@@ -72,18 +74,17 @@ static int add_user(Listing *l, const Search *s, LDAPMessage *entry, struct stor
         AUTO(freep) char *name = first_value(ldap, entry, s->attributes[N_FIELDS]);
         AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry), *key = normalize(dn);
         AUTO_JSON *user = json_object_new_object();
-        int r;
 
         (void) err;
         if (!name || !key)
                 return 0;
-        r = json_add_string(l->names, key, name);
-        for (size_t i = 0; r >= 0 && i < N_FIELDS; i++) {
+        TRY(json_add_string(l->names, key, name));
+        for (size_t i = 0; i < N_FIELDS; i++) {
                 AUTO(freep) char *value = first_value(ldap, entry, s->attributes[i]);
 
-                r = json_add_string(user, fields[i], value);
+                JSON_SET(user, J_STRING(fields[i], value));
         }
-        return r < 0 ? r : json_add_new(l->users, name, TAKE(user));
+        return json_add_new(l->users, name, TAKE(user));
 }
 
 static char *name_from_dn(const char *dn)
@@ -195,7 +196,9 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
         if (r == -EPROTO)
                 return error_set(err, -EIO, "%s lists only some members of group '%s': exclude it with group_filter",
                                  l->directory.url, name);
-        return r < 0 ? r : json_add(l->groups, name, TAKE(members));
+        if (r < 0)
+                return r;
+        return json_add(l->groups, name, TAKE(members));
 }
 
 /* Replaces `cookie` by that of the next page, which is empty after the last one. */

@@ -231,7 +231,9 @@ int op_ldap_check(json_object *args, json_object **ret, struct storaged_error *e
                 AUTO(freep) char *name = NULL;
 
                 r = str_printf(&name, "%s%s%s", user, domain[0] ? "@" : "", domain);
-                return r < 0 ? r : open_as(&d, name, password, err);
+                if (r < 0)
+                        return r;
+                return open_as(&d, name, password, err);
         }
         r = directory_open(&d, args, err);
         if (r >= 0)

@@ -3,6 +3,8 @@
 #include <security/pam_appl.h>
 
 #include "access/verifier/ops.h"
+#include "base/alloc.h"
+#include "base/try.h"
 
 #define SERVICE "storaged"
 #define PVE_SERVICE "proxmox-ve-auth"
@@ -85,13 +87,13 @@ int op_pam_check(json_object *args, json_object **ret, struct storaged_error *er
         AUTO(freep) char *pve_rules = NULL;
 
         (void) ret;
-        if (str_printf(&pve_rules, "%s/etc/pam.d/" PVE_SERVICE, op_get(args, "root")) < 0)
-                return -ENOMEM;
+        pve_rules = xasprintf("%s/etc/pam.d/" PVE_SERVICE, op_get(args, "root"));
         if (access(pve_rules, F_OK) < 0)
                 return transact(args, SERVICE, authenticate, err);
         /* Our port must not be a way around these rules. The password is checked only once: it may be a one-time code.
          */
-        return transact(args, PVE_SERVICE, authenticate, err) ?: transact(args, SERVICE, check_account, err);
+        TRY(transact(args, PVE_SERVICE, authenticate, err));
+        return transact(args, SERVICE, check_account, err);
 }
 
 int op_pam_change(json_object *args, json_object **ret, struct storaged_error *err)

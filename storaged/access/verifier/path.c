@@ -3,23 +3,21 @@
 #include <sys/stat.h>
 
 #include "access/verifier/ops.h"
+#include "base/alloc.h"
 
 int op_path_resolve(json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *path = op_get(args, "path");
-        AUTO(freep) char *existing = strdup(path), *real = NULL, *whole = NULL;
+        AUTO(freep) char *existing = xstrdup(path), *real = NULL, *whole = NULL;
         struct stat st;
         char *slash;
 
-        if (!existing)
-                return -ENOMEM;
         while (lstat(existing, &st) < 0 && (errno == ENOENT || errno == ENOTDIR) && (slash = strrchr(existing, '/')))
                 *slash = '\0';
         real = realpath(existing[0] ? existing : "/", NULL);
         if (!real)
                 return error_set(err, -EINVAL, "%m");
-        if (str_printf(&whole, "%s%s", real, path + strlen(existing)) < 0)
-                return -ENOMEM;
+        whole = xasprintf("%s%s", real, path + strlen(existing));
         *ret = json_object_new_string(whole);
         return *ret ? 0 : -ENOMEM;
 }

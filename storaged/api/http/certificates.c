@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/nodes/https-cert.h"
 
 typedef struct Shown {
@@ -35,21 +37,17 @@ static int shown_load(Shown *s, const LinkCerts *certs)
         const gnutls_datum_t cert = { (unsigned char *) certs->cert, (unsigned) strlen(certs->cert) },
                              key = { (unsigned char *) certs->key, (unsigned) strlen(certs->key) };
         unsigned n = HTTPS_CHAIN_MAX;
-        int r = gnutls_pcert_list_import_x509_raw(s->chain, &n, &cert, GNUTLS_X509_FMT_PEM, 0);
 
-        if (r < 0)
-                return r;
+        TRY(gnutls_pcert_list_import_x509_raw(s->chain, &n, &cert, GNUTLS_X509_FMT_PEM, 0));
         s->n_chain = n;
-        r = gnutls_privkey_init(&s->key);
-        return r < 0 ? r : gnutls_privkey_import_x509_raw(s->key, &key, GNUTLS_X509_FMT_PEM, NULL, 0);
+        TRY(gnutls_privkey_init(&s->key));
+        return gnutls_privkey_import_x509_raw(s->key, &key, GNUTLS_X509_FMT_PEM, NULL, 0);
 }
 
 static int show(Shown **shown, const LinkCerts *certs)
 {
-        Shown *s = calloc(1, sizeof(*s));
+        Shown *s = xcalloc(1, sizeof(*s));
 
-        if (!s)
-                return -ENOMEM;
         if (shown_load(s, certs) < 0) {
                 shown_free(s);
                 return -EBADMSG;

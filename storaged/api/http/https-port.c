@@ -10,6 +10,7 @@
 #include <netdb.h>
 #include <sys/resource.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/parse.h"
@@ -93,8 +94,7 @@ int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o
         unsigned port = o->port;
         int r;
 
-        if (str_printf(&path, "%s/https", paths->run) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        path = xasprintf("%s/https", paths->run);
         (void) unlink(path); /* of a daemon that was killed */
         if (o->mode == HTTPS_PORT_DEFAULT && paths->root[0])
                 log_info("with --root there is no web interface, unless you give --https-listen");

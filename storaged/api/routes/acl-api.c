@@ -3,6 +3,7 @@
 #include "access/names.h"
 #include "access/rights.h"
 #include "api/routes/access-api.h"
+#include "base/alloc.h"
 #include "core/module.h"
 #include "wire/json.h"
 
@@ -106,8 +107,7 @@ static int collect_subjects(const UsersChange *c, const char *param, const char 
         for (size_t i = 0; n >= 0 && i < names.n; i++) {
                 AUTO(freep) char *subject = NULL;
 
-                if (str_printf(&subject, "%s%s", known == &c->users->groups ? "@" : "", names.items[i]) < 0)
-                        return -ENOMEM;
+                subject = xasprintf("%s%s", known == &c->users->groups ? "@" : "", names.items[i]);
                 if (!is_leftover(c, subject, NULL) && !record_lookup(known, kind, param, names.items[i], err))
                         return -ENOENT;
                 n = members_set(subjects, subject, true);

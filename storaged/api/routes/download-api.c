@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 
 #include "api/routes/volume-api.h"
+#include "base/alloc.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
 #include "wire/json.h"
@@ -202,8 +203,7 @@ static int send_to_node(Request *r, const char *volname, struct storaged_error *
                 return error_set_param(err, -EINVAL, "stream", "only nodes of the cluster may give this parameter");
         if (!request_get(r, "stream"))
                 return error_set(err, -EOPNOTSUPP, "send this request to node '%s' directly", r->core->node);
-        if (str_printf(&to, "node://%s/%s", r->from_node, request_get(r, "stream")) < 0)
-                return -ENOMEM;
+        to = xasprintf("node://%s/%s", r->from_node, request_get(r, "stream"));
         export_here(r, volname, to, NULL, request_on_reply, r);
         return 0;
 }

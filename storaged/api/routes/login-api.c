@@ -7,6 +7,7 @@
 #include "access/names.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 
 #define REFUSAL_USEC (3 * USEC_PER_SEC) /* clients wait 5 s */
 
@@ -126,8 +127,8 @@ static int may_set_password(const Request *r, struct storaged_error *err)
         if (str_eq(realm, "pam"))
                 return error_set(err, -EACCES,
                                  "Permission check failed: only root@pam may set another system user's password");
-        return login_api_check_manager(r, err)
-                       ?: access_require(r->core, r->user, PRIV_REALM_ALLOCATE_USER, "/access/realm", realm, err);
+        TRY(login_api_check_manager(r, err));
+        return access_require(r->core, r->user, PRIV_REALM_ALLOCATE_USER, "/access/realm", realm, err);
 }
 
 static int run_password(Job *j, void *data, json_object **ret, struct storaged_error *err)

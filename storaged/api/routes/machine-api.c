@@ -2,6 +2,7 @@
 /* A node as a machine: its load and its disks. */
 
 #include "api/request.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/nodes/machine.h"
 #include "core/storage/action.h"
@@ -27,10 +28,8 @@ static bool is_wanted(const Request *r, json_object *disk)
 static int run_disks(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = job_act_here(j, &(ActionCall) { .type = LUN_PLUGIN, .action = "disks" }, &answer, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_act_here(j, &(ActionCall) { .type = LUN_PLUGIN, .action = "disks" }, &answer, err));
         *ret = json_object_get(json_get(answer, "disks"));
         for (size_t i = *ret ? json_object_array_length(*ret) : 0; i > 0; i--)
                 if (!is_wanted(data, json_object_array_get_idx(*ret, i - 1)))

@@ -8,11 +8,13 @@
 
 #include <assert.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/oversize.h"
@@ -90,14 +92,11 @@ static int parse_content(ClusterFile *f, const Content *x)
         const char *text = x->text ? x->text : "";
         char digest[DIGEST_SHA1_HEX];
         void *value = NULL, *before = f->value;
-        int r;
 
         digest_sha1_hex(text, x->len, digest);
         if (str_eq(digest, f->digest))
                 return 0;
-        r = f->type->parse(text, x->len, &value);
-        if (r < 0)
-                return r;
+        TRY(f->type->parse(text, x->len, &value));
         f->value = value;
         (void) memcpy(f->digest, digest, sizeof(digest));
         if (f->type->changed)
@@ -259,8 +258,7 @@ int cluster_files_open(Core *c, const ClusterFileType *const *types)
 
                 assert(c->files->n_files <= ELEMENTSOF(c->files->files));
                 *f = (ClusterFile) { .type = *types, .core = c };
-                if (str_printf(&f->path, "%s/%s", c->paths.cluster, f->type->name) < 0)
-                        return -ENOMEM;
+                f->path = xasprintf("%s/%s", c->paths.cluster, f->type->name);
                 if (!c->is_passive && !c->is_late)
                         read_in_background(f);
         }
@@ -339,7 +337,6 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
                    struct storaged_error *err)
 {
         AUTO(content_freep) Content *x = content_new_for(job_get_core(j), type);
-        int r;
 
         if (x)
                 x->text = strdup(text);
@@ -348,11 +345,10 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
         x->len = strlen(text);
         if (x->len > FILE_SIZE_MAX)
                 return error_set(err, -EFBIG, "%s would be larger than %u bytes", x->path, FILE_SIZE_MAX);
-        r = cluster_lock_prove(lock, &x->fence, err);
-        if (r >= 0)
-                r = job_in_io_thread(j, content_write, x, err);
-        if (r < 0 || !x->file)
-                return r;
+        TRY(cluster_lock_prove(lock, &x->fence, err));
+        TRY(job_in_io_thread(j, content_write, x, err));
+        if (!x->file)
+                return 0;
         x->seen.bytes = UINT64_MAX; /* not known: differs from any file, and from none */
         put_in_force(x);
         return 0;

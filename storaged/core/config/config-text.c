@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The text of storage.cfg: whether it may be written to, and its edits (wire/config/section-edit.h). */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/config-parts.h"
 
 #include <assert.h>
@@ -52,12 +54,11 @@ static int find_foreign(Config *c, const Schema *schema, const TextFile *t, Sect
 {
         unsigned line = t->nul_line;
         char shown[64];
-        int r;
 
         if (line > 0) {
-                r = str_printf(&c->foreign, "line %u has a NUL byte, so the file is damaged or not a text", line);
+                c->foreign = xasprintf("line %u has a NUL byte, so the file is damaged or not a text", line);
         } else if (!str_eq(t->encoding, "UTF-8") && (line = first_unreadable_line(t)) > 0) {
-                r = str_printf(&c->foreign, "line %u can't be read as %s", line, t->encoding);
+                c->foreign = xasprintf("line %u can't be read as %s", line, t->encoding);
         } else {
                 for (size_t i = 0; i < f->n_sections; i++)
                         if (is_understood(schema, &f->sections[i]))
@@ -65,28 +66,27 @@ static int find_foreign(Config *c, const Schema *schema, const TextFile *t, Sect
                 line = first_line_of_content(t);
                 if (line == 0)
                         return 0;
-                r = str_printf(&c->foreign, "it defines no storage, and line %u is '%s', so it may be another file",
-                               line, str_show(t->lines[line - 1].s, t->lines[line - 1].len, shown, sizeof(shown)));
+                c->foreign = xasprintf("it defines no storage, and line %u is '%s', so it may be another file", line,
+                                       str_show(t->lines[line - 1].s, t->lines[line - 1].len, shown, sizeof(shown)));
         }
-        return r < 0 ? r : section_file_warn(f, line, "%s: storaged does not write to it", c->foreign);
+        return section_file_warn(f, line, "%s: storaged does not write to it", c->foreign);
 }
 
 static int finish(const SectionEdit *e, char **ret)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        int r = section_edit_finish(e, &b);
 
-        if (r >= 0)
-                *ret = strbuf_take(&b);
-        return r;
+        TRY(section_edit_finish(e, &b));
+        *ret = strbuf_take(&b);
+        return 0;
 }
 
 int config_text_take(Config *c, const Schema *schema, SectionEdit *e)
 {
         /* With CR LF, Proxmox VE's tools would read all sections as lines of the first one, and lose them. */
-        int r = finish(e, &c->text);
 
-        return r < 0 ? r : find_foreign(c, schema, &e->text, &e->file);
+        TRY(finish(e, &c->text));
+        return find_foreign(c, schema, &e->text, &e->file);
 }
 
 /* --- lines of a section */
@@ -96,7 +96,9 @@ static int find_rank(const Type *type, const char *key)
 {
         const Property *p = type_find_property(type, key);
 
-        return str_eq(key, "disable") ? 0 : p && (p->flags & STORAGED_PROPERTY_REQUIRED) ? 1 : 2;
+        if (str_eq(key, "disable"))
+                return 0;
+        return p && (p->flags & STORAGED_PROPERTY_REQUIRED) ? 1 : 2;
 }
 
 static int compare_keys(const Type *type, const char *a, const char *b)
@@ -148,18 +150,16 @@ static const Section *find_section(const SectionFile *f, unsigned line)
 int config_text_copy(const Config *c, char **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = begin(&e, c);
 
-        return r < 0 ? r : finish(&e, ret);
+        TRY(begin(&e, c));
+        return finish(&e, ret);
 }
 
 int config_text_append(const Config *c, const StorageConfig *s, char **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = begin(&e, c);
 
-        if (r < 0)
-                return r;
+        TRY(begin(&e, c));
         write_pairs(s, section_edit_extend(&e, NULL, s->type_name, s->id));
         return finish(&e, ret);
 }
@@ -181,12 +181,12 @@ int config_text_replace(const Config *c, unsigned line, const StorageConfig *s, 
 int config_text_remove(const Config *c, const char *id, char **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = begin(&e, c);
 
-        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++)
+        TRY(begin(&e, c));
+        for (size_t i = 0; i < e.file.n_sections; i++)
                 if (str_eq(e.file.sections[i].id, id))
                         section_edit_remove(&e, &e.file.sections[i]);
-        return r < 0 ? r : finish(&e, ret);
+        return finish(&e, ret);
 }
 
 /* The line that has the value now, or after which its new line belongs. */

@@ -13,8 +13,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "core/config/secret.h"
 
 #define CONF_MAX (1u << 20)
@@ -92,12 +94,10 @@ static bool has_user(const char *keyring, const char *user)
 
 static int read_keyrings(const Paths *p, const PveCephLogin *login, Keyrings *k, struct storaged_error *err)
 {
-        int r = secret_save(p, "rbd", login->storage, "keyring", &k->of_storage, err);
+        int r;
 
-        if (r < 0)
-                return r;
-        if (str_printf(&k->user_path, "%s/ceph.client.%s.keyring", p->priv, login->user) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        TRY(secret_save(p, "rbd", login->storage, "keyring", &k->of_storage, err));
+        k->user_path = xasprintf("%s/ceph.client.%s.keyring", p->priv, login->user);
         r = fs_read_file(k->user_path, SECRET_MAX, &k->of_user, NULL);
         if (r < 0 && r != -ENOENT)
                 return error_set(err, r, "can't read %s: %s", k->user_path, fs_strerror(r));
@@ -131,7 +131,9 @@ int pve_ceph_provide_keyrings(const Paths *p, const PveCephLogin *login, enum pv
                 return 1;
         if (needs_storage_keyring) {
                 r = secret_store(p, "rbd", login->storage, "keyring", k.of_user, fence, err);
-                return r < 0 ? r : 1;
+                if (r < 0)
+                        return r;
+                return 1;
         }
         r = fs_write_fenced(k.user_path, k.of_storage, strlen(k.of_storage), 0600, fence);
         return r < 0 ? error_set(err, r, "can't write %s: %s", k.user_path, fs_strerror(r)) : 1;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The job is halved until there are enough lanes. Each lane takes the next item that nobody has begun. */
+#include "base/try.h"
 #include "core/job/each.h"
 
 typedef struct Items {
@@ -31,13 +32,13 @@ static int run_rest(Job *j, void *data, struct storaged_error *err)
 
 static int run_lanes(Job *j, Items *items, size_t n_lanes, struct storaged_error *err)
 {
-        int r = 0;
-
         if (n_lanes > 1)
                 return job_both(j, run_half, run_rest, &(Lanes) { items, n_lanes }, err);
-        while (r >= 0 && items->next < items->n)
-                r = job_check_stop(j, err) ?: items->fn(j, items->next++, items->data, err);
-        return r < 0 ? r : 0;
+        while (items->next < items->n) {
+                TRY(job_check_stop(j, err));
+                TRY(items->fn(j, items->next++, items->data, err));
+        }
+        return 0;
 }
 
 int job_each(Job *j, size_t n, size_t at_once, job_item fn, void *data, struct storaged_error *err)

@@ -18,6 +18,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/log.h"
+#include "base/try.h"
 
 #if defined(__SANITIZE_ADDRESS__)
 #include <sanitizer/common_interface_defs.h>
@@ -195,7 +196,6 @@ static int stack_new(Fiber *f)
 int fiber_new(Fiber **ret, sd_event *event, void (*run)(void *userdata), void (*ended)(void *userdata), void *userdata)
 {
         AUTO(fiber_freep) Fiber *f = calloc(1, sizeof(*f));
-        int r;
 
         if (!f)
                 return -ENOMEM;
@@ -203,11 +203,8 @@ int fiber_new(Fiber **ret, sd_event *event, void (*run)(void *userdata), void (*
         f->ended = ended;
         f->userdata = userdata;
         f->is_woken = true;
-        r = stack_new(f);
-        if (r >= 0)
-                r = sd_event_add_defer(event, &f->turn, on_turn, f); /* is enabled: it starts in the next iteration */
-        if (r < 0)
-                return r;
+        TRY(stack_new(f));
+        TRY(sd_event_add_defer(event, &f->turn, on_turn, f)); /* is enabled: it starts in the next iteration */
         if (getcontext(&f->self) < 0)
                 return -errno;
         f->self.uc_stack.ss_sp = f->map + GUARD_SIZE;

@@ -4,6 +4,7 @@
 
 #include "base/fs.h"
 #include "base/timer.h"
+#include "base/try.h"
 #include "wire/json.h"
 
 #define INLINE_ARGS_MAX (64u << 10) /* longer ones, such as the definition of a large guest, are passed in a file */
@@ -103,10 +104,9 @@ int job_helper_call(Job *j, Helper *h, const HelperCall *call, json_object **ret
 {
         AUTO(worker_freep) Worker *own = NULL;
         Worker **w = call->hold ?: &own;
-        int r = *w ? 0 : take_process(h, call, w, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(*w ? 0 : take_process(h, call, w, err));
         r = ask(j, w, call, ret, err);
         if (own && !call->needs_new_process && !h->spare) {
                 h->spare = TAKE(own);

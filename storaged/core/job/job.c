@@ -384,10 +384,8 @@ static int job_init(Job *j, struct storaged_error *err)
 static int job_open_task(Job *j, struct storaged_error *err)
 {
         const JobSpec *spec = &j->spec;
-        int r = task_new(j->core->tasks, spec->name, spec->id, spec->user ? spec->user : "root@pam", &j->task, err);
 
-        if (r < 0)
-                return r;
+        TRY(task_new(j->core->tasks, spec->name, spec->id, spec->user ? spec->user : "root@pam", &j->task, err));
         if (spec->storage)
                 task_set_storage(j->task, spec->storage, spec->volname);
         task_set_step(j->task, j->step);

@@ -6,8 +6,10 @@
 #include <ctype.h>
 #include <fnmatch.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/digest.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
@@ -79,11 +81,9 @@ int record_path(const Paths *p, const RecordKind *kind, const char *name, char *
 
 int record_directory(const Paths *p, const RecordKind *kind, char **ret)
 {
-        int r = str_printf(ret, "%s/%s", get_place(p, kind), kind->path);
-
-        if (r >= 0)
-                *strrchr(*ret, '/') = '\0';
-        return r;
+        *ret = xasprintf("%s/%s", get_place(p, kind), kind->path);
+        *strrchr(*ret, '/') = '\0';
+        return 0;
 }
 
 const RecordKind *record_find_kind(enum record_place place, const char *path)
@@ -168,7 +168,9 @@ static int read_file(const char *path, char **ret, size_t *ret_len)
 {
         int r = file_cache_read(path, RECORD_SIZE_MAX, ret, ret_len);
 
-        return r == -ENOTDIR ? -ENOENT : r == -EFBIG ? -EBADMSG : r;
+        if (r == -ENOTDIR)
+                return -ENOENT;
+        return r == -EFBIG ? -EBADMSG : r;
 }
 
 static int load_file(const RecordKind *kind, const char *name, const char *path, json_object **ret)
@@ -217,9 +219,9 @@ int record_load_text(const Paths *p, const RecordKind *kind, const char *name, c
 int record_exists(const Paths *p, const RecordKind *kind, const char *name)
 {
         AUTO(freep) char *path = NULL;
-        int r = record_path(p, kind, name, &path);
 
-        return r < 0 ? r : fs_exists(path);
+        TRY(record_path(p, kind, name, &path));
+        return fs_exists(path);
 }
 
 /* --- writing */
@@ -234,7 +236,9 @@ static int write_file(const char *path, const char *text, const Fence *fence)
                 return r;
         dir = strndup(path, (size_t) (strrchr(path, '/') - path)); /* the first record in this directory */
         r = dir ? fs_mkdir_p(dir, 0700) : -ENOMEM;
-        return r < 0 ? r : fs_write_fenced(path, text, len, 0600, fence);
+        if (r < 0)
+                return r;
+        return fs_write_fenced(path, text, len, 0600, fence);
 }
 
 /* NULL: out of memory. */
@@ -373,8 +377,7 @@ static int add_record(const Paths *p, const RecordKind *kind, const char *name, 
                 r = fs_exists(record.path) ?: -ENOENT;
         if (r < 0 && r != -EBADMSG)
                 return report(r == -ENOENT ? 0 : r, "read", record.path, name, err);
-        if (VEC_PUSH(ret, record) < 0)
-                return error_oom(err);
+        VEC_APPEND(ret, record);
         record = (RecordEntry) { 0 };
         return 0;
 }
@@ -406,7 +409,8 @@ int record_list_below(const Paths *p, const RecordKind *kind, const char *direct
         int r = record_directory(p, kind, &dir) ?: add_nested(kind, dir, directory, &names);
 
         strlist_sort(&names);
-        return report(r, "list", dir ?: "", NULL, err) ?: add_records(p, kind, &names, ret, err);
+        TRY(report(r, "list", dir ?: "", NULL, err));
+        return add_records(p, kind, &names, ret, err);
 }
 
 int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct storaged_error *err)
@@ -416,7 +420,8 @@ int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct 
 
         if (!strchr(kind->path, '*'))
                 return add_record(p, kind, NULL, ret, err);
-        return record_list_names(p, kind, &names, err) ?: add_records(p, kind, &names, ret, err);
+        TRY(record_list_names(p, kind, &names, err));
+        return add_records(p, kind, &names, ret, err);
 }
 
 /* --- from a job */

@@ -62,7 +62,9 @@ int job_thread(Job *j, const char *what, job_thread_fn run, void *data, struct s
         (void) pthread_join(thread, NULL);
         if (r >= 0 && t.r < 0)
                 *err = t.err;
-        return r < 0 ? r : t.r;
+        if (r < 0)
+                return r;
+        return t.r;
 }
 
 typedef struct Program {

@@ -3,6 +3,7 @@
 #include "core/job/work.h"
 
 #include "base/shell.h"
+#include "base/try.h"
 #include "core/job/upid.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
@@ -64,7 +65,11 @@ int work_list_add(WorkList *list, const Work *work)
         w.resume = resume.data;
         w.undo = undo.data;
         row = json_struct_new(fields, &w);
-        return !row ? -ENOMEM : strbuf_error(&resume) ?: strbuf_error(&undo) ?: add_row(list, row);
+        if (!row)
+                return -ENOMEM;
+        TRY(strbuf_error(&resume));
+        TRY(strbuf_error(&undo));
+        return add_row(list, row);
 }
 
 int work_list_parse(WorkList *list, json_object *rows)

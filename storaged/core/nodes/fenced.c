@@ -2,16 +2,15 @@
 /* Reads the record of fenced nodes. */
 #include "core/nodes/fenced.h"
 
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *file = NULL;
-        int r = record_load(p, &fenced_record_kind, NULL, &file, err);
 
-        if (r < 0)
-                return r;
+        TRY(record_load(p, &fenced_record_kind, NULL, &file, err));
         *ret = file ? json_object_get(json_get(file, "nodes")) : json_object_new_object();
         return *ret ? 0 : error_oom(err);
 }

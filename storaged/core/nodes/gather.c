@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/vec.h"
 #include "core/nodes/everywhere.h"
@@ -191,10 +192,8 @@ void gather_query(Core *c, const GatherSpec *specs, reply_fn fn, void *userdata)
 
 int gather_new(Gather **ret, Core *c)
 {
-        Gather *g = calloc(1, sizeof(*g));
+        Gather *g = xcalloc(1, sizeof(*g));
 
-        if (!g)
-                return -ENOMEM;
         g->core = c;
         *ret = g;
         return 0;

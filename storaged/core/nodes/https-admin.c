@@ -5,6 +5,8 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/nodes/https-cert.h"
 #include "wire/json.h"
 
@@ -86,17 +88,13 @@ int https_admin_set(Core *c, const char *chain, const char *key, bool may_replac
 {
         AUTO(https_file_deinit) HttpsFile old = { 0 };
         AUTO(freep) char *dir = NULL;
-        int r;
 
-        if (str_printf(&dir, HTTPS_CERT_DIR, c->paths.lib) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        dir = xasprintf(HTTPS_CERT_DIR, c->paths.lib);
         if (!may_replace && https_file_read(&old, dir, HTTPS_CUSTOM) != -ENOENT)
                 return error_set_param(err, -EEXIST, "force",
                                        "a custom certificate already exists on node '%s': use force to replace it",
                                        c->node);
-        r = https_files_set_custom(dir, chain, key, err);
-        if (r < 0)
-                return r;
+        TRY(https_files_set_custom(dir, chain, key, err));
         https_cert_reload(c->https_cert);
         *ret = file_to_json(c, dir, HTTPS_CUSTOM);
         return 0;
@@ -107,8 +105,7 @@ int https_admin_remove(Core *c, struct storaged_error *err)
         AUTO(freep) char *path = NULL;
         int r;
 
-        if (str_printf(&path, HTTPS_CERT_DIR "/" HTTPS_CUSTOM, c->paths.lib) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        path = xasprintf(HTTPS_CERT_DIR "/" HTTPS_CUSTOM, c->paths.lib);
         r = fs_unlink(path);
         if (r < 0)
                 return error_set(err, r, "can't remove %s: %s", path, fs_strerror(r));

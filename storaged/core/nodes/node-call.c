@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/job/task.h"
 #include "core/nodes/everywhere.h"
 #include "wire/json-rows.h"
@@ -53,7 +54,6 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
         AUTO(answers_deinit) Answers answers = { 0 };
         const char *const nodes[] = { call->node, NULL };
         EverywhereCall ask = { .nodes = nodes, .method = call->method, .user = call->user };
-        int r;
 
         assert(call->path[0]);
         if (!call->node)
@@ -63,9 +63,7 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
                 return error_oom(err);
         ask.path = path.data;
         ask.form = form.data;
-        r = job_ask(j, &ask, &answers, err);
-        if (r < 0)
-                return r;
+        TRY(job_ask(j, &ask, &answers, err));
         assert(answers.n == 1);
         if (call->row_key && !is_list(answers.items[0].data, call->row_key))
                 return error_set(err, -EPROTO, "node '%s' sent an invalid list for %s", call->node, path.data);
@@ -79,10 +77,8 @@ int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storag
 int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storaged_error *err)
 {
         AUTO_JSON *upid = NULL;
-        int r = job_node_call(j, call, &upid, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_node_call(j, call, &upid, err));
         if (!json_object_is_type(upid, json_type_string))
                 return error_set(err, -EPROTO, "node '%s' did not start a task", call->node);
         *ret_upid = strdup(json_object_get_string(upid));
@@ -142,10 +138,8 @@ static int call_task(Job *j, const NodeTask *task, const char *part, NodeCall *c
 static int read_status(Job *j, const NodeTask *task, NodeCall *call, TaskStatus *status, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = call_task(j, task, "status", call, &answer, err);
 
-        if (r < 0)
-                return r;
+        TRY(call_task(j, task, "status", call, &answer, err));
         return task_status_from_json(answer, status) < 0 ? error_oom(err) : 0;
 }
 
@@ -181,11 +175,10 @@ int job_task_stop(Job *j, const NodeTask *task, struct storaged_error *err)
 int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err)
 {
         AUTO(task_status_deinit) TaskStatus status = { 0 };
-        int r = 0;
 
-        while (r >= 0 && status.state == TASK_RUNNING)
-                r = next_status(j, task, WAIT_S, &status, err);
-        return r;
+        while (status.state == TASK_RUNNING)
+                TRY(next_status(j, task, WAIT_S, &status, err));
+        return 0;
 }
 
 /* A failure does not matter: the log is still on that node. */

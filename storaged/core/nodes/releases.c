@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "cluster/membership.h"
 #include "core/nodes/everywhere.h"
@@ -95,13 +96,9 @@ int job_release_check(Job *j, const char *node, struct storaged_error *err)
 {
         const NodeCall call = { .node = node, .method = "GET", .path = { "clock" } };
         AUTO_JSON *answer = NULL;
-        int r = job_node_call(j, &call, &answer, err);
 
-        if (r < 0)
-                return r;
-        r = note_answer(node, answer, err);
-        if (r < 0)
-                return r;
+        TRY(job_node_call(j, &call, &answer, err));
+        TRY(note_answer(node, answer, err));
         return release_check(job_get_core(j), node, err);
 }
 

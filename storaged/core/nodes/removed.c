@@ -7,6 +7,7 @@
 
 #include "base/fs.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -70,7 +71,7 @@ const RemovedNode *removed_find(const RemovedNodes *list, const char *name)
 int removed_glance(const Paths *p, const char *name)
 {
         AUTO(removed_deinit) RemovedNodes list = { 0 };
-        int r = add_file(&list, fs_glance_file, p, &removed_nodes_record_kind, NULL);
 
-        return r < 0 ? r : removed_find(&list, name) != NULL;
+        TRY(add_file(&list, fs_glance_file, p, &removed_nodes_record_kind, NULL));
+        return removed_find(&list, name) != NULL;
 }

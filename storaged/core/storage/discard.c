@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/storage/sharing.h"
 #include "wire/json.h"
 #include "wire/on-remove.h"
@@ -12,13 +13,12 @@
 int job_check_discard(Job *j, const StorageConfig *s, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r;
 
         if (!s->type || !type_find_action(s->type, ACTION) ||
             !on_remove_discards(storage_config_get(s, ON_REMOVE_PROPERTY)))
                 return 0;
-        r = job_act_on_nodes_of(j, s, NULL, ACTION, &answers, err);
-        for (size_t i = 0; r >= 0 && i < answers.n; i++) {
+        TRY(job_act_on_nodes_of(j, s, NULL, ACTION, &answers, err));
+        for (size_t i = 0; i < answers.n; i++) {
                 const char *device = json_get_string(answers.items[i].data, "unable");
 
                 if (device)
@@ -27,5 +27,5 @@ int job_check_discard(Job *j, const StorageConfig *s, struct storaged_error *err
                                                "array, or leave out on-volume-remove",
                                                device, answers.items[i].node);
         }
-        return r;
+        return 0;
 }

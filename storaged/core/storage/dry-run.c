@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/pairs.h"
 #include "core/config/secret.h"
@@ -131,21 +132,20 @@ static void warn_of_twin(const DryRun *t, json_object *row)
 static int take_secrets(DryRun *t, const Type *type, const DefinitionChange *change, Pairs *ret_rest)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < change->n_pairs; i++) {
+        for (size_t i = 0; i < change->n_pairs; i++) {
                 const struct storaged_pair *pair = &change->pairs[i];
                 const Property *p = type ? type_find_property(type, pair->key) : NULL;
                 AUTO(freep) char *text = NULL;
 
                 if (!p || !(p->flags & STORAGED_PROPERTY_SECRET))
-                        r = pairs_add(ret_rest, pair->key, pair->value);
+                        TRY(pairs_add(ret_rest, pair->key, pair->value));
                 else if (secret_to_text(type->name, pair->key, pair->value, &text, &why) < 0)
                         dry_run_result_refuse_field(t->verdict, &why);
                 else
-                        r = json_add_string(t->secrets, pair->key, text);
+                        TRY(json_add_string(t->secrets, pair->key, text));
         }
-        return r;
+        return 0;
 }
 
 /* An error about a field belongs in the verdict; any other ends the dry run. */

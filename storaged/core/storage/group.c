@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "core/config/traits.h"
@@ -175,8 +176,7 @@ static bool needs_lock(const Core *c, const StorageConfig *s)
 /* Two objects whose names differ only in what a lock's name can't contain share the lock, which is harmless. */
 static int name_lock(const char *kind, const char *object, char **ret)
 {
-        if (str_printf(ret, "storaged-%s-%.100s", kind, object) < 0)
-                return -ENOMEM;
+        *ret = xasprintf("storaged-%s-%.100s", kind, object);
         for (char *p = *ret; *p; p++)
                 if (!isalnum((unsigned char) *p) && !strchr("._-", *p))
                         *p = '_';
@@ -194,8 +194,7 @@ int group_name_lock(const Core *c, const char *storage, const char *volname, cha
                 return needs_lock(c, s) ? name_lock("vg", storage_get_volume_group(s), ret) : 0;
         if (!*volname || !storage_has_whole_luns(s) || !s->is_shared)
                 return 0;
-        if (str_printf(&volid, "%s:%s", storage, volname) < 0)
-                return -ENOMEM;
+        volid = xasprintf("%s:%s", storage, volname);
         return name_lock("lun", wwid_read(wwid_in_volid(volid), wwid, &ignored) == 0 ? wwid : wwid_in_volid(volid),
                          ret);
 }

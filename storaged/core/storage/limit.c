@@ -4,8 +4,10 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/guard.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/options.h"
 #include "core/job/aside.h"
@@ -96,10 +98,8 @@ static void update(Limit *l)
 static int on_request(void *userdata, const char *user, uint64_t kib)
 {
         Limit *l = userdata;
-        char *copy = strdup(user);
+        char *copy = xstrdup(user);
 
-        if (!copy)
-                return -ENOMEM;
         free(l->user);
         l->user = copy;
         l->requested = (int64_t) kib;
@@ -217,16 +217,14 @@ int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error 
 {
         JobCall *call = job_call_new(j, err, "reading the bandwidth limits");
         AUTO(limit_freep) Limit *l = NULL;
-        int r;
 
         if (!call)
                 return err->code;
         if (limit_new(job_get_core(j), job_get_task(j), spec, on_ready, call, &l) < 0)
                 job_call_fail(call, -ENOMEM, "out of memory");
-        r = job_call_wait(call, stop_waiting, l, NULL, err);
-        if (r >= 0)
-                *ret = TAKE(l);
-        return r;
+        TRY(job_call_wait(call, stop_waiting, l, NULL, err));
+        *ret = TAKE(l);
+        return 0;
 }
 
 uint64_t limit_get_rate(const Limit *l)

@@ -7,8 +7,11 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/nodes/gather.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static int copy_member(json_object *to, const char *key, json_object *from, const char *from_key)
@@ -31,11 +34,9 @@ static int add_node(json_object *rows, const Core *c, const Member *m, const Gat
         AUTO(freep) char *id = NULL;
 
         (void) c;
-        if (str_printf(&id, "node/%s", m->name) < 0 || json_add_string(row, "id", id) < 0 ||
-            json_add_string(row, "type", "node") < 0 || json_add_string(row, "node", m->name) < 0 ||
-            json_add_string(row, "status", m->is_online ? "online" : "offline") < 0 ||
-            json_add_string(row, "level", "") < 0)
-                return -ENOMEM;
+        id = xasprintf("node/%s", m->name);
+        JSON_SET(row, J_STRING("id", id), J_STRING("type", "node"), J_STRING("node", m->name),
+                 J_STRING("status", m->is_online ? "online" : "offline"), J_STRING("level", ""));
         for (size_t i = 0; !answer->err.code && i < sizeof(figures) / sizeof(figures[0]); i++) {
                 json_object *from = figures[i].group ? json_get(answer->data, figures[i].group) : answer->data;
 
@@ -53,17 +54,14 @@ static int add_storage(json_object *rows, const StorageConfig *s, const char *no
         AUTO_JSON *row = json_object_new_object();
         AUTO(freep) char *id = NULL;
 
-        if (str_printf(&id, "storage/%s/%s", node, s->id) < 0 || json_add_string(row, "id", id) < 0 ||
-            json_add_string(row, "type", "storage") < 0 || json_add_string(row, "node", node) < 0 ||
-            json_add_string(row, "storage", s->id) < 0 || json_add_string(row, "plugintype", s->type_name) < 0 ||
-            json_add_string(row, "content", content ? content : "") < 0 ||
-            json_add_bool01(row, "shared", s->is_shared) < 0 ||
-            json_add_string(row, "status", is_active ? "available" : "unknown") < 0 ||
-            json_add_uint(row, "disk", json_get_uint(status, "used", 0)) < 0 ||
-            json_add_uint(row, "maxdisk", json_get_uint(status, "total", 0)) < 0 ||
-            json_add_string(row, "state", status ? json_get_string(status, "state") : "unknown") < 0 ||
-            json_add_text(row, "reason", status ? json_get_string(status, "reason") : why_not) < 0)
-                return -ENOMEM;
+        id = xasprintf("storage/%s/%s", node, s->id);
+        JSON_SET(row, J_STRING("id", id), J_STRING("type", "storage"), J_STRING("node", node),
+                 J_STRING("storage", s->id), J_STRING("plugintype", s->type_name),
+                 J_STRING("content", content ? content : ""), J_BOOL01("shared", s->is_shared),
+                 J_STRING("status", is_active ? "available" : "unknown"),
+                 J_UINT("disk", json_get_uint(status, "used", 0)), J_UINT("maxdisk", json_get_uint(status, "total", 0)),
+                 J_STRING("state", status ? json_get_string(status, "state") : "unknown"),
+                 J_TEXT("reason", status ? json_get_string(status, "reason") : why_not));
         return json_push(rows, TAKE(row));
 }
 
@@ -71,21 +69,20 @@ static int add_storages(json_object *rows, const Core *c, const Member *m, const
 {
         size_t n = answer->data && !answer->err.code ? json_object_array_length(answer->data) : 0;
         AUTO_JSON *by_id = json_object_new_object();
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < n; i++) {
+        for (size_t i = 0; i < n; i++) {
                 json_object *status = json_object_array_get_idx(answer->data, i);
 
                 if (json_get_string(status, "storage"))
-                        r = json_add(by_id, json_get_string(status, "storage"), json_object_get(status));
+                        TRY(json_add(by_id, json_get_string(status, "storage"), json_object_get(status)));
         }
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
                 if (storage_config_is_enabled_on(s, m->name))
-                        r = add_storage(rows, s, m->name, json_get(by_id, s->id), answer->err.text);
+                        TRY(add_storage(rows, s, m->name, json_get(by_id, s->id), answer->err.text));
         }
-        return r;
+        return 0;
 }
 
 #define NODES { "/status", json_type_object, add_node }
@@ -109,34 +106,29 @@ void resources_query(Core *c, const char *type, reply_fn fn, void *userdata)
 /* A task that has ended stays true when its node dies; nothing is known about one that was running. */
 static int add_latest(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
-        int r = 0;
-
         (void) c;
         (void) m;
-        for (size_t i = 0; r >= 0 && answer->data && i < json_object_array_length(answer->data); i++) {
+        for (size_t i = 0; answer->data && i < json_object_array_length(answer->data); i++) {
                 json_object *task = json_object_array_get_idx(answer->data, i);
 
                 if (!answer->err.code || json_get(task, "endtime"))
-                        r = json_push(rows, json_object_get(task));
+                        TRY(json_push(rows, json_object_get(task)));
         }
-        return r;
+        return 0;
 }
 
 /* Those that began before the latest ones. */
 static int add_running(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
-        int r = 0;
-
         (void) c;
         (void) m;
-        for (size_t i = 0; r >= 0 && answer->data && !answer->err.code && i < json_object_array_length(answer->data);
-             i++) {
+        for (size_t i = 0; answer->data && !answer->err.code && i < json_object_array_length(answer->data); i++) {
                 json_object *task = json_object_array_get_idx(answer->data, i);
 
                 if (!json_find_row(rows, "upid", json_get_string(task, "upid")))
-                        r = json_push(rows, json_object_get(task));
+                        TRY(json_push(rows, json_object_get(task)));
         }
-        return r;
+        return 0;
 }
 
 void resources_query_tasks(Core *c, reply_fn fn, void *userdata)

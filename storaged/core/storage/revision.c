@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -64,13 +65,10 @@ int job_check_revision(Job *j, const char *storage, const char *revision, struct
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
         AUTO_JSON *now = json_object_new_object();
         AUTO_JSON *theirs = NULL;
-        int r;
 
         if (s && add_revision(now, s) >= 0 && str_eq(json_get_string(now, "revision"), revision))
                 return 0; /* without a wait, so that the caller changes what was compared */
-        r = describe(j, storage, &theirs, err);
-        if (r < 0)
-                return r;
+        TRY(describe(j, storage, &theirs, err));
         if (!json_get_string(theirs, "user"))
                 return error_set(err, -EBUSY, "storage '%s' was changed meanwhile: read it again", storage);
         return error_set(err, -EBUSY, "storage '%s' was changed by %s meanwhile: read it again", storage,

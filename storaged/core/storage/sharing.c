@@ -10,6 +10,7 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/storage/action.h"
 #include "wire/json-rows.h"
@@ -152,17 +153,15 @@ int job_ask_sharing(Job *j, const StorageConfig *s, Sharing *ret, struct storage
         AUTO(answers_deinit) Answers answers = { 0 };
         bool is_for_one_node;
         char id[256];
-        int r;
 
         *ret = (Sharing) { 0 };
         if (!sharing_can_be_asked(s))
                 return 0;
         (void) snprintf(id, sizeof(id), "%s", s->id);
         is_for_one_node = s->nodes.n == 1;
-        r = job_act_on_nodes_of(j, s, NULL, ACTION, &answers, err);
-        if (r >= 0)
-                sharing_judge(id, is_for_one_node, &answers, ret);
-        return r;
+        TRY(job_act_on_nodes_of(j, s, NULL, ACTION, &answers, err));
+        sharing_judge(id, is_for_one_node, &answers, ret);
+        return 0;
 }
 
 int sharing_refuse(const Sharing *sharing, const char *storage, struct storaged_error *err)

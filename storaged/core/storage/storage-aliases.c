@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "core/config/traits.h"
 #include "core/nodes/nodes.h"
@@ -184,9 +185,9 @@ static int ask(Job *j, const Candidate *one, const char *op, json_object *args, 
 static int use_mark(Job *j, const Candidate *one, const char *how, const char *name)
 {
         AUTO_JSON *answer = NULL;
-        int r = ask(j, one, "identify", TEXTS("mark", how, "name", name), &answer);
 
-        return r < 0 ? r : str_eq(json_get_string(answer, "mark"), how);
+        TRY(ask(j, one, "identify", TEXTS("mark", how, "name", name), &answer));
+        return str_eq(json_get_string(answer, "mark"), how);
 }
 
 static bool has_volumes(Job *j, const Candidate *one)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A table says which rules apply to an intent. They are checked in the order of their bits. */
+#include "base/try.h"
 #include "core/volume/access.h"
 
 #include <errno.h>
@@ -139,7 +140,6 @@ static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct sto
 {
         const Lease *l = &v->lease;
         bool is_holder = lease_holds(l, a->node);
-        int r;
 
         if (v->is_shared_disk)
                 return ACCESS_GRANT;
@@ -157,9 +157,7 @@ static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct sto
                 return lease_refuse(l, err);
         if (is_holder)
                 return ACCESS_GRANT;
-        r = ticket_admit(&v->ticket, l, a->node, a->now_s, err);
-        if (r < 0)
-                return r;
+        TRY(ticket_admit(&v->ticket, l, a->node, a->now_s, err));
         if (a->mode == MODE_EXCLUSIVE)
                 return error_set_param(err, -EBUSY, "mode",
                                        "volume '%s' is being migrated from node '%s': it can only be "
@@ -171,16 +169,15 @@ static int next_to_run(const VolumeRecords *v, const VolumeAccess *a, struct sto
 int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
         const bool is_holder = lease_holds(&v->lease, a->node);
-        int r;
 
         if (a->intent == TO_RESUME && v->is_shared_disk)
                 return ACCESS_GRANT;
         if (a->intent == TO_RESUME && lease_is_held(&v->lease) && !is_holder)
                 return error_set(err, -EBUSY, "node %s holds volume '%s' now: stop this guest", v->lease.node,
                                  v->volid);
-        r = volume_access_check_op_locks(&v->holds, v->volid, a, err) ?: check_lease(v, a, err) ?: check_mark(v, a, err);
-        if (r < 0)
-                return r;
+        TRY(volume_access_check_op_locks(&v->holds, v->volid, a, err));
+        TRY(check_lease(v, a, err));
+        TRY(check_mark(v, a, err));
         if (a->intent == TO_RUN || a->intent == TO_TAKE_OVER)
                 return next_to_run(v, a, err);
         if (a->intent == TO_CHANGE_LIVE && !is_holder)

@@ -3,6 +3,8 @@
  * What surrounds the worker's part of an operation: before it the lock, the decision and the hold; after it, what is
  * left to do in the records. Each function here is the job of one step of volume.c.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/volume/activation.h"
 
 #include <assert.h>
@@ -349,12 +351,10 @@ int volume_hold_snapshots(Core *c, const char *storage, const char *volname, OpL
 {
         AUTO(freep) char *volid = NULL;
         OpLocks holds = { 0 };
-        int r;
 
-        if (str_printf(&volid, "%s:%s", storage, volname) < 0 || op_locks_find_here(c, volid, &holds) < 0)
+        volid = xasprintf("%s:%s", storage, volname);
+        if (op_locks_find_here(c, volid, &holds) < 0)
                 return error_oom(err);
-        r = volume_access_check_op_locks(&holds, volid, &(VolumeAccess) { TO_CHANGE, c->node }, err);
-        if (r < 0)
-                return r;
+        TRY(volume_access_check_op_locks(&holds, volid, &(VolumeAccess) { TO_CHANGE, c->node }, err));
         return op_lock_new(c, volid, OP_LOCK_SNAPSHOTS, "snapshot", ret) < 0 ? error_oom(err) : 0;
 }

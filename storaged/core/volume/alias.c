@@ -10,7 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -31,9 +33,9 @@ static const RecordKind *get_kind(enum alias_naming naming)
 static int locate(const char *path, enum alias_naming naming, const char *volume, char **ret)
 {
         AUTO(freep) char *name = NULL;
-        int r = record_name(naming == ALIAS_BY_ID ? volume : strchr(volume, ':') + 1, &name);
 
-        return r < 0 ? r : str_printf(ret, "%.*s/%s", (int) (strrchr(path, '/') - path), path, name);
+        TRY(record_name(naming == ALIAS_BY_ID ? volume : strchr(volume, ':') + 1, &name));
+        return str_printf(ret, "%.*s/%s", (int) (strrchr(path, '/') - path), path, name);
 }
 
 /* By its name alone. The end of a very long name is replaced by a hash, after a ~. */
@@ -211,22 +213,20 @@ json_object *alias_find(const AliasFiles *f, const char *id)
 int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids)
 {
         AUTO(freep) char *canonical = NULL;
-        int r = strlist_adds(ret_ids, volume);
 
-        if (r < 0 || !alias_is(volume))
-                return r;
-        r = volid_canonical(volume, &canonical);
-        if (r >= 0)
-                r = strlist_adds(ret_ids, canonical);
-        if (r >= 0)
-                r = alias_read(path, naming, volume, ret);
-        for (size_t i = 0; r >= 0 && i < ret->n; i++) {
+        strlist_append(ret_ids, volume);
+        if (!alias_is(volume))
+                return 0;
+        TRY(volid_canonical(volume, &canonical));
+        strlist_append(ret_ids, canonical);
+        TRY(alias_read(path, naming, volume, ret));
+        for (size_t i = 0; i < ret->n; i++) {
                 const char *id = json_get_string(ret->versions[i], "volume");
 
                 if (!strlist_has(ret_ids, id))
-                        r = strlist_adds(ret_ids, id);
+                        strlist_append(ret_ids, id);
         }
-        return r;
+        return 0;
 }
 
 int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence)

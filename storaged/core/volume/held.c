@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/config/traits.h"
 #include "core/record-kinds.h"
@@ -35,9 +37,10 @@ static int read_lease(const Paths *p, const Search *s, const char *name)
         int r = record_load(p, &lease_record_kind, name, &record, NULL);
         AUTO(freep) char *volid = NULL;
 
-        if (r == -EBADMSG && s->suspect)
-                return str_printf(&volid, "%.*s:unknown", (int) strcspn(name, "/"), name)
-                               ?: s->fn(s->userdata, s->suspect, volid);
+        if (r == -EBADMSG && s->suspect) {
+                volid = xasprintf("%.*s:unknown", (int) strcspn(name, "/"), name);
+                return s->fn(s->userdata, s->suspect, volid);
+        }
         if (r < 0)
                 return r == -EBADMSG ? 0 : r;
         return call_for_holders(record, name, s->fn, s->userdata);
@@ -68,7 +71,8 @@ int held_list_storages(const Paths *p, StrList *ret)
 {
         AUTO(freep) char *dir = NULL;
 
-        return record_directory(p, &lease_record_kind, &dir) ?: file_cache_list(dir, ret);
+        TRY(record_directory(p, &lease_record_kind, &dir));
+        return file_cache_list(dir, ret);
 }
 
 int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
@@ -92,7 +96,8 @@ int held_add_once(StrList *volumes, const char *volume)
         for (size_t i = 0; i < volumes->n; i++)
                 if (volid_is_same(volumes->items[i], volume))
                         return 0;
-        return strlist_adds(volumes, volume) < 0 ? -ENOMEM : 1;
+        strlist_append(volumes, volume);
+        return 1;
 }
 
 typedef struct NodeSearch {
@@ -136,10 +141,13 @@ static int is_held_by(Core *c, void *data, struct storaged_error *err)
         char storage[STORAGE_ID_MAX];
         const char *volname;
         Lease lease = LEASE_INIT;
-        int r = volid_split(q->volid, storage, &volname, err) ?: lease_path(&c->paths, storage, volname, false, &path)
-                ?: lease_load_listed(path, q->volid, &lease, err);
+        int r = volid_split(q->volid, storage, &volname, err) ?: lease_path(&c->paths, storage, volname, false, &path) ?: lease_load_listed(path, q->volid, &lease, err);
 
-        return r == -EBADMSG || r == -EINVAL ? 0 : r < 0 ? r : lease_holds(&lease, q->node);
+        if (r == -EBADMSG || r == -EINVAL)
+                return 0;
+        if (r < 0)
+                return r;
+        return lease_holds(&lease, q->node);
 }
 
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err)

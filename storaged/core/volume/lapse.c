@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/nodes/node-call.h"
 #include "core/record-kinds.h"
@@ -21,10 +22,9 @@ int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
         AUTO_JSON *holder = NULL;
         const Core *c = job_get_core(j);
         const char *volname;
-        int r = volid_split(volid, storage, &volname, err) ?: job_read_lease(j, volid, &v, err);
 
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &volname, err));
+        TRY(job_read_lease(j, volid, &v, err));
         call.node = volume_get_holder(v);
         if (volume_get_place(v, c->node) != HELD_ELSEWHERE)
                 return 0;

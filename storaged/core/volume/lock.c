@@ -6,6 +6,7 @@
 #include "core/volume/lock.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
@@ -116,8 +117,8 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                 r = add_names(ret, &storages, volname_canonical(volname));
         if (r < 0 || (has_own_lock && is_enough && (ret->is_local || volume_locks_are_agreed_on(c, storage))))
                 return r;
-        return add_names(ret, &storages, NULL)
-                       ?: group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
+        TRY(add_names(ret, &storages, NULL));
+        return group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
 }
 
 /* Guests keep starting, stopping and growing beside a node that is too old, because every release respects leases. */

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "wire/volname.h"
@@ -59,15 +60,17 @@ static int get_aside(Core *c, void *data, struct storaged_error *err)
         int r = managed_get(&c->paths, s->storage, err);
 
         s->is_managed = r > 0;
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 int job_managed_get(Job *j, const char *storage, struct storaged_error *err)
 {
         Switch s = { .storage = storage };
-        int r = job_in_io_thread(j, get_aside, &s, err);
 
-        return r < 0 ? r : s.is_managed;
+        TRY(job_in_io_thread(j, get_aside, &s, err));
+        return s.is_managed;
 }
 
 static int set_aside(Core *c, void *data, struct storaged_error *err)

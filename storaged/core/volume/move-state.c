@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/fs.h"
+#include "base/try.h"
 #include "core/record-kinds.h"
 #include "wire/json-struct.h"
 
@@ -32,11 +33,10 @@ void volume_move_state_deinit(VolumeMoveState *m)
 
 int volume_move_state_from_json(json_object *o, VolumeMoveState *ret)
 {
-        int r = json_struct_read(fields, o, ret, NULL);
-
-        if (r >= 0 && ret->state == MOVE_PHASE_NONE)
+        TRY(json_struct_read(fields, o, ret, NULL));
+        if (ret->state == MOVE_PHASE_NONE)
                 ret->state = MOVE_PHASE_UNKNOWN;
-        return r;
+        return 0;
 }
 
 json_object *volume_move_state_to_json(const VolumeMoveState *m)

@@ -4,6 +4,8 @@
 
 #include <inttypes.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/record-kinds.h"
@@ -41,10 +43,8 @@ static int search_init(Search *s, Core *c, const char *volid)
 {
         char storage[STORAGE_ID_MAX];
         const StorageConfig *config;
-        int r = volid_split(volid, storage, &s->volname, NULL);
 
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &s->volname, NULL));
         config = config_find(c->config, storage);
         s->is_shared = !config || config->is_shared;
         s->volname = volname_canonical(s->volname);
@@ -128,10 +128,8 @@ int op_locks_find_here(Core *c, const char *volid, OpLocks *ret)
 int job_op_locks_find(Job *j, const char *volid, OpLocks *ret, struct storaged_error *err)
 {
         AUTO(search_deinit) Search s = { 0 };
-        int r = job_search(j, volid, &s, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_search(j, volid, &s, err));
         VEC_EACH (e, &s.records) {
                 if (is_abandoned(job_get_core(j), e->data))
                         ret->has_abandoned = true;
@@ -199,8 +197,7 @@ int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct stora
                 return error_oom(err);
         if (!s.is_shared)
                 return 0;
-        if (str_printf(&h->record, "%s-%s-%" PRIu64, s.digest, h->core->node, clock_usec(CLOCK_REALTIME)) < 0)
-                return error_oom(err);
+        h->record = xasprintf("%s-%s-%" PRIu64, s.digest, h->core->node, clock_usec(CLOCK_REALTIME));
         r = job_record_write(j, &op_lock_record_kind, h->record, o, lock, err);
         if (r < 0) {
                 free(TAKE(h->record));

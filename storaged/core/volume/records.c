@@ -7,6 +7,7 @@
 
 #include <assert.h>
 
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "core/nodes/fenced.h"
 #include "core/record-kinds.h"
@@ -24,8 +25,8 @@ static int locate_lease(const Paths *p, const VolumeRecords *v, const VolumeId *
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
-        return volid_split(id->volid, storage, &volname, NULL)
-                       ?: lease_path(p, storage, volname, v->is_local && !id->is_foreign, ret);
+        TRY(volid_split(id->volid, storage, &volname, NULL));
+        return lease_path(p, storage, volname, v->is_local && !id->is_foreign, ret);
 }
 
 static bool was_holder(const VolumeId *id, const char *node)
@@ -48,10 +49,8 @@ static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct s
         const StorageConfig *own;
         const char *volname;
         VolumeRecords *v;
-        int r = volid_split(volid, storage, &volname, err);
 
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &volname, err));
         if (storage_aliases_list(c, storage, &storage_aliases) < 0 ||
             !(v = calloc(1, sizeof(*v) + (storage_aliases.n + 1) * sizeof(VolumeId))))
                 return error_oom(err);
@@ -81,10 +80,10 @@ static int load_ticket(const Paths *p, VolumeRecords *v, VolumeId *id, struct st
 {
         AUTO(freep) char *path = NULL;
         Ticket t = TICKET_INIT;
-        int r = ticket_path(p, id->volid, &path) < 0 ? error_oom(err) : ticket_load(path, id->volid, &t, err);
 
-        if (r < 0)
-                return r;
+        if (ticket_path(p, id->volid, &path) < 0)
+                return error_oom(err);
+        TRY(ticket_load(path, id->volid, &t, err));
         SET_TEXT(id->volid, t.volume); /* it may know the template of a linked clone */
         if (id == v->ids || t.generation > v->ticket.generation) {
                 v->ticket = t;
@@ -97,12 +96,10 @@ static int load_lease(const Core *c, VolumeRecords *v, VolumeId *id, struct stor
 {
         AUTO(freep) char *path = NULL;
         Lease l = LEASE_INIT;
-        int r = locate_lease(&c->paths, v, id, &path) < 0
-                        ? error_oom(err)
-                        : lease_load_for(path, id->volid, v->ticket.generation, &l, err);
 
-        if (r < 0)
-                return r;
+        if (locate_lease(&c->paths, v, id, &path) < 0)
+                return error_oom(err);
+        TRY(lease_load_for(path, id->volid, v->ticket.generation, &l, err));
         if (id->is_foreign) {
                 if (lease_is_held(&l) && !lease_holds(&l, c->node))
                         (void) lease_refuse(&l, &v->rival);
@@ -141,11 +138,12 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
 {
         AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
         AUTO(freep) char *path = NULL;
-        int r = mark_path(p, id->volid, v->is_local, &path) < 0 ? error_oom(err)
-                                                                : volume_move_state_load(path, &m, err);
 
-        if (r < 0 || m.state == MOVE_PHASE_NONE)
-                return r;
+        if (mark_path(p, id->volid, v->is_local, &path) < 0)
+                return error_oom(err);
+        TRY(volume_move_state_load(path, &m, err));
+        if (m.state == MOVE_PHASE_NONE)
+                return 0;
         drop_other_side(v, &m);
         id->has_mark = true;
         if (id->is_apart || v->move_state.state != MOVE_PHASE_NONE || (id->is_removed && m.identity == 0))
@@ -226,7 +224,9 @@ static int load_all(Core *c, void *data, struct storaged_error *err)
                         r = shared_disk_get(&c->paths, id->volid, err);
         v->is_shared_disk = r > 0;
         v->is_fenced = r >= 0 && is_fenced(c);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, struct storaged_error *err),

@@ -8,7 +8,9 @@
 
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/job/task-record.h"
 #include "core/nodes/node-call.h"
@@ -127,8 +129,8 @@ static int read_volume(Attempt *a)
 /* The record may have changed until the hold was taken. */
 static int hold(Attempt *a, const char *volid)
 {
-        return volume_hold_snapshots(job_get_core(a->job), a->storage, a->volname, &a->hold, a->err)
-                       ?: read_record(a, volid);
+        TRY(volume_hold_snapshots(job_get_core(a->job), a->storage, a->volname, &a->hold, a->err));
+        return read_record(a, volid);
 }
 
 static int forget(const Attempt *a, const char *volid)
@@ -245,7 +247,6 @@ static int start_task(Attempt *a)
         AUTO_JSON *args = json_with(TEXTS("snapshot", m->snapshot), "bwlimit", json_object_new_int64(m->bwlimit)),
                   *upid = NULL;
         JobCall *wait = job_call_new(a->job, a->err, "starting the removal of a snapshot of '%s'", m->volume);
-        int r;
 
         if (!wait)
                 return a->err->code;
@@ -253,9 +254,8 @@ static int start_task(Attempt *a)
                     &(VolumeCall) { VOLUME_DELETE_SNAPSHOT, a->storage, a->volname, args, m->user, .has_hold = true,
                                     .is_repeated = true },
                     job_call_on_reply, wait);
-        r = job_call_wait(wait, job_stop_at_end, NULL, &upid, a->err);
-        if (r < 0 || str_set(&m->upid, json_object_get_string(upid)) < 0)
-                return r ?: error_oom(a->err);
+        TRY(job_call_wait(wait, job_stop_at_end, NULL, &upid, a->err));
+        str_assign(&m->upid, json_object_get_string(upid));
         job_removal_note(a->job, m);
         return 0;
 }

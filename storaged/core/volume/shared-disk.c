@@ -7,6 +7,7 @@
 #include "base/fs.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *err)
@@ -23,8 +24,7 @@ int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fen
         AUTO_JSON *o = json_object_new_object();
         int r;
 
-        if (json_add_string(o, "volume", volid) < 0)
-                return error_oom(err);
+        JSON_SET(o, J_STRING("volume", volid));
         r = is_shared ? record_store(p, &shared_disk_record_kind, volid, o, fence, NULL)
                       : record_remove(p, &shared_disk_record_kind, volid, fence, NULL);
         return r < 0 ? error_set(err, r, "can't %s volume '%s': %s", is_shared ? "share" : "unshare", volid,

@@ -7,7 +7,9 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/config/guest-files.h"
 #include "core/config/traits.h"
@@ -188,10 +190,10 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
                          struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, err);
 
-        if (r < 0 || (answers.items[0].data ? !is_open_on(&answers.items[0], v) : is_forced))
-                return r;
+        TRY(job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, err));
+        if ((answers.items[0].data ? !is_open_on(&answers.items[0], v) : is_forced))
+                return 0;
         if (answers.items[0].data)
                 return error_set(err, -EBUSY,
                                  "can't activate volume '%s:%s': node '%s' uses it without a lease: %.600s", v->storage,
@@ -244,34 +246,32 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO_JSON *fenced = NULL;
         char vg[128];
-        int r;
 
         if (!unleased_can_be_active(v->core, s))
                 return 0;
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
-        r = job_in_io_thread(j, load_fenced, (void *) &fenced, err)
-                    ?: ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err);
-        for (size_t i = 0; r >= 0 && i < answers.n; i++)
+        TRY(job_in_io_thread(j, load_fenced, (void *) &fenced, err));
+        TRY(ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err));
+        for (size_t i = 0; i < answers.n; i++)
                 if (answers.items[i].err.code < 0 && !v->is_lease_only) /* such a device is never removed */
-                        r = check_refusal(j, v, vg, &answers.items[i], is_forced, err);
-        return r;
+                        TRY(check_refusal(j, v, vg, &answers.items[i], is_forced, err));
+        return 0;
 }
 
 int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r;
 
         if (!s || !s->is_shared || !s->type || !type_find_action(s->type, "forget"))
                 return 0;
-        r = ask_to_forget(j, v, s->type->name, NULL, &answers, err);
-        for (size_t i = 0; r >= 0 && i < answers.n; i++)
+        TRY(ask_to_forget(j, v, s->type->name, NULL, &answers, err));
+        for (size_t i = 0; i < answers.n; i++)
                 if (answers.items[i].err.code < 0 && !is_excused(j, v, &answers.items[i]))
-                        r = error_set(err, -EBUSY,
-                                      "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
-                                      v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);
-        return r < 0 ? r : check_no_readers(j, v, &answers, err);
+                        return error_set(err, -EBUSY,
+                                         "volume '%s:%s' was not changed: node '%s' may still have devices for it: %s",
+                                         v->storage, v->volname, answers.items[i].node, answers.items[i].err.text);
+        return check_no_readers(j, v, &answers, err);
 }
 
 /* --- when a storage is added */
@@ -310,18 +310,21 @@ static bool is_used(const Adoption *a, size_t node, const char *lv)
 
 static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct storaged_error *err)
 {
-        AUTO(freep) Lease *lease = calloc(1, sizeof(*lease));
+        AUTO(freep) Lease *lease = xcalloc(1, sizeof(*lease));
         AUTO(freep) char *volid = NULL;
         AUTO(freep) char *path = NULL;
         const char *name = a->first.items[node].node;
         int r;
 
-        if (!lease || str_printf(&volid, "%s:%s", a->defining->id, lv) < 0 ||
-            lease_path(&c->paths, a->defining->id, lv, false, &path) < 0)
+        volid = xasprintf("%s:%s", a->defining->id, lv);
+        if (lease_path(&c->paths, a->defining->id, lv, false, &path) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         r = shared_disk_get(&c->paths, volid, err);
-        if (r != 0)
-                return r < 0 ? r : 0;
+        if (r != 0) {
+                if (r < 0)
+                        return r;
+                return 0;
+        }
         for (size_t other = 0; other < a->first.n; other++)
                 if (other != node && is_used(a, other, lv)) {
                         if (other > node)
@@ -411,7 +414,9 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
                                          err);
         if (r >= 0)
                 r = cluster_lock_prove(a->lock, &a->fence, err);
-        return r < 0 ? r : job_in_io_thread(j, give_leases, a, err);
+        if (r < 0)
+                return r;
+        return job_in_io_thread(j, give_leases, a, err);
 }
 
 void unleased_adopt(Job *j, Defining *d)

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <sys/socket.h>
 
+#include "base/try.h"
 #include "core/nodes/stream.h"
 #include "core/volume/volume.h"
 #include "wire/json.h"
@@ -149,12 +150,11 @@ static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
 {
         AUTO(freep) UploadPipe *p = calloc(1, sizeof(*p));
         AUTO(closep) int fd = -EBADF;
-        int r = p ? stream_pair(ret_worker, &fd) : -ENOMEM;
 
-        if (r >= 0)
-                r = sd_event_add_io(event, &p->io, fd, EPOLLOUT, on_writable, p);
-        if (r < 0)
-                return r;
+        if (!p)
+                return -ENOMEM;
+        TRY(stream_pair(ret_worker, &fd));
+        TRY(sd_event_add_io(event, &p->io, fd, EPOLLOUT, on_writable, p));
         (void) TAKE_FD(fd);
         (void) sd_event_source_set_io_fd_own(p->io, true); /* these can't fail for a live source */
         (void) sd_event_source_set_enabled(p->io, SD_EVENT_OFF);

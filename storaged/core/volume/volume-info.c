@@ -2,8 +2,10 @@
 /* What a volume id means, told by its name alone. */
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/volume/volume.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -25,29 +27,21 @@ static const char *info_format(const struct storaged_volname *v)
 static int info_to_json(const char *volid, const char *storage, const struct storaged_volname *v, json_object **ret)
 {
         AUTO_JSON *o = json_object_new_object();
-        int r;
 
-        r = json_add_string(o, "volid", volid);
-        if (r >= 0)
-                r = json_add_string(o, "storage", storage);
-        if (r >= 0)
-                r = json_add_string(o, "volname", v->volname);
-        if (r >= 0)
-                r = json_add_string(o, "vtype", content_to_string(v->content));
-        if (r >= 0)
-                r = add_or_null(o, "name", v->name);
-        if (r >= 0)
-                r = v->vmid ? json_add_int(o, "vmid", v->vmid) : json_add(o, "vmid", NULL);
-        if (r >= 0)
-                r = add_or_null(o, "basename", v->basename);
-        if (r >= 0)
-                r = v->basevmid ? json_add_int(o, "basevmid", v->basevmid) : json_add(o, "basevmid", NULL);
-        if (r >= 0)
-                r = json_add_int(o, "isBase", v->is_base);
-        if (r >= 0)
-                r = add_or_null(o, "format", info_format(v));
-        if (r < 0)
-                return r;
+        JSON_SET(o, J_STRING("volid", volid), J_STRING("storage", storage), J_STRING("volname", v->volname),
+                 J_STRING("vtype", content_to_string(v->content)));
+        TRY(add_or_null(o, "name", v->name));
+        if (v->vmid)
+                JSON_SET(o, J_INT("vmid", v->vmid));
+        else
+                TRY(json_add(o, "vmid", NULL));
+        TRY(add_or_null(o, "basename", v->basename));
+        if (v->basevmid)
+                JSON_SET(o, J_INT("basevmid", v->basevmid));
+        else
+                TRY(json_add(o, "basevmid", NULL));
+        JSON_SET(o, J_INT("isBase", v->is_base));
+        TRY(add_or_null(o, "format", info_format(v)));
         *ret = TAKE(o);
         return 0;
 }
@@ -60,9 +54,7 @@ int volume_info(Core *c, const char *volid, json_object **ret, struct storaged_e
         const char *volname;
         int r;
 
-        r = volid_split(volid, storage, &volname, err);
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &volname, err));
         s = config_find(c->config, storage);
         if (!s)
                 return error_set_param(err, -ENOENT, "volume", "storage '%s' does not exist", storage);

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/storage/storage.h"
 #include "core/volume/lock.h"
 #include "wire/json-build.h"
@@ -28,14 +29,11 @@ bool wipe_is_wanted(const StorageConfig *s)
 static int on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
 {
         const ClusterLock *lock = ((const JobCall *) userdata)->place;
-        int r;
 
         (void) question;
         if (!lock)
                 return 0;
-        r = cluster_lock_check(lock, err);
-        if (r < 0)
-                return r;
+        TRY(cluster_lock_check(lock, err));
         return cluster_lock_identify(lock, ret);
 }
 
@@ -76,9 +74,7 @@ static int finish(Job *j, const char *id, struct storaged_error *err)
         names = json_object_get_string(wiped);
         if (r < 0 || !names || !names[0])
                 return r;
-        r = job_lock_volume(j, id, LOCK_STORAGE, LOCK_WAIT_LONG_USEC, &lock, err);
-        if (r < 0)
-                return r;
+        TRY(job_lock_volume(j, id, LOCK_STORAGE, LOCK_WAIT_LONG_USEC, &lock, err));
         r = act(j, id, "reap", names, (StorageCall) { .timeout_usec = WIPE_REAP_TIMEOUT_USEC, .userdata = lock }, NULL,
                 err);
         storage_touch(c, id);

@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "helpers/guard/device.h"
 #include "helpers/guard/guests.h"
 
@@ -50,13 +51,10 @@ int guard_save(Guard *g, struct storaged_error *err)
 int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL, *name = strdup(device);
-        int r;
 
         if (!name || str_printf(&path, "%s%s", g->root, device) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = device_arm(&g->device, path, passed, &timeout_s, err);
-        if (r < 0)
-                return r;
+        TRY(device_arm(&g->device, path, passed, &timeout_s, err));
         if (timeout_s != g->rules.timeout_s)
                 log_info("the watchdog %s is armed with %u s", path, timeout_s);
         g->rules.timeout_s = timeout_s;
@@ -185,12 +183,9 @@ static int open_files(Guard *g, struct storaged_error *err)
 int guard_open(Guard *g, struct storaged_error *err)
 {
         uint64_t quorum_check_usec = 0, now = now_usec();
-        int r = open_files(g, err);
 
-        if (r >= 0)
-                r = guard_state_read(g->root, &g->state, err);
-        if (r < 0)
-                return r;
+        TRY(open_files(g, err));
+        TRY(guard_state_read(g->root, &g->state, err));
         if (g->state.timeout_s > 0 && !g->state.device)
                 return error_set(err, -EBADMSG, "%s" GUARD_STATE " names no watchdog", g->root);
         if (pread(g->quorum_check_file, &quorum_check_usec, sizeof(quorum_check_usec), 0) !=

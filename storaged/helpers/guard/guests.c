@@ -10,6 +10,7 @@
 #include <sys/pidfd.h>
 
 #include "base/fs.h"
+#include "base/try.h"
 
 #define START_TIME_FIELD 22
 #define SMALL_FILE_MAX 16384
@@ -39,13 +40,10 @@ static int open_process(const GuardGuest *g)
 {
         AUTO(closep) int fd = g->pid > 0 ? pidfd_open(g->pid, 0) : -EBADF;
         uint64_t started = 0;
-        int r;
 
         if (fd < 0) /* EINVAL, ENOENT: the id is now a thread's */
                 return g->pid <= 0 || errno == EINVAL || errno == ENOENT ? -ESRCH : -errno;
-        r = read_start_time(g->pid, &started);
-        if (r < 0)
-                return r;
+        TRY(read_start_time(g->pid, &started));
         if (started != g->started || poll(&(struct pollfd) { .fd = fd, .events = POLLIN }, 1, 0) > 0)
                 return -ESRCH;
         return TAKE_FD(fd);

@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "helpers/guard/guard.h"
 #include "helpers/guard/guests.h"
 
@@ -174,10 +175,11 @@ static int on_packet(sd_event_source *source, int fd, uint32_t events, void *use
 int guard_notes_open(Guard *g)
 {
         AUTO(closep) int fd = quorum_check_open_channel();
-        int r = fd < 0 ? fd : sd_event_add_io(g->event, &g->channel, fd, EPOLLIN, on_packet, g);
 
-        if (r < 0)
-                return r;
+        if (fd < 0)
+                TRY(fd);
+        else
+                TRY(sd_event_add_io(g->event, &g->channel, fd, EPOLLIN, on_packet, g));
         (void) sd_event_source_set_io_fd_own(g->channel, true); /* can't fail for a source of this type */
         (void) TAKE_FD(fd);
         guard_notes_scan(g);

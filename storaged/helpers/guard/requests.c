@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 
 #include "base/log.h"
+#include "base/try.h"
 #include "helpers/guard/device.h"
 #include "helpers/guard/guard.h"
 #include "helpers/guard/guests.h"
@@ -144,15 +145,18 @@ static int admit(Guard *g, GuardRequest *q, struct storaged_error *err)
                 return 0;
         r = guest_identify(&q->guest, err);
         q->guest.is_starting = true;
-        return r < 0 ? r : put(g, &q->guest, err);
+        if (r < 0)
+                return r;
+        return put(g, &q->guest, err);
 }
 
 static int name(Guard *g, GuardRequest *q, struct storaged_error *err)
 {
-        int r = q->guest.id ? guest_identify(&q->guest, err) : error_set(err, -EINVAL, "the guest has no id");
+        int r;
 
-        if (r < 0)
-                return r;
+        if (!q->guest.id)
+                return error_set(err, -EINVAL, "the guest has no id");
+        TRY(guest_identify(&q->guest, err));
         if (!guest_runs(&q->guest))
                 return error_set(err, -ESRCH, "'%s' has no process", q->guest.id);
         q->guest.is_starting = false;
@@ -261,10 +265,11 @@ static int on_call(sd_event_source *source, int fd, uint32_t events, void *userd
 static int add_socket(Guard *g, int *fd, sd_event_io_handler_t fn, bool is_floating)
 {
         sd_event_source *source = NULL;
-        int r = *fd < 0 ? *fd : sd_event_add_io(g->event, &source, *fd, EPOLLIN, fn, g);
 
-        if (r < 0)
-                return r;
+        if (*fd < 0)
+                TRY(*fd);
+        else
+                TRY(sd_event_add_io(g->event, &source, *fd, EPOLLIN, fn, g));
         (void) sd_event_source_set_io_fd_own(source, true); /* can't fail for a source of this type */
         (void) TAKE_FD(*fd);
         (void) sd_event_source_set_priority(source, SD_EVENT_PRIORITY_NORMAL + 1); /* pulses go first */

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
@@ -67,8 +68,8 @@ int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, 
 
         if (r < 0 && !is_refused)
                 return r;
-        return read_status(q, json_get_string(args, "id") ?: "", ret, err)
-                       ?: json_add_bool01(*ret, "refused", is_refused);
+        TRY(read_status(q, json_get_string(args, "id") ?: "", ret, err));
+        return json_add_bool01(*ret, "refused", is_refused);
 }
 
 int block_job_finish(Qmp *q, const char *op, const char *id, struct storaged_error *err)

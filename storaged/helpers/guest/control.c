@@ -101,8 +101,11 @@ static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_
         if (r < 0 || !(is_stuck || str_eq(state, from)))
                 return r;
         r = vmid > 0 ? is_being_saved(q, vmid, err) : 0;
-        if (r != 0)
-                return r < 0 ? r : json_add_string(*ret, "status", "saving");
+        if (r != 0) {
+                if (r < 0)
+                        return r;
+                return json_add_string(*ret, "status", "saving");
+        }
         if (is_stuck && !guest_process_has_task(vmid, "qmigrate"))
                 return release(q, is_migrating, *ret, err);
         if (is_stuck || is_migrating)

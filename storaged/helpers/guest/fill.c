@@ -6,11 +6,13 @@
 
 #include "base/fs.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "helpers/guest/qmp.h"
 #include "helpers/guest/stack.h"
 #include "host/guest-process.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
@@ -144,7 +146,10 @@ static int add_drive(Qmp *q, pid_t pid, json_object *block, json_object *node, j
             json_add_bool01(row, "raw", str_eq(json_get_string(medium, "drv"), "raw")) < 0 ||
             json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
                 return -ENOMEM;
-        return threshold == 0 ? 0 : qmp_call(q, "block-set-write-threshold", args, NULL, err) ?: json_add_string(row, "alert", name);
+        if (threshold == 0)
+                return 0;
+        TRY(qmp_call(q, "block-set-write-threshold", args, NULL, err));
+        return json_add_string(row, "alert", name);
 }
 
 int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err)
@@ -228,12 +233,9 @@ static int read_line(Line *line, json_object *events)
                 if (!is_threshold && !str_eq(event, "STOP"))
                         continue;
                 row = json_push_object(events);
-                if (json_add_string(row, "source", line->path) < 0 ||
-                    json_add_string(row, "alert", json_get_string(data, "node-name")) < 0 ||
-                    json_add_uint(row, "end",
-                                  json_get_uint(data, "write-threshold", 0) +
-                                          json_get_uint(data, "amount-exceeded", 0)) < 0)
-                        return -ENOMEM;
+                JSON_SET(row, J_STRING("source", line->path), J_STRING("alert", json_get_string(data, "node-name")),
+                         J_UINT("end",
+                                json_get_uint(data, "write-threshold", 0) + json_get_uint(data, "amount-exceeded", 0)));
         }
 }
 

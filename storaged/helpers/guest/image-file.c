@@ -181,8 +181,11 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
             json_add_bool01(*ret, "archive", is_archive(&window)) < 0 ||
             json_add_string(*ret, "resembles", find_magic(&window)) < 0 ||
             json_add_bool01(*ret, "network", is_on_network(fd)) < 0 ||
-            json_add_bool01(*ret, "mounted", is_held_by_kernel(&file)) < 0)
-                return r < 0 ? r : -ENOMEM;
+            json_add_bool01(*ret, "mounted", is_held_by_kernel(&file)) < 0) {
+                if (r < 0)
+                        return r;
+                return -ENOMEM;
+        }
         return json_add_bool01(*ret, "refers",
                                image_probe(read_window, &window, &info) < 0 || image_refers_to_files(&info));
 }

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
 #include "wire/domain-xml.h"
@@ -240,8 +241,9 @@ static int add_overlay(const char *image, const char *role, const char *name, js
         if (path && !json_is_utf8(path, strlen(path)))
                 return 0;
         row = path ? json_push_object(rows) : NULL;
-        return json_add_string(row, "role", role) ?: json_add_string(row, "path", path)
-                ?: json_add_string(row, "key", str_show(image, strlen(image), shown, sizeof(shown)));
+        TRY(json_add_string(row, "role", role));
+        TRY(json_add_string(row, "path", path));
+        return json_add_string(row, "key", str_show(image, strlen(image), shown, sizeof(shown)));
 }
 
 static int add_image(const char *path, json_object *rows)
@@ -403,8 +405,11 @@ static int examine(const Search *s, const char *path, const struct statx *st)
             (!is_recent && !file_has_same_stem(path, s->image)))
                 return 0;
         r = is_ignored(volid_get_file_name(path)) ? 0 : is_overlay_of(path, s->image);
-        if (r != 0)
-                return r < 0 ? r : strlist_adds(s->overlays, path);
+        if (r != 0) {
+                if (r < 0)
+                        return r;
+                return strlist_adds(s->overlays, path);
+        }
         return is_recent && may_be_copy(s, path, st) ? json_push_unique(s->copies, path) : 0;
 }
 
@@ -501,7 +506,8 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
         if (r >= 0 && is_file)
                 r = str_printf(&dir, "%.*s", (int) (strrchr(image, '/') - image), image)
                             ?: search_directory(&s, dir, 0);
-        return search_trees(&s, args, answer) ?: r;
+        TRY(search_trees(&s, args, answer));
+        return r;
 }
 
 /*

@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/mounts.h"
@@ -59,10 +60,8 @@ static int follow_links(const char *path, Lookup *ret)
 
 static int read_spelling(const char *path, Lookup *ret)
 {
-        AUTO(freep) char *dir = strdup(path), *listed = strdup(path);
+        AUTO(freep) char *dir = xstrdup(path), *listed = xstrdup(path);
 
-        if (!dir || !listed)
-                return -ENOMEM;
         if (stat(path, &ret->st) < 0)
                 return -errno;
         for (char *name; (name = strrchr(dir, '/')) && name > dir;) {

@@ -124,7 +124,9 @@ static int compare_places(json_object *args, json_object **ret)
         int r = place_is_same(json_get(args, "places"), json_get_string(args, "volume") ?: "",
                               json_get_string(args, "other") ?: "");
 
-        return r < 0 ? r : (*ret = json_object_new_object()) ? json_add_bool01(*ret, "same", r) : -ENOMEM;
+        if (r < 0)
+                return r;
+        return (*ret = json_object_new_object()) ? json_add_bool01(*ret, "same", r) : -ENOMEM;
 }
 
 static int run(const char *op, json_object *call, json_object **ret, struct storaged_error *err)

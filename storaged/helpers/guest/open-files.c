@@ -14,6 +14,7 @@
 #include "helpers/guest/place.h"
 #include "host/guest-process.h"
 #include "wire/guest.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -135,8 +136,8 @@ static int add_other(Files *files, const char *id)
         if (!id)
                 return 0;
         row = json_push_object(files->others);
-        if (json_add_string(row, "id", id) < 0 || json_add_string(row, "owner", guest_owners[GUEST_NONE].name) < 0 ||
-            json_add_bool01(row, "running", true) < 0 || json_add(row, "open", TAKE(written)) < 0)
+        JSON_SET(row, J_STRING("id", id), J_STRING("owner", guest_owners[GUEST_NONE].name), J_BOOL01("running", true));
+        if (json_add(row, "open", TAKE(written)) < 0)
                 return -ENOMEM;
         return json_add(row, "read", TAKE(read));
 }

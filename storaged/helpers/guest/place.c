@@ -10,9 +10,11 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/mounts.h"
+#include "base/try.h"
 #include "helpers/guest/lookup.h"
 #include "wire/image/layer-link.h"
 #include "wire/guest.h"
@@ -76,7 +78,8 @@ static int lookup_dir(const char *dir, Lookup *ret)
 {
         AUTO(freep) char *inside = NULL;
 
-        return str_printf(&inside, "%s/.", dir) ?: lookup_path(inside, ret);
+        inside = xasprintf("%s/.", dir);
+        return lookup_path(inside, ret);
 }
 
 /* It is looked up once, and noted in the place. */
@@ -340,9 +343,9 @@ static int collect(json_object *places, const char *name, const char *path, bool
 
                         if (!rest)
                                 continue;
-                        if (str_printf(&volid, "%s:%s%.*s", json_get_string(place, "storage"),
-                                       json_get_string(place, "prefix") ?: "", length_of_name(rest), rest) < 0 ||
-                            json_push_unique(volids, volid) < 0)
+                        volid = xasprintf("%s:%s%.*s", json_get_string(place, "storage"),
+                                          json_get_string(place, "prefix") ?: "", length_of_name(rest), rest);
+                        if (json_push_unique(volids, volid) < 0)
                                 return -ENOMEM;
                         n++;
                 }
@@ -373,8 +376,8 @@ static int collect_loose(json_object *places, const char *path, bool may_touch, 
                 rest = match(place, listed ?: path, false) ?: match(place, path, true);
                 if (!rest || (may_touch && is_foreign(json_get_string(place, "dir"), path)))
                         continue;
-                if (str_printf(&volid, "%s:" VOLNAME_LOOSE "%s", json_get_string(place, "storage"), rest) < 0 ||
-                    json_push_unique(volids, volid) < 0)
+                volid = xasprintf("%s:" VOLNAME_LOOSE "%s", json_get_string(place, "storage"), rest);
+                if (json_push_unique(volids, volid) < 0)
                         return -ENOMEM;
                 n++;
         }
@@ -428,7 +431,9 @@ int place_find(json_object *places, const char *name, json_object *volids)
         if (r == 0 && real.n == 0 && path_is_local(path) && !path_is_device(path))
                 r = has_whole_place(places) ? collect_by_mounts(places, layer_skip_detour(path), volids)
                                             : collect_loose(places, layer_skip_detour(path), true, volids);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 int place_find_open(json_object *places, const char *path, bool is_of_guest, json_object *volids)
@@ -440,7 +445,9 @@ int place_find_open(json_object *places, const char *path, bool is_of_guest, jso
         r = collect(places, path, path, false, volids) ?: collect(places, path, path, true, volids);
         if (r == 0 && is_of_guest)
                 r = collect_loose(places, path, false, volids);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 int place_name(json_object *places, const char *volid, char **ret)
@@ -533,23 +540,24 @@ static int add_if_part_of(json_object *places, const char *volid, const char *pa
 
         if (!file_is_snapshot_of(name, own))
                 return add_if_same(places, volid, path, row);
-        return str_printf(&part, "%.*s%s", (int) (own - volid), volid, name) ?: add_if_same(places, part, path, row);
+        part = xasprintf("%.*s%s", (int) (own - volid), volid, name);
+        return add_if_same(places, part, path, row);
 }
 
 static int add_if_subject(json_object *places, const char *subject, const char *path, json_object *row)
 {
-        int r = 0;
-
         if (strchr(subject, ':'))
                 return add_if_part_of(places, subject, path, row);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(places); i++) {
+        for (size_t i = 0; i < json_count_rows(places); i++) {
                 json_object *place = json_get_row(places, i);
                 AUTO(freep) char *volid = NULL;
 
-                if (str_eq(json_get_string(place, "storage"), subject))
-                        r = guess_id(place, path, &volid) ?: add_if_same(places, volid, path, row);
+                if (str_eq(json_get_string(place, "storage"), subject)) {
+                        TRY(guess_id(place, path, &volid));
+                        TRY(add_if_same(places, volid, path, row));
+                }
         }
-        return r;
+        return 0;
 }
 
 int place_find_indirect(json_object *places, const char *subject, const char *name, json_object *row)

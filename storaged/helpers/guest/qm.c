@@ -14,6 +14,7 @@
 
 #include <systemd/sd-daemon.h>
 
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TAIL_MAX 600
@@ -75,8 +76,7 @@ int qm_get_status(json_object *args, json_object **ret, struct storaged_error *e
         if (log < 0) /* it was never started, or before the last boot */
                 return errno == ENOENT ? 0 : error_set(err, -errno, "can't open %s: %m", path);
         *ret = json_object_new_object();
-        if (json_add_bool01(*ret, "running", flock(log, LOCK_SH | LOCK_NB) < 0) < 0)
-                return -ENOMEM;
+        JSON_SET(*ret, J_BOOL01("running", flock(log, LOCK_SH | LOCK_NB) < 0));
         size = lseek(log, 0, SEEK_END);
         n = pread(log, tail, TAIL_MAX, size > TAIL_MAX ? size - TAIL_MAX : 0);
         while (n > 0 && tail[n - 1] == '\n')

@@ -10,9 +10,12 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/fs.h"
+#include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
@@ -38,8 +41,11 @@ static int fill(Qmp *q, uint64_t deadline)
                 return -ETIMEDOUT;
         if (n > 0)
                 n = read(q->fd, q->buffer, sizeof(q->buffer));
-        if (n <= 0)
-                return n == 0 ? -ECONNRESET : errno == EINTR ? 0 : -errno;
+        if (n <= 0) {
+                if (n == 0)
+                        return -ECONNRESET;
+                return errno == EINTR ? 0 : -errno;
+        }
         q->at = 0;
         q->len = (size_t) n;
         return 0;
@@ -86,8 +92,8 @@ static int send_command(const Qmp *q, const char *command, json_object *args, co
         AUTO_JSON *message = json_object_new_object();
         const char *text;
 
-        if (json_add_string(message, "execute", command) < 0 || json_add_string(message, "id", id) < 0 ||
-            (args && json_add(message, "arguments", json_object_get(args)) < 0))
+        JSON_SET(message, J_STRING("execute", command), J_STRING("id", id));
+        if ((args && json_add(message, "arguments", json_object_get(args)) < 0))
                 return -ENOMEM;
         text = json_text(message);
         return text ? fs_write_all(q->fd, text, strlen(text)) : -ENOMEM;
@@ -160,13 +166,11 @@ static int connect_to(Qmp *q, const char *path, int flags, struct ucred *ret_pee
 
 static int open_monitor(Qmp **ret, const char *path, pid_t pid, bool is_waiting, struct storaged_error *err)
 {
-        AUTO(qmp_freep) Qmp *q = calloc(1, sizeof(*q));
+        AUTO(qmp_freep) Qmp *q = xcalloc(1, sizeof(*q));
         AUTO_JSON *greeting = NULL;
         struct ucred peer = { 0 };
         int r;
 
-        if (!q)
-                return error_set(err, -ENOMEM, "out of memory");
         q->fd = -EBADF;
         q->tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
         r = q->tokener ? connect_to(q, path, is_waiting ? 0 : SOCK_NONBLOCK, &peer) : -ENOMEM;
@@ -206,11 +210,9 @@ int qmp_get_fd(const Qmp *q)
 
 int qmp_take_message(Qmp *q, json_object **ret)
 {
-        int r = receive_any(q, 0, ret);
-
-        if (r >= 0)
-                q->n_parsed = 0;
-        return r;
+        TRY(receive_any(q, 0, ret));
+        q->n_parsed = 0;
+        return 0;
 }
 
 Qmp *qmp_free(Qmp *q)

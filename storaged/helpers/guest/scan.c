@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "base/try.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/open-files.h"
 #include "helpers/guest/place.h"
@@ -151,7 +152,9 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
                              "QEMU decrypts it, so a mirror would write clear text: stop the guest first") < 0) ||
             make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
                 return -ENOMEM;
-        return place_describe(places, name, disk) ?: pin_second_paths(disks, disk) ?: add_layers(p, places, json_get(medium, "image"), disk, disks);
+        TRY(place_describe(places, name, disk));
+        TRY(pin_second_paths(disks, disk));
+        return add_layers(p, places, json_get(medium, "image"), disk, disks);
 }
 
 /* QEMU has no descriptor for what it opens by a protocol: without a monitor, only the command line tells. */
@@ -247,7 +250,9 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
                 r = add_disk(p, places, json_get_row(p->blocks, i), needs);
         if (guest_process_has_ended(p->process, p->err.code == -ECONNRESET ? 1000 : 0))
                 return 0;
-        return r < 0 ? r : json_push(guests, TAKE(guest));
+        if (r < 0)
+                return r;
+        return json_push(guests, TAKE(guest));
 }
 
 static bool has_descriptors(json_object *places, const char *storage)
@@ -266,8 +271,11 @@ int scan_guests(const char *root, json_object *args, json_object *guests, json_o
         size_t n = json_count_rows(processes);
         AUTO(freep) Probe *probes = calloc(n + 1, sizeof(*probes));
 
-        if (r < 0 || !probes)
-                return r < 0 ? r : -ENOMEM;
+        if (r < 0 || !probes) {
+                if (r < 0)
+                        return r;
+                return -ENOMEM;
+        }
         if (n > 0 || others)
                 subject_init(&only.subject, places, json_get_string(args, "volume"));
         if (others)

@@ -15,6 +15,7 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/proc.h"
+#include "base/try.h"
 #include "helpers/guest/block-job.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
@@ -126,7 +127,8 @@ static int find_top(Stack *s, json_object *args)
 
 static int read_disk(Stack *s)
 {
-        return read_graph(s) ?: find_top(s, s->args);
+        TRY(read_graph(s));
+        return find_top(s, s->args);
 }
 
 int stack_mend_names(Qmp *q, json_object *blocks, struct storaged_error *err)
@@ -248,11 +250,11 @@ static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char
         AUTO_JSON *merge = TEXTS("node", to, "target", name);
         AUTO_JSON *copy =
                 with_flag(TEXTS("node", to, "name", name), "disabled", !json_get_bool(bitmap, "recording", true));
-        int r = json_copy_members(copy, bitmap, (const char *const[]) { "granularity", "persistent", NULL });
 
-        r = r ?: json_push(json_ensure(merge, "bitmaps", json_object_new_array), TEXTS("node", from, "name", name));
-        r = r ?: add_action(actions, "block-dirty-bitmap-add", TAKE(copy));
-        return r ?: add_action(actions, "block-dirty-bitmap-merge", TAKE(merge));
+        TRY(json_copy_members(copy, bitmap, (const char *const[]) { "granularity", "persistent", NULL }));
+        TRY(json_push(json_ensure(merge, "bitmaps", json_object_new_array), TEXTS("node", from, "name", name)));
+        TRY(add_action(actions, "block-dirty-bitmap-add", TAKE(copy)));
+        return add_action(actions, "block-dirty-bitmap-merge", TAKE(merge));
 }
 
 /* The dirty bitmaps of backup tools follow the layer that is written. Those of QEMU's jobs have no name. */
@@ -277,9 +279,8 @@ static int add_bitmaps(const Stack *s, json_object *actions, const char *from, c
 
 static int add_switch(const Stack *s, json_object *actions, const char *overlay)
 {
-        int r = add_action(actions, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", overlay));
-
-        return r ?: add_bitmaps(s, actions, get_name(s->top), overlay, true);
+        TRY(add_action(actions, "blockdev-snapshot", TEXTS("node", get_name(s->top), "overlay", overlay)));
+        return add_bitmaps(s, actions, get_name(s->top), overlay, true);
 }
 
 /* --- opening */
@@ -327,7 +328,8 @@ static int add_overlay(const Stack *s, const char *path, json_object *actions)
 {
         AUTO_JSON *overlay = with_no_backing(describe_layer(s, "qcow2", path));
 
-        return add_switch(s, actions, get_name(overlay)) ?: execute(s, "blockdev-add", TAKE(overlay), NULL);
+        TRY(add_switch(s, actions, get_name(overlay)));
+        return execute(s, "blockdev-add", TAKE(overlay), NULL);
 }
 
 static int op_push(Stack *s)
@@ -346,20 +348,20 @@ static int op_push(Stack *s)
 
 static int op_inside(Stack *s)
 {
-        return read_disk(s)
-                       ?: execute(s,
-                                  json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
-                                                              : "blockdev-snapshot-internal-sync",
-                                  TEXTS("device", get_name(s->top), "name", json_get_string(s->args, "name")), NULL);
+        TRY(read_disk(s));
+        return execute(s,
+                       json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
+                                                   : "blockdev-snapshot-internal-sync",
+                       TEXTS("device", get_name(s->top), "name", json_get_string(s->args, "name")), NULL);
 }
 
 static int op_resize(Stack *s)
 {
-        return read_disk(s)
-                       ?: execute(s, "block_resize",
-                                  json_with(TEXTS("node-name", get_name(s->top)), "size",
-                                            json_object_get(json_get(s->args, "size"))),
-                                  NULL);
+        TRY(read_disk(s));
+        return execute(
+                s, "block_resize",
+                json_with(TEXTS("node-name", get_name(s->top)), "size", json_object_get(json_get(s->args, "size"))),
+                NULL);
 }
 
 /* --- merging */
@@ -414,10 +416,9 @@ static int op_flush_all(Stack *s)
 static int op_commit(Stack *s)
 {
         json_object *args;
-        int r = read_disk(s) ?: flush_node(s, find_layer(s, "base"));
 
-        if (r < 0)
-                return r;
+        TRY(read_disk(s));
+        TRY(flush_node(s, find_layer(s, "base")));
         args = TEXTS("job-id", GUEST_MERGE_JOB, "device", get_name(s->top), "top-node", find_layer(s, "top"),
                      "base-node", find_layer(s, "base"), "backing-file", json_get_string(s->args, "backing"));
         return execute(s, "block-commit", with_flag(with_speed(s, args), "auto-dismiss", false), NULL);
@@ -433,7 +434,8 @@ static int carry(const Stack *s, const char *from, const char *to, bool moves)
 
 static int op_carry(Stack *s)
 {
-        return read_disk(s) ?: carry(s, find_layer(s, "top"), find_layer(s, "base"), false);
+        TRY(read_disk(s));
+        return carry(s, find_layer(s, "top"), find_layer(s, "base"), false);
 }
 
 static bool is_ours(const Stack *s, const char *path)
@@ -484,11 +486,9 @@ static int unpark(Stack *s)
 
 static int op_tidy(Stack *s)
 {
-        int r = unpark(s);
-
-        if (r >= 0)
-                (void) unlink(s->parking); /* usually there is none */
-        return r;
+        TRY(unpark(s));
+        (void) unlink(s->parking); /* usually there is none */
+        return 0;
 }
 
 static json_object *describe_parking(json_object *file)
@@ -504,23 +504,21 @@ static int park(const Stack *s)
         ProcSpec spec = PROC_SPEC_INIT;
         const char *path = s->parking;
         char size[32];
-        int r;
 
         (void) snprintf(size, sizeof(size), "%" PRIu64,
                         json_get_uint(json_get(get_node(s, s->top), "image"), "virtual-size", 0));
         spec.argv = (const char *const[]) { "qemu-img", "create", "-q", "-f", "qcow2", path, size, NULL };
-        r = proc_run(&spec, &result, s->err);
-        if (r >= 0 && result.status != 0)
+        TRY(proc_run(&spec, &result, s->err));
+        if (result.status != 0)
                 return error_set(s->err, -EIO, "can't create %s: %s", path, result.last_error);
-        if (r >= 0 && get_user(s) != 0 && lchown(path, get_user(s), (gid_t) -1) < 0)
+        if (get_user(s) != 0 && lchown(path, get_user(s), (gid_t) -1) < 0)
                 return error_set(s->err, -errno, "can't give %s to QEMU's user: %s", path, strerror(errno));
-        r = r
-                    ?: execute(s, "blockdev-add",
-                               with_no_backing(describe_parking(
-                                       TEXTS("driver", "file", "node-name", (PARKING "-file"), "filename", path))),
-                               NULL);
-        r = r ?: add_switch(s, json_ensure(args, "actions", json_object_new_array), PARKING);
-        return r ?: execute(s, "transaction", TAKE(args), NULL);
+        TRY(execute(s, "blockdev-add",
+                    with_no_backing(describe_parking(
+                            TEXTS("driver", "file", "node-name", (PARKING "-file"), "filename", path))),
+                    NULL));
+        TRY(add_switch(s, json_ensure(args, "actions", json_object_new_array), PARKING));
+        return execute(s, "transaction", TAKE(args), NULL);
 }
 
 /* A template's images have no links: they are never renamed. */
@@ -537,10 +535,11 @@ static json_object *describe_by_links(const Stack *s, json_object *layer)
 static int op_pin(Stack *s)
 {
         AUTO_JSON *stack = NULL, *changes = json_object_new_array();
-        int r = read_disk(s) ?: park(s) ?: fault_point("snap.parked");
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(read_disk(s));
+        TRY(park(s));
+        TRY(fault_point("snap.parked"));
         stack = with_flag(describe_by_links(s, s->top), "read-only", true);
         r = json_push(changes, json_with(describe_parking(json_object_new_string(PARKING "-file")), "backing",
                                          json_object_new_string(get_name(stack))));

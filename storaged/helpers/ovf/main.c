@@ -15,7 +15,9 @@
 
 #include <storaged/error.h>
 
+#include "base/alloc.h"
 #include "base/parse.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
@@ -169,7 +171,8 @@ static int warn(Appliance *a, const char *type, const char *key, const char *tex
 {
         json_object *row = json_push_object(a->warnings);
 
-        return json_add_string(row, "type", type) ?: json_add_string(row, "key", key) ?: json_add_text(row, "value", text);
+        JSON_SET(row, J_STRING("type", type), J_STRING("key", key));
+        return json_add_text(row, "value", text);
 }
 
 static int add_disk(Appliance *a, const xmlNode *item)
@@ -192,8 +195,9 @@ static int add_disk(Appliance *a, const xmlNode *item)
         if (pick_slot(a, item, slot) < 0)
                 return a->err.code;
         strbuf_addf(&a->boot, "%s%s", a->boot.len > 0 ? ";" : "order=", slot);
-        if (str_printf(&volid, "%s:%s/%s", a->storage, a->is_archive ? a->volname : "import", name) < 0 ||
-            json_add_string(row, "volid", volid) < 0 || (bytes > 0 && json_add_uint(row, "size", bytes) < 0))
+        volid = xasprintf("%s:%s/%s", a->storage, a->is_archive ? a->volname : "import", name);
+        JSON_SET(row, J_STRING("volid", volid));
+        if ((bytes > 0 && json_add_uint(row, "size", bytes) < 0))
                 return -ENOMEM;
         return json_add(a->disks, slot, TAKE(row));
 }
@@ -208,7 +212,8 @@ static int add_interface(Appliance *a, const xmlNode *item)
         char slot[16];
 
         (void) snprintf(slot, sizeof(slot), "net%d", json_object_object_length(a->net));
-        return json_add_string(row, "model", model) < 0 ? -ENOMEM : json_add(a->net, slot, TAKE(row));
+        JSON_SET(row, J_STRING("model", model));
+        return json_add(a->net, slot, TAKE(row));
 }
 
 /* An appliance may come in several sizes. Without a default, the first one counts. */
@@ -304,7 +309,9 @@ static int describe(Appliance *a, const xmlDoc *doc)
                 r = add_firmware(a, system);
         if (r >= 0)
                 r = strbuf_error(&a->boot);
-        return r < 0 ? r : json_add_text(a->args, "boot", a->boot.data);
+        if (r < 0)
+                return r;
+        return json_add_text(a->args, "boot", a->boot.data);
 }
 
 int main(int argc, char **argv)

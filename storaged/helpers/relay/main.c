@@ -17,6 +17,7 @@
 
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/relay/tunnel.h"
 #include "host/serve.h"
 #include "wire/json.h"
@@ -236,7 +237,6 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         static Relay relay = { .listeners = { { -1, POLLIN }, { -1, POLLIN }, { -1, POLLIN } } };
         const char *directory = json_get_string(args, "directory") ?: "";
         pid_t pid;
-        int r;
 
         relay.id = json_get_string(args, "id");
         relay.uuid = json_get_string(args, "uuid");
@@ -251,12 +251,12 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         if (chdir(directory) < 0)
                 return error_set(err, -errno, "can't enter %s: %m", directory);
         (void) umask(0077);
-        r = tunnel_keys_load(&relay.keys, json_get_string(args, "cert"), json_get_string(args, "key"),
-                             json_get_string(args, "peer"), err);
-        if (r >= 0)
-                r = relay.libvirt_socket ? listen_on_target(&relay, err) : listen_on_source(&relay, err);
-        if (r < 0)
-                return r;
+        TRY(tunnel_keys_load(&relay.keys, json_get_string(args, "cert"), json_get_string(args, "key"),
+                             json_get_string(args, "peer"), err));
+        if (relay.libvirt_socket)
+                TRY(listen_on_target(&relay, err));
+        else
+                TRY(listen_on_source(&relay, err));
         pid = fork();
         if (pid < 0)
                 return error_set(err, -errno, "can't start the relay: %m");

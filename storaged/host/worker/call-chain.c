@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls about a chain of snapshots that a running guest has open. */
+#include "base/try.h"
 #include "host/worker/call.h"
 
 #include <errno.h>
@@ -17,11 +18,9 @@ static int image_row(void *userdata, const struct storaged_snapshot *s)
         const Listing *l = userdata;
         Call *c = l->call;
         char path[PATH_MAX] = "";
-        int r = c->ops->path(c->self, l->vol, str_eq(s->name, STORAGED_CHAIN_TOP) ? NULL : s->name, path, sizeof(path),
-                             c->err);
 
-        if (r < 0)
-                return r;
+        TRY(c->ops->path(c->self, l->vol, str_eq(s->name, STORAGED_CHAIN_TOP) ? NULL : s->name, path, sizeof(path),
+                         c->err));
         jsonw_object_begin(c->reply);
         call_add_text(c->reply, "name", s->name);
         call_add_text(c->reply, "parent", s->parent);
@@ -36,10 +35,9 @@ static int image_row(void *userdata, const struct storaged_snapshot *s)
 int call_list_chain(Call *c)
 {
         struct storaged_volname vol;
-        int r = call_volume(c, &vol);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(call_volume(c, &vol));
         jsonw_array_begin(c->reply);
         r = c->ops->list_chain(c->self, &vol, image_row, &(Listing) { c, &vol }, c->err);
         jsonw_array_end(c->reply);

@@ -9,6 +9,7 @@
  * the copy to what that layer has; with "since-snapshot" also to what has changed inside one file. Only this call knows
  * where that is, so it reads the target back itself.
  */
+#include "base/try.h"
 #include "host/worker/call.h"
 
 #include <errno.h>
@@ -37,14 +38,12 @@ void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
 static int open_side(Call *c, json_object *side, const struct storaged_disk *own, bool is_writable, Disk *ret)
 {
         const char *path = NULL, *format = NULL;
-        int r;
 
         if (own)
                 return disk_open_spec(ret, own, is_writable, c->err);
-        r = args_string(side, "path", &path, c->err);
-        if (r >= 0)
-                r = args_string(side, "format", &format, c->err);
-        return r < 0 ? r : disk_open(ret, path, format, is_writable, c->err);
+        TRY(args_string(side, "path", &path, c->err));
+        TRY(args_string(side, "format", &format, c->err));
+        return disk_open(ret, path, format, is_writable, c->err);
 }
 
 static int open_target(Call *c, json_object *side, const struct storaged_disk *own, Copy *copy)
@@ -146,12 +145,11 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
 int call_copy(Call *c)
 {
         struct storaged_volname vol;
-        int r;
 
         if (!c->ops->use_disk || !json_get(c->args, "volume"))
                 return run_copy(c, NULL);
-        r = call_volume(c, &vol);
-        return r < 0 ? r : c->ops->use_disk(c->self, &vol, json_get(c->args, "target") != NULL, run_copy, c, c->err);
+        TRY(call_volume(c, &vol));
+        return c->ops->use_disk(c->self, &vol, json_get(c->args, "target") != NULL, run_copy, c, c->err);
 }
 
 int call_clear(Call *c)
@@ -163,9 +161,9 @@ int call_clear(Call *c)
                       .grain = COPY_BLOCK,
                       .control = { c->target->transfer->control.report, c->target->transfer->control.handle },
                       .sum.offset = json_get_uint(c->args, "offset", UINT64_MAX) };
-        int r = open_side(c, c->args, NULL, true, &disk);
 
-        return r < 0 ? r : copy_run(&copy, c->err);
+        TRY(open_side(c, c->args, NULL, true, &disk));
+        return copy_run(&copy, c->err);
 }
 
 /* Archives of equal directories differ in their order, so tar compares the tar+size stream with the directory. */

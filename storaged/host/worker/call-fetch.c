@@ -106,7 +106,9 @@ static int keep_existing(Partial *p)
                 return error_set_param(p->call->err, -EEXIST, "filename",
                                        "refusing to override existing file '%s': remove it or choose another name",
                                        p->volname);
-        return r < 0 ? r : call_reply_volume(p->call, p->volname);
+        if (r < 0)
+                return r;
+        return call_reply_volume(p->call, p->volname);
 }
 
 int call_fetch(Call *c)

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/try.h"
 #include "host/worker/partial.h"
 #include "host/worker/upload-source.h"
 
@@ -83,9 +84,7 @@ static int append(Partial *p, uint64_t offset)
 
         if (offset != p->bytes)
                 return refuse_offset(p, offset);
-        r = reserve(p);
-        if (r < 0)
-                return r;
+        TRY(reserve(p));
         r = write_piece(p, p->call->fd);
         if (r >= 0)
                 return 0;
@@ -130,12 +129,9 @@ int call_partial_finish(Call *c)
 {
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
         uint64_t size = json_get_uint(c->args, "size", 0);
-        int r = partial_init(&p, c, "upload");
 
-        if (r >= 0)
-                r = partial_open(&p, STORAGED_PARTIAL_OPEN);
-        if (r < 0)
-                return r;
+        TRY(partial_init(&p, c, "upload"));
+        TRY(partial_open(&p, STORAGED_PARTIAL_OPEN));
         if (p.fd < 0)
                 return error_set_param(c->err, -ENOENT, "key", "no upload of '%s' has this key: send the file first",
                                        p.spec.filename);
@@ -223,9 +219,9 @@ int call_partial_rest(Call *c)
 int call_partial_discard(Call *c)
 {
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
-        int r = partial_init(&p, c, "upload");
 
-        return r < 0 ? r : partial_step(&p, STORAGED_PARTIAL_DISCARD, c->err);
+        TRY(partial_init(&p, c, "upload"));
+        return partial_step(&p, STORAGED_PARTIAL_DISCARD, c->err);
 }
 
 static int partial_row(void *userdata, const struct storaged_partial *p)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The trial of a storage that is not defined yet. */
+#include "base/try.h"
 #include "host/worker/call.h"
 
 static int try_started(Call *c, void *self, const struct storaged_identify_spec *spec)
@@ -8,16 +9,13 @@ static int try_started(Call *c, void *self, const struct storaged_identify_spec 
         struct storaged_identity id = { .size = sizeof(id) };
         struct storaged_trial trial = { .size = sizeof(trial) };
         const char *tried = "read";
-        int r = 0;
 
         if (c->ops->try_storage)
-                r = c->ops->try_storage(self, spec, &trial, &id, c->err);
+                TRY(c->ops->try_storage(self, spec, &trial, &id, c->err));
         else if (c->ops->identify) /* the only other operation that works without an activation */
-                r = c->ops->identify(self, &no_mark, &id, c->err);
+                TRY(c->ops->identify(self, &no_mark, &id, c->err));
         else
                 tried = "config";
-        if (r < 0)
-                return r;
         trial.warning[sizeof(trial.warning) - 1] = '\0';
         jsonw_object_begin(c->reply);
         call_add_identity(c->reply, &id);

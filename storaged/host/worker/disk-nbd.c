@@ -28,7 +28,9 @@
 
 static int nbd_result(int r)
 {
-        return r >= 0 ? 0 : nbd.get_errno() > 0 ? -nbd.get_errno() : -EIO;
+        if (r >= 0)
+                return 0;
+        return nbd.get_errno() > 0 ? -nbd.get_errno() : -EIO;
 }
 
 static struct nbd_handle *get_handle(const Disk *d, uint64_t offset)

@@ -4,6 +4,7 @@
  * data; one of length 0 ends it. If the other end closes the connection, a write gives -EPIPE, as the worker ignores
  * SIGPIPE.
  */
+#include "base/try.h"
 #include "host/worker/disk.h"
 
 #include <errno.h>
@@ -63,20 +64,19 @@ static int receive_all(const Disk *d, void *buf, size_t n)
 {
         ssize_t k = receive(d, buf, n);
 
-        return k < 0 ? (int) k : (size_t) k < n ? -EPIPE : 0;
+        if (k < 0)
+                return (int) k;
+        return (size_t) k < n ? -EPIPE : 0;
 }
 
 /* Afterwards the next data is from d->position to d->record_end. */
 static int next_record(Disk *d)
 {
         Record record = { 0 };
-        int r;
 
         if (d->position < d->record_end)
                 return 0;
-        r = receive_all(d, &record, sizeof(record));
-        if (r < 0)
-                return r;
+        TRY(receive_all(d, &record, sizeof(record)));
         if (record.length == 0)
                 record = (Record) { DISK_ENDLESS, 1 };
         if (record.offset < d->position || record.offset > DISK_ENDLESS || record.length > DISK_CHUNK)
@@ -118,9 +118,8 @@ static int sparse_read(Disk *d, void *buf, size_t n, uint64_t offset)
 
 static int sparse_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 {
-        int r = fs_write_all(d->stream_fd, &(Record) { offset, n }, sizeof(Record));
-
-        return r < 0 ? r : fs_write_all(d->stream_fd, buf, n);
+        TRY(fs_write_all(d->stream_fd, &(Record) { offset, n }, sizeof(Record)));
+        return fs_write_all(d->stream_fd, buf, n);
 }
 
 static int sparse_flush(Disk *d)

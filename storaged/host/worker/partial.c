@@ -3,6 +3,8 @@
  * The key of a partial file covers the node and the user. So nobody can add to another user's file, and a lock on this
  * machine is enough to keep two calls apart, whatever locks the storage's file system has.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "host/worker/partial.h"
 
 #include <fcntl.h>
@@ -34,8 +36,7 @@ static int take_lock(Partial *p)
         struct flock lock = { .l_type = F_WRLCK, .l_start = strtol(p->key + strlen(p->key) - 7, NULL, 16), .l_len = 1 };
         AUTO(freep) char *path = NULL;
 
-        if (str_printf(&path, "%s/partial.lock", p->call->target->host->run_dir) < 0)
-                return -ENOMEM;
+        path = xasprintf("%s/partial.lock", p->call->target->host->run_dir);
         p->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (p->lock_fd >= 0 && fcntl(p->lock_fd, F_OFD_SETLK, &lock) == 0)
                 return 0;
@@ -47,14 +48,11 @@ static int take_lock(Partial *p)
 
 int partial_init(Partial *p, Call *c, const char *role)
 {
-        int r;
-
         p->call = c;
         p->spec = (struct storaged_partial_spec) { .size = sizeof(p->spec), .key = p->key };
-        r = call_file_name(c, &p->spec.content, &p->spec.filename);
-        if (r >= 0)
-                r = make_key(p, role);
-        return r < 0 ? r : take_lock(p);
+        TRY(call_file_name(c, &p->spec.content, &p->spec.filename));
+        TRY(make_key(p, role));
+        return take_lock(p);
 }
 
 void partial_deinit(Partial *p)
@@ -97,15 +95,14 @@ int partial_reserve(Partial *p, uint64_t bytes, struct storaged_error *err)
 int partial_remove(Call *c, const char *key)
 {
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
-        int r;
 
         if (!key || strspn(key, "0123456789abcdef") != sizeof(p.key) - 1 || key[sizeof(p.key) - 1])
                 return error_set_param(c->err, -EINVAL, "id", "invalid id of an upload: see `pvesm transfer list`");
         p.call = c;
         p.spec.filename = key;
         (void) memcpy(p.key, key, sizeof(p.key));
-        r = take_lock(&p);
-        return r < 0 ? r : c->ops->remove_partial(c->self, key, c->err);
+        TRY(take_lock(&p));
+        return c->ops->remove_partial(c->self, key, c->err);
 }
 
 static int hash_file(Partial *p, const struct nettle_hash *hash, uint8_t *ret)
@@ -137,13 +134,13 @@ int partial_verify(Partial *p)
         const struct nettle_hash *hash = algorithm ? nettle_lookup_hash(algorithm) : NULL;
         uint8_t digest[DIGEST_MAX];
         char hex[2 * DIGEST_MAX + 1] = "";
-        int r;
 
         if (!expected)
                 return 0;
-        r = hash && hash->digest_size <= DIGEST_MAX ? hash_file(p, hash, digest) : -EINVAL;
-        if (r < 0)
-                return r;
+        if (hash && hash->digest_size <= DIGEST_MAX)
+                TRY(hash_file(p, hash, digest));
+        else
+                return -EINVAL;
         for (size_t i = 0; i < hash->digest_size; i++)
                 (void) snprintf(hex + 2 * i, 3, "%02x", digest[i]);
         if (strcasecmp(hex, expected) != 0)
@@ -155,12 +152,10 @@ int partial_verify(Partial *p)
 
 int partial_publish(Partial *p, enum storaged_partial_step step)
 {
-        int r;
-
         if (fsync(p->fd) < 0)
                 return error_set(p->call->err, -errno, "can't write '%s': %m", p->spec.filename);
-        r = partial_step(p, step, p->call->err);
-        return r < 0 ? r : call_reply_volume(p->call, p->volname);
+        TRY(partial_step(p, step, p->call->err));
+        return call_reply_volume(p->call, p->volname);
 }
 
 void partial_discard(Partial *p)

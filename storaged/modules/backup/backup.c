@@ -5,8 +5,10 @@
 
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/backup/rules.h"
 #include "wire/tar.h"
@@ -35,7 +37,8 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
 int job_backup_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err)
 {
         *ret = NULL;
-        return job_check_stop(j, err) ?: job_in_io_thread(j, read_file, &(Reading) { file, ret, ret_len }, err);
+        TRY(job_check_stop(j, err));
+        return job_in_io_thread(j, read_file, &(Reading) { file, ret, ret_len }, err);
 }
 
 /* find would take the empty mount point for the directory. */
@@ -55,15 +58,13 @@ int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
                                "-type", "f",           "-printf", "%P\\0",
                                NULL };
         AUTO(proc_result_deinit) ProcResult found = PROC_RESULT_INIT;
-        int r = job_in_io_thread(j, check_mounted, NULL, err) ?: job_run(j, argv, LIST_TIMEOUT_S, &found, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_in_io_thread(j, check_mounted, NULL, err));
+        TRY(job_run(j, argv, LIST_TIMEOUT_S, &found, err));
         if (found.status != 0)
                 return error_set(err, -EIO, "can't list %s: %s", dir, found.last_error);
         for (size_t at = 0; at < found.out_len; at += strlen(found.out + at) + 1)
-                if (strlist_adds(ret, found.out + at) < 0)
-                        return error_oom(err);
+                strlist_append(ret, found.out + at);
         strlist_sort(ret);
         return job_in_io_thread(j, check_mounted, NULL, err);
 }
@@ -131,7 +132,9 @@ static int add_files(Job *j, Packing *p, bool is_first, struct storaged_error *e
                         r = add_file(j, p, file, err);
                 }
         }
-        return r < 0 ? r : has_found;
+        if (r < 0)
+                return r;
+        return has_found;
 }
 
 int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)

@@ -2,6 +2,7 @@
 /* The evidence is what runs, what other guests have, and the marks of moves, both present and in the backup. */
 #include "modules/backup/guests.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/record-kinds.h"
 #include "wire/config/guestconf.h"
@@ -86,10 +87,8 @@ typedef struct Search {
 static int has_record(const Core *c, const Tar *backup, const RecordKind *kind, const char *volid)
 {
         AUTO(freep) char *path = NULL;
-        int r = record_path(&c->paths, kind, volid, &path);
 
-        if (r < 0)
-                return r;
+        TRY(record_path(&c->paths, kind, volid, &path));
         return backup_find(backup, path + strlen(c->paths.cluster) + 1) ? 1 : record_exists(&c->paths, kind, volid);
 }
 

@@ -4,6 +4,8 @@
  * each file under its lock, and replaces it atomically. It removes nothing. storage.cfg comes last, so that a storage
  * appears with its secrets and records, and a restore that has failed half-way can be repeated.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/record-kinds.h"
 #include "modules/backup/backup.h"
 
@@ -194,7 +196,9 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
                 if (backup_get_rule(files.items[i]).is_guest &&
                     json_add_int(x->guests, strrchr(files.items[i], '/'), 1) < 0)
                         r = error_oom(err);
-        return r < 0 ? r : job_in_io_thread(j, load_removed, &x->removed, err);
+        if (r < 0)
+                return r;
+        return job_in_io_thread(j, load_removed, &x->removed, err);
 }
 
 /* --- storage.cfg */
@@ -333,17 +337,15 @@ static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 /* A definition that is gone or damaged can't be compared, so only the user knows whether the old one is right. */
 static int note_storages(Restore *x, const Config *present, const Config *old)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < old->n_storages; i++) {
+        for (size_t i = 0; i < old->n_storages; i++) {
                 const StorageConfig *then = old->storages[i], *now = config_find(present, then->id);
 
                 if (!now || (now->broken && !then->broken) || restore_find_difference(now, then))
-                        r = strlist_adds(&x->redefined, then->id);
+                        strlist_append(&x->redefined, then->id);
                 else if (restore_changes_retention(now, then))
-                        r = strlist_adds(&x->pruned, then->id);
+                        strlist_append(&x->pruned, then->id);
         }
-        return r;
+        return 0;
 }
 
 /* Guests count only before the restore has added its own. */
@@ -352,10 +354,9 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
         AUTO(losses_deinit) Losses lost = { 0 };
         AUTO(config_freep) Config *old = NULL;
         const Core *c = job_get_core(j);
-        int r = job_read_config(j, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_read_config(j, err));
         if (config_parse(c->schema, text->data, text->len, &old) < 0 || note_storages(x, c->config, old) < 0)
                 return error_oom(err);
         if (old->foreign)
@@ -370,7 +371,10 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
                         return error_oom(err);
         }
         r = job_in_io_thread(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
-        return r < 0 || !with_guests ? r : check_no_guests(j, &lost, err) ?: check_no_ha_guests(j, &lost, err);
+        if (r < 0 || !with_guests)
+                return r;
+        TRY(check_no_guests(j, &lost, err));
+        return check_no_ha_guests(j, &lost, err);
 }
 
 /* --- one file */
@@ -486,7 +490,9 @@ static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLoc
                 r = job_write(j, m->name, &content, lock, err);
         if (r >= 0 && lock)
                 job_log(j, "restored %s", m->name);
-        return r < 0 ? r : note(x, m->name, action, NULL, err);
+        if (r < 0)
+                return r;
+        return note(x, m->name, action, NULL, err);
 }
 
 static int restore_all(Job *j, Restore *x, bool is_real, struct storaged_error *err)
@@ -518,8 +524,8 @@ static int unpack(void *data, atomic_bool *is_ending, struct storaged_error *err
         Restore *x = data;
 
         (void) is_ending;
-        return tar_parse(x->spec.archive, x->spec.len, BACKUP_PLAIN_MAX, &x->tar, err)
-                       ?: backup_check_archive(&x->tar, err);
+        TRY(tar_parse(x->spec.archive, x->spec.len, BACKUP_PLAIN_MAX, &x->tar, err));
+        return backup_check_archive(&x->tar, err);
 }
 
 static int check_only(Restore *x, struct storaged_error *err)
@@ -606,7 +612,8 @@ static int add_warning(const Restore *x, json_object *result)
                          "these storages get their old prune-backups, so check it before the next backup job deletes "
                          "backups by it",
                          &text);
-        return strbuf_error(&text) ?: json_add_string(result, "warning", text.len > 0 ? text.data : NULL);
+        TRY(strbuf_error(&text));
+        return json_add_string(result, "warning", text.len > 0 ? text.data : NULL);
 }
 
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)

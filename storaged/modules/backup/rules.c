@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 
 #include "base/parse.h"
+#include "base/try.h"
 #include "core/record-kinds.h"
 
 #define TRANSIENT "it describes what was going on during the backup, or is made anew"
@@ -163,10 +164,8 @@ int backup_check_archive(Tar *t, struct storaged_error *err)
 {
         bool is_ours = false;
         char shown[128];
-        int r = make_relative(t, err);
 
-        if (r < 0)
-                return r;
+        TRY(make_relative(t, err));
         VEC_EACH (m, &t->members)
                 is_ours |= matches(BACKUP_STORAGES
                                    " user.cfg datacenter.cfg corosync.conf priv/storaged/* nodes/*/*/*.conf",

@@ -4,7 +4,9 @@
 #include <glob.h>
 #include <strings.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/action.h"
 #include "modules/ceph/ceph.h"
@@ -50,17 +52,12 @@ int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct stora
         const StorageConfig *s = config_find(c->config, storage);
         AUTO(pairs_deinit) Pairs args = { 0 };
         AUTO_JSON *answer = NULL;
-        int r;
 
         if (!s || !storage_config_is_usable_on(s, c->node) ||
             !(str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs")))
                 return 0;
-        r = ceph_get_args(c, &args, &(CephCall) { "ceph-look", storage, &view, .n_pairs = 1 }, err);
-        if (r < 0)
-                return r;
-        r = job_act_here(j, &(ActionCall) { "rbd", "ceph-look", .args = args.items, .n_args = args.n }, &answer, err);
-        if (r < 0)
-                return r;
+        TRY(ceph_get_args(c, &args, &(CephCall) { "ceph-look", storage, &view, .n_pairs = 1 }, err));
+        TRY(job_act_here(j, &(ActionCall) { "rbd", "ceph-look", .args = args.items, .n_args = args.n }, &answer, err));
         for (size_t i = 0; i < ELEMENTSOF(kinds); i++)
                 if (add_of_kind(kinds[i], json_get(answer, kinds[i]), c->node, ret) < 0)
                         return error_oom(err);
@@ -73,11 +70,10 @@ int ceph_daemons_find_installed(const char *root, StrList *ret)
         AUTO(globfree) glob_t found = { 0 };
         AUTO(freep) char *pattern = NULL;
 
-        if (str_printf(
-                    &pattern,
-                    "%s/var/lib/ceph/{{mon,mgr,mds,osd}/*,*-*-*-*-*/{mon,mgr,mds,osd,rgw,nfs,iscsi,nvmeof,*-mirror}.*}",
-                    root) < 0 ||
-            glob(pattern, GLOB_BRACE, NULL, &found) == GLOB_NOSPACE)
+        pattern = xasprintf(
+                "%s/var/lib/ceph/{{mon,mgr,mds,osd}/*,*-*-*-*-*/{mon,mgr,mds,osd,rgw,nfs,iscsi,nvmeof,*-mirror}.*}",
+                root);
+        if (glob(pattern, GLOB_BRACE, NULL, &found) == GLOB_NOSPACE)
                 return -ENOMEM;
         for (size_t i = 0; i < found.gl_pathc; i++)
                 if (add_once(ret, found.gl_pathv[i]) < 0)

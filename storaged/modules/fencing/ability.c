@@ -9,6 +9,7 @@
 #include "modules/fencing/fencing-state.h"
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
+#include "wire/json-literal.h"
 
 typedef struct Survey {
         const StrList *storages;
@@ -37,8 +38,7 @@ static int probe(Job *j, size_t i, void *data, struct storaged_error *err)
 
         if (!fencing_step_is_offered(s, "fence") || !s->is_shared || s->nodes.n == 1)
                 return 0;
-        if (json_add_string(params, "key", fencing_state_get_key(&survey->fencing_state, c, c->node, key)) < 0)
-                return error_oom(err);
+        JSON_SET(params, J_STRING("key", fencing_state_get_key(&survey->fencing_state, c, c->node, key)));
         if (fencing_step_is_offered(s, action) && !fencing_state_is_out(&survey->fencing_state, c->node, id))
                 r = fault_point("fencing.probe")
                             ?: job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);

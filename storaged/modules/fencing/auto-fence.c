@@ -6,7 +6,9 @@
  */
 #include "modules/fencing/auto-fence.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/knock.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
@@ -67,11 +69,11 @@ static int is_wanted(Job *j, const char *node, void *data, struct storaged_error
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *status = NULL;
         const Order *o = data;
-        int r = job_fencing_state_load(j, &fencing_state, err) ?: job_in_io_thread(j, read_status, &status, err);
 
-        if (r >= 0 && o->step == STEP_FENCE_SILENT)
+        TRY(job_fencing_state_load(j, &fencing_state, err) ?: job_in_io_thread(j, read_status, &status, err));
+        if (o->step == STEP_FENCE_SILENT)
                 return is_gone_unfenced(job_get_core(j), &fencing_state, node);
-        return r < 0 ? r : judge(job_get_core(j), &fencing_state, status, node) == o->step;
+        return judge(job_get_core(j), &fencing_state, status, node) == o->step;
 }
 
 static int run_order(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -90,12 +92,14 @@ static int run_order(Job *j, void *data, json_object **ret, struct storaged_erro
         r = o->step == STEP_UNFENCE ? job_unfence_node(j, &order, err) : job_fence_node(j, &order, err);
         if (r == FENCE_E_UNWANTED)
                 job_log(j, "nothing is left to do");
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 static int run_task(Job *j, enum step step, const char *node, struct storaged_error *err)
 {
-        AUTO(freep) Order *o = calloc(1, sizeof(*o));
+        AUTO(freep) Order *o = xcalloc(1, sizeof(*o));
         JobSpec spec = { .name = step == STEP_UNFENCE ? "unfence" : "fence",
                          .id = node,
                          .has_task = true,
@@ -104,8 +108,6 @@ static int run_task(Job *j, enum step step, const char *node, struct storaged_er
                          .free_data = free };
         JobCall *call;
 
-        if (!o)
-                return error_oom(err);
         call = job_call_new(j, err, "waiting for the task %s", spec.name);
         if (!call)
                 return err->code;
@@ -138,7 +140,6 @@ static int is_silent(Job *j, const FencingState *fencing_state, const char *node
         AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
         AUTO(knocks_deinit) Knocks knocks = { 0 };
         const Core *c = job_get_core(j);
-        int r;
 
         VEC_EACH (name, &fencing_state->nodes)
                 if (strlist_split(str_eq(*name, node) ? &own : &others,
@@ -151,13 +152,13 @@ static int is_silent(Job *j, const FencingState *fencing_state, const char *node
                 if (!strlist_has(&others, one.ip) && VEC_PUSH(&knocks, one) < 0)
                         return error_oom(err);
         }
-        r = job_thread(j, "trying the addresses of a lost node", knock, &knocks, err);
-        for (size_t i = 0; r >= 0 && i < knocks.n; i++)
+        TRY(job_thread(j, "trying the addresses of a lost node", knock, &knocks, err));
+        for (size_t i = 0; i < knocks.n; i++)
                 if (knocks.items[i].result != KNOCK_BLOCKED) {
                         log_info("node '%s' may be running at %s, so it is not fenced", node, knocks.items[i].ip);
                         return 0;
                 }
-        return r < 0 ? r : knocks.n > 0;
+        return knocks.n > 0;
 }
 
 int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struct storaged_error *err)

@@ -4,6 +4,8 @@
  * write. The row is saved before the storage is changed, so that an interrupted attempt can be undone, and says
  * "fenced" only after all of that.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/fencing/cutoff-parts.h"
 
 #include <errno.h>
@@ -18,6 +20,7 @@
 #include "modules/fencing/rules.h"
 #include "modules/fencing/step.h"
 #include "wire/guest.h"
+#include "wire/json-literal.h"
 
 static const StorageConfig *find_storage(const Cutoff *x)
 {
@@ -101,12 +104,12 @@ static void take_proof(json_object *answer, CutoffProof *ret)
 static int merge(StrList *to, const char *list, const StrList *except)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
-        int r = strlist_split(&words, list ? list : "", ",");
 
-        for (size_t i = 0; r >= 0 && i < words.n; i++)
+        TRY(strlist_split(&words, list ? list : "", ","));
+        for (size_t i = 0; i < words.n; i++)
                 if (!strlist_has(to, words.items[i]) && !(except && strlist_has(except, words.items[i])))
-                        r = strlist_adds(to, words.items[i]);
-        return r;
+                        strlist_append(to, words.items[i]);
+        return 0;
 }
 
 static int add_list(json_object *to, const char *key, const StrList *list)
@@ -217,10 +220,10 @@ static int save_row(const Cutoff *x, const char *method, const char *proof, json
         AUTO_JSON *row = json_object_new_object();
         char shown[STORAGED_ERROR_TEXT];
 
-        if (json_add_bool01(row, "fenced", method) < 0 || json_add_string(row, "method", method) < 0 ||
-            json_add_string(row, "proof", str_show(proof, strlen(proof), shown, sizeof(shown))) < 0 ||
-            json_add_string(row, "place", get_place(x)) < 0 ||
-            (params && json_add(row, "params", json_object_get(params)) < 0) ||
+        JSON_SET(row, J_BOOL01("fenced", method), J_STRING("method", method),
+                 J_STRING("proof", str_show(proof, strlen(proof), shown, sizeof(shown))),
+                 J_STRING("place", get_place(x)));
+        if ((params && json_add(row, "params", json_object_get(params)) < 0) ||
             json_add(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage, TAKE(row)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_fencing_state_save(x->job, x->fencing_state, err);
@@ -301,7 +304,9 @@ int cutoff_is_refused(const Cutoff *x)
                         ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
                         : -EHOSTDOWN;
 
-        return r < 0 ? r : r == CUTOFF_E_REFUSED && !is_read_only(x, &trial);
+        if (r < 0)
+                return r;
+        return r == CUTOFF_E_REFUSED && !is_read_only(x, &trial);
 }
 
 /* The node that was cut off need not answer, but if it does, it must not contradict the storage. */
@@ -399,7 +404,8 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
         if (r < 0)
                 return r;
         take_proof(answer, ret);
-        return check_own_identity(x, ret, err) ?: try_both_sides(x, ret, err);
+        TRY(check_own_identity(x, ret, err));
+        return try_both_sides(x, ret, err);
 }
 
 int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
@@ -447,9 +453,7 @@ int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *er
                 (void) snprintf(id, sizeof(id), "%u", number);
         if (id[0] && offers_group_step(x, "fence-lockspaces") && !may_tell_dlm(x, groups))
                 id[0] = '\0';
-        r = make_params(x, &params, err);
-        if (r < 0)
-                return r;
+        TRY(make_params(x, &params, err));
         if (json_add_text(params, "node-id", id) < 0 || json_add_text(params, "groups", groups) < 0 ||
             json_add_string(params, "host-id", json_object_get_string(json_get(x->fencing_state->host_ids, x->node))) <
                     0)
@@ -495,29 +499,25 @@ static int revert_row(const Cutoff *x, json_object *row, struct storaged_error *
 
 int cutoff_revert(const Cutoff *x, struct storaged_error *err)
 {
-        int r = 0;
-
         if (!find_storage(x))
                 job_log(x->job, "%s: the storage is no longer defined; undo the fence there by hand", x->storage);
         else
-                r = revert_row(x, fenced_get_row(x->fencing_state->fenced, x->node, x->storage), err);
-        if (r >= 0)
-                r = pass("cutoff.reverted", err);
-        if (r >= 0)
-                json_object_object_del(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage);
-        return r;
+                TRY(revert_row(x, fenced_get_row(x->fencing_state->fenced, x->node, x->storage), err));
+        TRY(pass("cutoff.reverted", err));
+        json_object_object_del(json_get(json_get(x->fencing_state->fenced, x->node), "storages"), x->storage);
+        return 0;
 }
 
 int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err)
 {
         AUTO_JSON *params = NULL;
-        int r = make_params(x, &params, err);
 
-        if (r >= 0 && json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
+        TRY(make_params(x, &params, err));
+        if (json_add_string(params, "last", is_last(x) ? "1" : "0") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && uses_keys(x))
-                r = register_others(x, err); /* fails if the reservation is against this side */
-        return r < 0 ? r : act(x, pick_agent(x), "unfence", params, NULL, err);
+        if (uses_keys(x))
+                TRY(register_others(x, err)); /* fails if the reservation is against this side */
+        return act(x, pick_agent(x), "unfence", params, NULL, err);
 }
 
 /* --- a new LUN */
@@ -551,25 +551,23 @@ int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned f
                        struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        int r = job_fencing_state_lock(j, &fencing_state, err);
 
-        if (r >= 0 && fenced_has(fencing_state.fenced, node))
+        TRY(job_fencing_state_lock(j, &fencing_state, err));
+        if (fenced_has(fencing_state.fenced, node))
                 return error_set(err, -EBUSY, "node '%s' is fenced: run `pvesm unfence %s` first", node, node);
-        if (r >= 0)
-                r = cutoff_enter(&fencing_state, node, "separated", err);
-        return r < 0 ? r : cutoff_run(&(Cutoff) { j, &fencing_state, node, storage, flags }, ret, err);
+        TRY(cutoff_enter(&fencing_state, node, "separated", err));
+        return cutoff_run(&(Cutoff) { j, &fencing_state, node, storage, flags }, ret, err);
 }
 
 int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        int r = job_fencing_state_lock(j, &fencing_state, err);
+        int r;
 
+        r = job_fencing_state_lock(j, &fencing_state, err);
         if (r < 0 || fenced_has(fencing_state.fenced, node) || !fenced_get_row(fencing_state.fenced, node, storage))
                 return r;
-        r = cutoff_revert(&(Cutoff) { j, &fencing_state, node, storage, 0 }, err);
-        if (r < 0)
-                return r;
+        TRY(cutoff_revert(&(Cutoff) { j, &fencing_state, node, storage, 0 }, err));
         if (json_object_object_length(json_get(json_get(fencing_state.fenced, node), "storages")) == 0)
                 json_object_object_del(fencing_state.fenced, node);
         return job_fencing_state_save(j, &fencing_state, err);
@@ -592,21 +590,18 @@ int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct st
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const Cutoff x = { j, &fencing_state, node, storage, 0 };
-        int r;
 
         if (!fencing_step_is_offered(find_storage(&x), "fence-withdraw"))
                 return 0;
-        r = job_fencing_state_load(j, &fencing_state, err);
-        return r < 0 ? r : act(&x, node, "fence-withdraw", NULL, NULL, err);
+        TRY(job_fencing_state_load(j, &fencing_state, err));
+        return act(&x, node, "fence-withdraw", NULL, NULL, err);
 }
 
 int job_cutoff_try(Job *j, const char *node, const char *storage, CutoffProof *ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = job_fencing_step(j, &(FencingStep) { node, storage, "fence-try", NULL }, &answer, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_fencing_step(j, &(FencingStep) { node, storage, "fence-try", NULL }, &answer, err));
         take_proof(answer, ret);
         return json_get_int(answer, "refused", 0) == 1 ? CUTOFF_E_REFUSED : CUTOFF_E_WRITTEN;
 }

@@ -8,7 +8,9 @@
 #include <errno.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "wire/config/section-edit.h"
+#include "wire/json-literal.h"
 
 #define SECTION_TYPE "device"
 #define VALUE_MAX 255
@@ -149,26 +151,24 @@ static int add_section(json_object *devices, const Section *s)
         AUTO_JSON *device = json_object_new_object();
 
         for (const SectionPair *p = s->pairs; p < s->pairs + s->n_pairs; p++)
-                if (json_add_string(device, p->key, p->value_len == strlen(p->value) ? p->value : "") < 0)
-                        return -ENOMEM;
+                JSON_SET(device, J_STRING(p->key, p->value_len == strlen(p->value) ? p->value : ""));
         return json_add_new(devices, s->id, TAKE(device));
 }
 
 int devices_parse(const char *text, size_t len, json_object **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        AUTO_JSON *devices = json_object_new_object();
-        int r = devices ? section_edit_begin(&e, text, len, 0) : -ENOMEM;
+        AUTO_JSON *devices = json_empty_object();
 
-        for (size_t i = 0; r >= 0 && i < e.file.n_sections; i++) {
+        TRY(section_edit_begin(&e, text, len, 0));
+        for (size_t i = 0; i < e.file.n_sections; i++) {
                 const Section *s = &e.file.sections[i];
 
                 if (str_eq(s->type, SECTION_TYPE) && !json_get(devices, s->id))
-                        r = add_section(devices, s);
+                        TRY(add_section(devices, s));
         }
-        if (r >= 0)
-                *ret = TAKE(devices);
-        return r;
+        *ret = TAKE(devices);
+        return 0;
 }
 
 static int check_edit(const DeviceEdit *edit, const Section *s, struct storaged_error *err)
@@ -233,8 +233,9 @@ static int check_result(const DeviceEdit *edit, const char *old, size_t len, con
         device = json_get(devices, edit->node);
         if (!device)
                 return error_set_param(err, -EINVAL, "member", "invalid node name '%s'", edit->node);
-        return device_check(device, err) ?: check_secrets(edit, json_get(before, edit->node), device, err)
-                                         ?: check_unique(devices, device, err);
+        TRY(device_check(device, err));
+        TRY(check_secrets(edit, json_get(before, edit->node), device, err));
+        return check_unique(devices, device, err);
 }
 
 int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err)
@@ -253,8 +254,11 @@ int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *t
                                 section_edit_remove(&e, s);
                 }
         r = check_edit(edit, s, err);
-        if (r < 0 || edit->op == DEVICE_REMOVE)
-                return r < 0 ? r : section_edit_finish(&e, to);
+        if (r < 0 || edit->op == DEVICE_REMOVE) {
+                if (r < 0)
+                        return r;
+                return section_edit_finish(&e, to);
+        }
         lines = section_edit_extend(&e, s, SECTION_TYPE, edit->node);
         json_object_object_foreach (edit->pairs, key, value) {
                 section_edit_unset(&e, s, key);

@@ -4,6 +4,7 @@
 
 #include "api/request.h"
 #include "api/route.h"
+#include "base/try.h"
 #include "core/config/options.h"
 #include "core/nodes/nodes.h"
 #include "modules/fencing/fence-node.h"
@@ -22,7 +23,9 @@ static int run_set_mode(Job *j, void *data, json_object **ret, struct storaged_e
         const Request *r = data;
 
         (void) ret;
-        return node_check_quorum(r->core, NULL, err) ?: MODULES_CHECK(check_fencing_mode, j, request_get(r, "mode"), err) ?: job_set_fencing_mode(j, request_get(r, "mode"), err);
+        TRY(node_check_quorum(r->core, NULL, err));
+        TRY(MODULES_CHECK(check_fencing_mode, j, request_get(r, "mode"), err));
+        return job_set_fencing_mode(j, request_get(r, "mode"), err);
 }
 
 static void set_mode(Request *r)

@@ -3,6 +3,7 @@
 #include "api/request.h"
 #include "api/route.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/fencing/power.h"
 
 enum { OP_SHOW = DEVICE_REMOVE + 1, OP_TEST };
@@ -44,7 +45,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return job_power_test(j, node, ret, err);
         if (r->route->op == DEVICE_ADD && pve_is_host(r->core))
                 return error_set(err, -EOPNOTSUPP, "this node runs Proxmox VE, whose HA would not use a fence device");
-        return collect_pairs(r, pairs, err) ?: job_power_edit(j, &(DeviceEdit) { r->route->op, node, pairs }, err);
+        TRY(collect_pairs(r, pairs, err));
+        return job_power_edit(j, &(DeviceEdit) { r->route->op, node, pairs }, err);
 }
 
 static void handle(Request *r)

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/foreign.h"
@@ -106,17 +107,16 @@ typedef struct Sweep {
 static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *err)
 {
         const Sweep *s = data;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < s->places.n; i++) {
+        for (size_t i = 0; i < s->places.n; i++) {
                 if (!str_eq(s->places.items[i], s->places.items[first]))
                         continue;
                 if (i < first)
                         return 0; /* that one visits them all */
                 s->visit(&(Cutoff) { j, s->fencing_state, s->node, s->storages->items[i], 0 }, s->groups);
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
-        return r;
+        return 0;
 }
 
 /*
@@ -204,9 +204,8 @@ static void break_locks(Job *j, const char *node, const StrList *proven, bool is
 static int set_state(Job *j, FencingState *fencing_state, const char *node, const char *state,
                      struct storaged_error *err)
 {
-        int r = cutoff_enter(fencing_state, node, state, err);
-
-        return r < 0 ? r : job_fencing_state_save(j, fencing_state, err);
+        TRY(cutoff_enter(fencing_state, node, state, err));
+        return job_fencing_state_save(j, fencing_state, err);
 }
 
 /* Whether a storage refuses this side of the cluster. */
@@ -254,18 +253,15 @@ static int begin_fence(Job *j, FencingState *fencing_state, const char *node, co
                        bool is_automatic, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = break_tie(j, fencing_state, err);
 
-        if (r >= 0)
-                r = check_not_shut_out(j, fencing_state, node, storages, err);
-        if (r >= 0)
-                r = cutoff_enter(fencing_state, node, "fencing", err);
-        if (r >= 0 &&
-            (json_add_string(json_get(fencing_state->fenced, node), "by", c->node) < 0 ||
+        TRY(break_tie(j, fencing_state, err));
+        TRY(check_not_shut_out(j, fencing_state, node, storages, err));
+        TRY(cutoff_enter(fencing_state, node, "fencing", err));
+        if ((json_add_string(json_get(fencing_state->fenced, node), "by", c->node) < 0 ||
              json_add_bool01(json_get(fencing_state->fenced, node), "automatic", is_automatic) < 0 ||
              json_add_bool01(json_get(fencing_state->fenced, node), "alone", !membership_is_majority(c->members)) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
-        return r < 0 ? r : job_fencing_state_save(j, fencing_state, err);
+        return job_fencing_state_save(j, fencing_state, err);
 }
 
 static void cut_off_storage(const Cutoff *x, const char *groups)
@@ -419,22 +415,21 @@ static int unfence_unrecorded(Job *j, FencingState *fencing_state, const char *n
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error refusal = STORAGED_ERROR_INIT;
         size_t n_left = 0;
-        int r = list_unrecorded(j, fencing_state, node, &storages, err);
 
-        if (r >= 0)
-                r = cutoff_enter(fencing_state, node, "unfencing", err); /* for its addresses; it is not saved */
-        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+        TRY(list_unrecorded(j, fencing_state, node, &storages, err));
+        TRY(cutoff_enter(fencing_state, node, "unfencing", err)); /* for its addresses; it is not saved */
+        for (size_t i = 0; i < storages.n; i++) {
                 n_left += !revert_unrecorded(&(Cutoff) { j, fencing_state, node, storages.items[i], 0 }, true);
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
-        if (r >= 0 && str_eq(node, job_get_core(j)->node) && is_shut_out(j, fencing_state, node, &storages, &refusal))
+        if (str_eq(node, job_get_core(j)->node) && is_shut_out(j, fencing_state, node, &storages, &refusal))
                 return error_set(err, -EBUSY, "%.800s: check the storage and this node's hook, and unfence it again",
                                  refusal.text);
-        if (r >= 0 && n_left > 0)
+        if (n_left > 0)
                 return error_set(err, -EBUSY,
                                  "%zu of %zu storages still refuse node '%s': remove the cause and unfence it again",
                                  n_left, storages.n, node);
-        return r;
+        return 0;
 }
 
 /* The caller knows that the node has rebooted, unless it is forced. */
@@ -540,10 +535,8 @@ static int run_while_alone(Job *j, FencingState *fencing_state, const FenceNode 
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = list_storages(j, f->node, &storages, err);
 
-        if (r < 0)
-                return r;
+        TRY(list_storages(j, f->node, &storages, err));
         if (is_shut_out(j, fencing_state, f->node, &storages, &why))
                 return run_while_fenced(j, fencing_state, f, err);
         job_log(j, "no storage is known to refuse node %s; nothing was changed", f->node);
@@ -576,15 +569,13 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         const Core *c = job_get_core(j);
         const FenceNode *f = data;
-        int r = f && f->node && f->dead_nodes ? job_fencing_state_lock(j, &fencing_state, err)
-                                              : error_set(err, -ENOMEM, "out of memory");
 
         (void) ret;
-        if (r < 0)
-                return r;
-        r = job_read_config(j, err);
-        if (r < 0)
-                return r;
+        if (f && f->node && f->dead_nodes)
+                TRY(job_fencing_state_lock(j, &fencing_state, err));
+        else
+                return error_set(err, -ENOMEM, "out of memory");
+        TRY(job_read_config(j, err));
         if (fenced_has(fencing_state.fenced, c->node))
                 return run_while_fenced(j, &fencing_state, f, err);
         if (str_eq(f->node, c->node) && f->work == FENCE_NODE_UNDO_FORCED && is_alone(c, &fencing_state))
@@ -601,10 +592,13 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         if (f->work < FENCE_NODE_UNDO)
                 return fence(j, &fencing_state, f->node,
                              f->work == FENCE_NODE_AGAIN ? FENCE_KIND_RETRY : FENCE_KIND_NEW, err);
-        if (f->work == FENCE_NODE_UNDO && json_get(fencing_state.fenced, f->node))
-                r = fenced_has(fencing_state.fenced, f->node) ? check_rebooted(&fencing_state, f->node, err)
-                                                              : check_rejoined(j, &fencing_state, f->node, err);
-        return r < 0 ? r : unfence(j, &fencing_state, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
+        if (f->work == FENCE_NODE_UNDO && json_get(fencing_state.fenced, f->node)) {
+                if (fenced_has(fencing_state.fenced, f->node))
+                        TRY(check_rebooted(&fencing_state, f->node, err));
+                else
+                        TRY(check_rejoined(j, &fencing_state, f->node, err));
+        }
+        return unfence(j, &fencing_state, f->node, f->work == FENCE_NODE_UNDO_FORCED, err);
 }
 
 void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *userdata)
@@ -642,7 +636,9 @@ static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struc
         r = order->is_wanted(j, order->node, order->data, err);
         if (r > 0 && !membership_is_majority(c->members))
                 return error_set(err, -EROFS, "node '%s' is not part of a majority", c->node);
-        return r < 0 ? r : r == 0 ? FENCE_E_UNWANTED : 0;
+        if (r < 0)
+                return r;
+        return r == 0 ? FENCE_E_UNWANTED : 0;
 }
 
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err)

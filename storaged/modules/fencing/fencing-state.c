@@ -9,9 +9,11 @@
 #include <net/if.h>
 #include <netdb.h>
 
+#include "base/alloc.h"
 #include "base/boot-id.h"
 #include "base/clock.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/oversize.h"
@@ -22,6 +24,7 @@
 #include "modules/fencing/rules.h"
 #include "modules/ha-state/store.h"
 #include "wire/config/datacenter.h"
+#include "wire/json-literal.h"
 
 #define OPTIONS_MAX 65536
 #define LVM_KEY UINT64_C(0x1000000000000000)
@@ -191,8 +194,7 @@ int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct sto
                 return error_set(err, -ECANCELED, "storaged is stopping");
         ret->is_cluster = membership_is_cluster(c->members);
         for (size_t i = 0; ret->is_cluster && i < n; i++)
-                if (strlist_adds(&ret->nodes, members[i].name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                strlist_append(&ret->nodes, members[i].name);
         r = job_in_io_thread(j, load, ret, err);
         complete_options(c, has_ha, &ret->options);
         return r;
@@ -205,9 +207,8 @@ int job_fencing_state_load(Job *j, FencingState *ret, struct storaged_error *err
 
 int job_fencing_state_lock(Job *j, FencingState *ret, struct storaged_error *err)
 {
-        int r = job_lock(j, "storaged-fence", false, LOCK_WAIT_EXPIRY_USEC, &ret->lock, err);
-
-        return r < 0 ? r : job_fencing_state_load(j, ret, err);
+        TRY(job_lock(j, "storaged-fence", false, LOCK_WAIT_EXPIRY_USEC, &ret->lock, err));
+        return job_fencing_state_load(j, ret, err);
 }
 
 void fencing_state_deinit(FencingState *r)
@@ -225,8 +226,8 @@ int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error 
 {
         AUTO_JSON *file = json_object_new_object();
 
-        if (json_add_int(file, "version", fenced_record_kind.version) < 0 ||
-            json_add(file, "nodes", json_object_get(r->fenced)) < 0)
+        JSON_SET(file, J_INT("version", fenced_record_kind.version));
+        if (json_add(file, "nodes", json_object_get(r->fenced)) < 0)
                 return error_oom(err);
         return job_record_write(j, &fenced_record_kind, NULL, file, r->lock, err);
 }
@@ -311,12 +312,9 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
         AUTO(freep) char *nvme_host = NULL, *addresses = NULL;
         AUTO_JSON *o = json_object_new_object();
         char boot[BOOT_ID_SIZE];
-        int r = boot_id_read(boot);
 
-        if (r >= 0)
-                r = list_addresses(&list);
-        if (r < 0)
-                return r;
+        TRY(boot_id_read(boot));
+        TRY(list_addresses(&list));
         if (fs_read_file("/etc/nvme/hostid", LINE_MAX, &nvme_host, NULL) >= 0)
                 nvme_host[strspn(nvme_host, "0123456789abcdefABCDEF-")] = '\0';
         addresses = strlist_join(&list, ",");
@@ -324,8 +322,7 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
             json_add_string(o, "nvme-host", nvme_host) < 0 || json_add_bool01(o, "watchdog", has_watchdog) < 0)
                 return -ENOMEM;
         /* For core/nodes/releases.c, and for nodes of 0.4.0. Older releases rewrite this record without it. */
-        if (json_add_bool01(o, "volume-locks", true) < 0)
-                return -ENOMEM;
+        JSON_SET(o, J_BOOL01("volume-locks", true));
         if (json_add_bool01(o, "volume-types", true) < 0) /* for core/storage/definition.c */
                 return -ENOMEM;
         *ret = TAKE(o);

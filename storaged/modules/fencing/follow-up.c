@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
@@ -151,11 +152,12 @@ static int tell_by_groups(Job *j, FencingState *fencing_state, const char *node,
                           const StrList *groups, struct storaged_error *err)
 {
         AUTO(freep) char *joined = strlist_join(groups, ",");
-        int r = joined ? 0 : error_set(err, -ENOMEM, "out of memory");
 
-        for (size_t i = 0; r >= 0 && i < storages->n; i++)
-                r = cutoff_unlock(&(Cutoff) { j, fencing_state, node, storages->items[i], 0 }, joined, err);
-        return r;
+        if (!joined)
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < storages->n; i++)
+                TRY(cutoff_unlock(&(Cutoff) { j, fencing_state, node, storages->items[i], 0 }, joined, err));
+        return 0;
 }
 
 /* Whether the node lacks the LVM plugin, and has no lockspace. Only such a node answers this step without a storage. */
@@ -168,18 +170,16 @@ static bool is_voter_without_lockspaces(Job *j, const char *node)
 
 static int check_unused(Job *j, const FencingState *fencing_state, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < fencing_state->nodes.n; i++) {
+        for (size_t i = 0; i < fencing_state->nodes.n; i++) {
                 const JobAction a = { .type = VOLUME_GROUP_PLUGIN,
                                       .action = "dlm-unused",
                                       .node = fencing_state->nodes.items[i] };
                 AUTO(answers_deinit) Answers answers = { 0 };
 
                 if (fencing_state_is_online(job_get_core(j), a.node) && !is_voter_without_lockspaces(j, a.node))
-                        r = job_act(j, &a, &answers, err);
+                        TRY(job_act(j, &a, &answers, err));
         }
-        return r;
+        return 0;
 }
 
 static int tell(Job *j, const char *node, uint32_t id, struct storaged_error *err)
@@ -238,5 +238,7 @@ int job_dlm_wait_end(Job *j, struct storaged_error *err)
                 if (!fenced_has(fencing_state.fenced, c->node) && end_wait(j, &fencing_state, id, &why) < 0)
                         r = error_set(err, why.code, "DLM keeps waiting for the node with id %u: %.900s", id, why.text);
         }
-        return r < 0 ? r : (int) n;
+        if (r < 0)
+                return r;
+        return (int) n;
 }

@@ -6,8 +6,10 @@
 #include <linux/watchdog.h>
 #include <sys/ioctl.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "base/watchdog-timeout.h"
 #include "core/job/record.h"
 #include "modules/fencing/record-kinds.h"
@@ -35,10 +37,8 @@ void idle_watchdog_record(const Core *c, const char *device)
 static int stop_or_feed(IdleWatchdog *w, Core *c)
 {
         AUTO(freep) char *path = NULL;
-        int r;
 
-        if (str_printf(&path, "%s%s", c->paths.root, w->device) < 0)
-                return -ENOMEM;
+        path = xasprintf("%s%s", c->paths.root, w->device);
         w->fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NONBLOCK);
         if (w->fd < 0 && errno != EBUSY && errno != ENOENT)
                 return -errno;
@@ -47,9 +47,7 @@ static int stop_or_feed(IdleWatchdog *w, Core *c)
                 idle_watchdog_hand_over(w, c);
                 return 0;
         }
-        r = sd_event_add_time_relative(c->event, &w->timer, CLOCK_MONOTONIC, 0, 0, on_timer, w);
-        if (r < 0)
-                return r;
+        TRY(sd_event_add_time_relative(c->event, &w->timer, CLOCK_MONOTONIC, 0, 0, on_timer, w));
         log_warning("the driver of the watchdog %s has nowayout: keep storaged running until this node reboots", path);
         return sd_event_source_set_enabled(w->timer, SD_EVENT_ON);
 }

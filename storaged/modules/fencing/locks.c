@@ -4,9 +4,11 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
 #include "core/volume/lock.h"
@@ -90,10 +92,10 @@ int job_locks_break_storage(Job *j, const char *node, const char *storage, struc
 {
         AUTO(freep) char *name = NULL, *volumes = NULL;
 
-        if (str_printf(&name, "storage-%s", storage) < 0 ||
-            str_printf(&volumes, VOLUME_LOCK_PREFIX "%s:*", storage) < 0)
-                return error_oom(err);
-        return job_break(j, node, name, err) ?: job_break(j, node, volumes, err);
+        name = xasprintf("storage-%s", storage);
+        volumes = xasprintf(VOLUME_LOCK_PREFIX "%s:*", storage);
+        TRY(job_break(j, node, name, err));
+        return job_break(j, node, volumes, err);
 }
 
 static int break_idle(Core *c, void *data, struct storaged_error *err)

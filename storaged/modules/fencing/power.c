@@ -8,12 +8,14 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "core/job/each.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
 #include "modules/fencing/record-kinds.h"
+#include "wire/json-literal.h"
 
 #define AGENT_TIMEOUT_S 90u
 #define STATUS_OFF 2 /* the exit status of `status` */
@@ -27,18 +29,16 @@ static int read_devices(Job *j, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
         size_t len = 0;
-        int r = job_read_file(j, &devices_file, &text, &len, err);
 
-        return r < 0 ? r : devices_parse(text, len, ret) < 0 ? error_oom(err) : 0;
+        TRY(job_read_file(j, &devices_file, &text, &len, err));
+        return devices_parse(text, len, ret) < 0 ? error_oom(err) : 0;
 }
 
 static int read_device(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *devices = NULL;
-        int r = read_devices(j, &devices, err);
 
-        if (r < 0)
-                return r;
+        TRY(read_devices(j, &devices, err));
         *ret = json_object_get(json_get(devices, node));
         return *ret ? 0 : error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", node);
 }
@@ -97,10 +97,10 @@ static int run_agent(Job *j, json_object *device, const char *action, struct sto
 {
         AUTO(agent_run_deinit) AgentRun a = { json_get_string(device, "agent") };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = device_check(device, err) ?: job_check_stop(j, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(device_check(device, err));
+        TRY(job_check_stop(j, err));
         device_format_input(device, action, &a.input);
         if (strbuf_error(&a.input) < 0)
                 return error_oom(err);
@@ -123,10 +123,8 @@ static int run_agent(Job *j, json_object *device, const char *action, struct sto
 int job_power_list_nodes(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO_JSON *devices = NULL;
-        int r = read_devices(j, &devices, err);
 
-        if (r < 0)
-                return r;
+        TRY(read_devices(j, &devices, err));
         json_object_object_foreach (devices, node, device)
                 if (device_check(device, NULL) >= 0 && strlist_adds(ret, node) < 0)
                         return error_oom(err);
@@ -182,10 +180,11 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
 int job_power_describe(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *found = NULL, *rows = json_object_new_array();
-        int r = node ? read_device(j, node, &found, err) : read_devices(j, &found, err);
 
-        if (r < 0)
-                return r;
+        if (node)
+                TRY(read_device(j, node, &found, err));
+        else
+                TRY(read_devices(j, &found, err));
         if (node) {
                 *ret = device_to_json(node, found);
                 return *ret ? 0 : error_oom(err);
@@ -228,8 +227,7 @@ int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_
                 return error_set(err, -EBUSY,
                                  "%s reports that node '%s' is off, but it is online: correct the device's ip or plug",
                                  json_get_string(device, "agent"), node);
-        if (json_add_string(o, "node", node) < 0 || json_add_string(o, "power", r == STATUS_OFF ? "off" : "on") < 0)
-                return error_oom(err);
+        JSON_SET(o, J_STRING("node", node), J_STRING("power", r == STATUS_OFF ? "off" : "on"));
         *ret = TAKE(o);
         return 0;
 }
@@ -265,23 +263,22 @@ static int check_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(checks_deinit) Checks k = { .failures = json_object_new_object() };
         Core *c = job_get_core(j);
-        int r = k.failures ? read_devices(j, &k.devices, err) : error_oom(err);
 
         (void) data;
-        if (r < 0)
-                return r;
+        if (!k.failures)
+                return error_oom(err);
+        TRY(read_devices(j, &k.devices, err));
         json_object_object_foreach (k.devices, node, device)
                 if (device && !str_eq(node, c->node) && membership_find(c->members, node) &&
                     strlist_adds(&k.nodes, node) < 0)
                         return error_oom(err);
-        r = job_each(j, k.nodes.n, CHECKS_AT_ONCE, check_one, &k, err);
-        if (r < 0)
-                return r;
+        TRY(job_each(j, k.nodes.n, CHECKS_AT_ONCE, check_one, &k, err));
         if (json_object_object_length(k.devices) > 0)
                 background_task_schedule(c, &power_background_task, CHECK_PERIOD_USEC);
         if (json_object_object_length(k.failures) == 0)
                 return record_remove(&c->paths, &device_failures_record_kind, NULL, NULL, err);
-        return record_store(&c->paths, &device_failures_record_kind, NULL, k.failures, NULL, err) ?: BACKGROUND_E_AGAIN;
+        TRY(record_store(&c->paths, &device_failures_record_kind, NULL, k.failures, NULL, err));
+        return BACKGROUND_E_AGAIN;
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
@@ -13,6 +14,7 @@
 #include "core/config/traits.h"
 #include "core/nodes/node-call.h"
 #include "core/storage/storage.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define TIMEOUT_USEC (130 * USEC_PER_SEC) /* two calls of an export hook */
@@ -42,7 +44,8 @@ static int check_lockspaces(const Core *c, const char *groups, struct storaged_e
         AUTO(freep) char *dir = NULL;
         int r;
 
-        if (str_printf(&dir, "%s/sys/kernel/dlm", c->paths.root) < 0 || strlist_split(&fenced, groups, ",") < 0)
+        dir = xasprintf("%s/sys/kernel/dlm", c->paths.root);
+        if (strlist_split(&fenced, groups, ",") < 0)
                 return error_oom(err);
         r = fs_list_dir(dir, &spaces);
         if (r < 0 && r != -ENOENT)
@@ -75,8 +78,8 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
                 return storage_refuse_unserved(c->schema, s, c->node, err);
         if (!fencing_step_is_offered(s, step->action))
                 return error_set(err, -EOPNOTSUPP, "storages of type %s can't fence a node", s->type_name);
-        if (json_add_string(args, "action", step->action) < 0 ||
-            (step->params && json_add(args, "params", json_object_get(step->params)) < 0))
+        JSON_SET(args, J_STRING("action", step->action));
+        if ((step->params && json_add(args, "params", json_object_get(step->params)) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         return job_worker(j, s->type, s, &call, ret, err);
 }

@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/pve-features.h"
 #include "core/config/traits.h"
@@ -31,6 +32,7 @@
 #include "modules/fencing/step.h"
 #include "modules/fencing/watchdog.h"
 #include "modules/ha-state/store.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/guard-protocol.h"
 
@@ -66,9 +68,8 @@ typedef struct Fencing {
 
 static int load_fencing_state(Job *j, FencingState *ret, struct storaged_error *err)
 {
-        int r = job_fencing_state_load(j, ret, err);
-
-        return r < 0 ? r : job_check_stop(j, err);
+        TRY(job_fencing_state_load(j, ret, err));
+        return job_check_stop(j, err);
 }
 
 static bool has_fences(const Fencing *f)
@@ -93,7 +94,9 @@ static int serve_dlm(Job *j, void *data, struct storaged_error *err)
         else if (r == 0 && !has_fences(f))
                 return 0;
         background_task_schedule(f->core, &dlm_background_task, f->dlm_pause_usec);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 static void look_at_dlm(Fencing *f)
@@ -111,9 +114,7 @@ static int act(Job *j, const Fencing *f, const char *storage, const char *action
 {
         AUTO_JSON *params = json_object_new_object();
 
-        if (json_add_string(params, "key", f->key) < 0 ||
-            json_add_string(params, "admitted", is_admitted ? "1" : "0") < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        JSON_SET(params, J_STRING("key", f->key), J_STRING("admitted", is_admitted ? "1" : "0"));
         return job_fencing_step(j, &(FencingStep) { f->core->node, storage, action, params }, NULL, err);
 }
 
@@ -203,14 +204,13 @@ static void on_uevent(void *userdata, const Uevent *e)
 static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
 {
         const Paths *p = &f->core->paths;
-        int r;
 
         if (f->fenced && str_eq(key, f->key))
                 return 0;
-        r = *key ? record_store_text(p, &reservation_key_record_kind, NULL, key, NULL, err)
-                 : record_remove(p, &reservation_key_record_kind, NULL, NULL, err);
-        if (r < 0)
-                return r;
+        if (*key)
+                TRY(record_store_text(p, &reservation_key_record_kind, NULL, key, NULL, err));
+        else
+                TRY(record_remove(p, &reservation_key_record_kind, NULL, NULL, err));
         (void) snprintf(f->key, sizeof(f->key), "%s", key);
         if (*key)
                 background_task_schedule(f->core, &keys_background_task, 0);
@@ -277,10 +277,8 @@ static int run_fence(Job *j, enum fence_node_work work, const char *node, struct
 static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        int r = job_fencing_state_lock(j, &fencing_state, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_fencing_state_lock(j, &fencing_state, err));
         json_object_object_foreach (fencing_state.fenced, node, entry)
                 if (entry && follow_up_is_retry_due(job_get_core(j), &fencing_state, node) &&
                     strlist_adds(ret, node) < 0)
@@ -349,13 +347,10 @@ static int watch_addresses(Fencing *f)
         const struct sockaddr_nl groups = { .nl_family = AF_NETLINK,
                                             .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };
         AUTO(closep) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-        int r;
 
         if (fd < 0 || bind(fd, (const struct sockaddr *) &groups, sizeof(groups)) < 0)
                 return -errno;
-        r = sd_event_add_io(f->core->event, &f->addresses, fd, EPOLLIN, on_address, f->core);
-        if (r < 0)
-                return r;
+        TRY(sd_event_add_io(f->core->event, &f->addresses, fd, EPOLLIN, on_address, f->core));
         (void) TAKE_FD(fd);
         return sd_event_source_set_io_fd_own(f->addresses, true);
 }
@@ -423,10 +418,8 @@ static int keep_in_step(Job *j, void *data, struct storaged_error *err)
 static int follow_guard(Fencing *f, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState s = { 0 };
-        int r = guard_state_read(f->core->paths.root, &s, err);
 
-        if (r < 0)
-                return r;
+        TRY(guard_state_read(f->core->paths.root, &s, err));
         if (f->is_guarded && !s.is_in_charge && s.device) /* the guard has just closed its device */
                 idle_watchdog_record(f->core, s.device);
         f->is_guarded = s.is_in_charge;
@@ -521,7 +514,9 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
                         return error_set(err, why.code, "%s", why.text);
         }
         f->is_recorded = r >= 0 && is_quorate && is_member && fencing_state->is_cluster;
-        return r < 0 ? r : armed;
+        if (r < 0)
+                return r;
+        return armed;
 }
 
 static int keep_record(Job *j, void *data, struct storaged_error *err)
@@ -535,7 +530,9 @@ static int keep_record(Job *j, void *data, struct storaged_error *err)
         c->node_records = r < 0 ? NULL : json_object_get(fencing_state.records);
         if (r >= 0 && !releases_are_announced(c))
                 background_task_schedule(c, &releases_background_task, releases_background_task.delay_usec);
-        return r < 0 ? r : update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err);
+        if (r < 0)
+                return r;
+        return update_record(j, fencing_module_state(c)->upkeep, &fencing_state, err);
 }
 
 /* --- lost nodes */

@@ -5,9 +5,11 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/job/helper.h"
 #include "core/nodes/releases.h"
 #include "modules/guest/module-state.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
@@ -71,12 +73,10 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
         AUTO(freep) char *subject = NULL, *step = NULL;
         const char *id = guest ? guest->id : NULL;
         Core *c = job_get_core(j);
-        int r = open_agent(c, agent, err);
 
-        if (r < 0)
-                return r;
-        if (json_add_string(all, "root", c->paths.root) < 0 || (guest && add_guest(all, guest) < 0) ||
-            json_add(all, "args", json_object_get(call.args)) < 0 ||
+        TRY(open_agent(c, agent, err));
+        JSON_SET(all, J_STRING("root", c->paths.root));
+        if ((guest && add_guest(all, guest) < 0) || json_add(all, "args", json_object_get(call.args)) < 0 ||
             (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
                 return error_oom(err);
         if (agent == AGENT_LIBVIRT && json_add_bool01(all, "has-older-nodes", releases_find_older(c) != NULL) < 0)
@@ -151,8 +151,8 @@ int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json
                 .op = "qmp", .args = request, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
         };
 
-        if (json_add_string(request, "command", command) < 0 || json_add_bool01(request, "hold", hold) < 0 ||
-            json_add(request, "arguments", json_object_get(args)) < 0)
+        JSON_SET(request, J_STRING("command", command), J_BOOL01("hold", hold));
+        if (json_add(request, "arguments", json_object_get(args)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return call_agent(j, AGENT_QEMU, guest, call, ret, err);
 }

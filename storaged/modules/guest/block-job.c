@@ -42,7 +42,9 @@ static int call(Job *j, const BlockJob *b, const char *op, uint64_t speed, Block
                 return error_oom(err);
         r = job_guest_agent(j, b->guest, b->monitor, op, TAKE(args), &answer, err);
         block_job_status_deinit(ret);
-        return r < 0 ? r : json_struct_read(fields, answer, ret, err);
+        if (r < 0)
+                return r;
+        return json_struct_read(fields, answer, ret, err);
 }
 
 int job_block_job_read(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)

@@ -8,10 +8,12 @@
 
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/guard.h"
 #include "base/macro.h"
 #include "base/strmap.h"
+#include "base/try.h"
 #include "core/config/guest-files.h"
 #include "modules/guest/module-state.h"
 #include "wire/config/guestconf.h"
@@ -141,8 +143,7 @@ static int remember(struct GuestCache *cache, const SharedList *l, Item *item)
                 strmap_add(&cache->by_key, &e->entry, e->key, e);
                 LIST_INSERT_HEAD(&cache->all, e, others);
         }
-        if (str_set(&e->node, item->node[0] ? item->node : item->file.node) < 0)
-                return -ENOMEM;
+        str_assign(&e->node, item->node[0] ? item->node : item->file.node);
         free(e->text.data);
         e->text = (Text) { TAKE(item->text.data), item->text.len };
         e->stamp = l->stamp;
@@ -190,7 +191,8 @@ static int read_text(const Paths *p, const GuestFile *file, Text *t)
 {
         AUTO(freep) char *path = NULL;
 
-        return guest_file_path(p, file, &path) ?: fs_read_file(path, GUESTCONF_SIZE_MAX, &t->data, &t->len);
+        TRY(guest_file_path(p, file, &path));
+        return fs_read_file(path, GUESTCONF_SIZE_MAX, &t->data, &t->len);
 }
 
 static int read_item(const Paths *p, Item *item)
@@ -201,8 +203,8 @@ static int read_item(const Paths *p, Item *item)
         if (r != -ENOENT)
                 return r;
         moved.node = item->node;
-        return guests_find_node(p, GUESTS_READ, moved.vmid, NULL, item->node, NULL)
-                       ?: read_text(p, &moved, &item->text);
+        TRY(guests_find_node(p, GUESTS_READ, moved.vmid, NULL, item->node, NULL));
+        return read_text(p, &moved, &item->text);
 }
 
 static int read_run(Core *c, void *data, struct storaged_error *err)
@@ -241,13 +243,11 @@ static void batch_freep(Batch **b)
 /* Reads the next few files that have changed, beginning at *next. */
 static int read_batch(Job *j, const Reading *g, size_t *next, struct storaged_error *err)
 {
-        AUTO(batch_freep) Batch *b = calloc(1, sizeof(*b));
+        AUTO(batch_freep) Batch *b = xcalloc(1, sizeof(*b));
         struct GuestCache *cache = guest_module_state(job_get_core(j))->guests;
         uint64_t now = now_usec();
         int r;
 
-        if (!b)
-                return error_oom(err);
         for (; b->n < BATCH && *next < g->list->files.files.n; ++*next) {
                 const GuestFile *file = &g->list->files.files.items[*next];
 
@@ -287,13 +287,13 @@ static int add_guest(const Text *mappings, const GuestFile *file, const Cached *
                     .node = strdup(e->node),
                     .is_container = file->is_container,
                     .owner = is_pve || file->is_container ? GUEST_PVE : GUEST_QEMU };
-        int r = g.node ? str_printf(&g.id, "%u", file->vmid) : -ENOMEM;
 
-        if (r >= 0)
-                r = guestconf_read(e->text.data, e->text.len, &g);
-        if (r >= 0)
-                r = resolve_mappings(mappings, &g);
-        return r < 0 ? r : inventory_add(v, &g);
+        if (!g.node)
+                return -ENOMEM;
+        g.id = xasprintf("%u", file->vmid);
+        TRY(guestconf_read(e->text.data, e->text.len, &g));
+        TRY(resolve_mappings(mappings, &g));
+        return inventory_add(v, &g);
 }
 
 /* A directory that is mapped for virtiofs has its path in another file. */

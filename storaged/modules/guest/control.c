@@ -49,7 +49,9 @@ int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *er
                 return r;
         if (str_eq(status, "io-error"))
                 return RUN_STALLED;
-        return str_eq(status, "running") ? RUN_RUNNING : str_eq(status, "paused") ? RUN_PAUSED : RUN_OTHER;
+        if (str_eq(status, "running"))
+                return RUN_RUNNING;
+        return str_eq(status, "paused") ? RUN_PAUSED : RUN_OTHER;
 }
 
 int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err)
@@ -57,10 +59,15 @@ int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct s
         int r = job_guest_await_turn(j, c, err) ?: job_guest_get_state(j, c, err);
 
         assert(c->reason != PAUSE_IO_ERROR);
-        if (r != RUN_RUNNING)
-                return r < 0 ? r : 0;
+        if (r != RUN_RUNNING) {
+                if (r < 0)
+                        return r;
+                return 0;
+        }
         r = note ? note(j, data, err) : 0;
-        return r < 0 ? r : job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
+        if (r < 0)
+                return r;
+        return job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
 }
 
 static int ask_to_resume(Job *j, const GuestControl *c, json_object **ret, struct storaged_error *err)

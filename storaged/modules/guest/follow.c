@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/volume/lapse.h"
@@ -80,11 +81,14 @@ static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid
         AUTO_JSON *args = TEXTS("follow", "1");
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { op, storage, .args = args, .is_part = true };
-        int r = json_add_int(args, "pid", pid) >= 0 ? volid_split(volid, storage, &call.volname, err) : error_oom(err);
 
-        if (r >= 0 && op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
+        if (json_add_int(args, "pid", pid) >= 0)
+                TRY(volid_split(volid, storage, &call.volname, err));
+        else
+                return error_oom(err);
+        if (op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
                 return job_lapse_drop(j, volid, err);
-        return r < 0 ? r : job_volume(j, &call, NULL, err);
+        return job_volume(j, &call, NULL, err);
 }
 
 /* --- one guest */
@@ -150,11 +154,13 @@ static int release(Job *j, const Followed *f, const Guest *g, const GuestVolume 
 static int read_status(Job *j, const char *name, Guest *ret, struct storaged_error *err)
 {
         AUTO_JSON *args = places_make_args(job_get_core(j)), *answer = NULL;
-        int r = args ? job_domain_call(j, "read-status", name, args, &answer, err) : error_oom(err);
 
-        if (r >= 0 && guest_from_json(answer, ret) < 0)
+        if (!args)
                 return error_oom(err);
-        return r < 0 ? r : job_guest_choose_volumes(j, ret, err);
+        TRY(job_domain_call(j, "read-status", name, args, &answer, err));
+        if (guest_from_json(answer, ret) < 0)
+                return error_oom(err);
+        return job_guest_choose_volumes(j, ret, err);
 }
 
 /* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written. */
@@ -168,7 +174,8 @@ int job_domain_may_take_leases(Job *j, const char *name, struct storaged_error *
 {
         AUTO(guest_deinit) Guest g = { 0 };
 
-        return read_status(j, name, &g, err) ?: may_take_leases(&g);
+        TRY(read_status(j, name, &g, err));
+        return may_take_leases(&g);
 }
 
 /* Describes a disk that the guest writes to although another node holds it, or returns NULL. The caller frees it. */
@@ -373,7 +380,9 @@ static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct stor
         if (r <= 0)
                 return r;
         r = job_guest_volume_state(j, v->volid, &state, err);
-        return r < 0 ? r : state.is_contested && !state.is_held;
+        if (r < 0)
+                return r;
+        return state.is_contested && !state.is_held;
 }
 
 int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error *err)
@@ -400,7 +409,9 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
                 else if (!strlist_has(followed, volid) && strlist_adds(followed, volid) < 0)
                         r = error_oom(err);
         }
-        return r < 0 ? r : n_lacking > 0;
+        if (r < 0)
+                return r;
+        return n_lacking > 0;
 }
 
 static bool is_needed(const Inventory *running, const char *volid)

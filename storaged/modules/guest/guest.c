@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/guest.h"
 
+#include "base/try.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/in-use.h"
 #include "modules/guest/overlays.h"
@@ -74,11 +75,11 @@ static int list_run(Job *j, void *query, json_object **ret, struct storaged_erro
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
         StrBuf *text = job_get_text(j);
-        int r = query ? job_inventory_here(j, query, &v, err) : error_set(err, -ENOMEM, "out of memory");
 
         (void) ret;
-        if (r < 0)
-                return r;
+        if (!query)
+                return error_set(err, -ENOMEM, "out of memory");
+        TRY(job_inventory_here(j, query, &v, err));
         jsonw_array_begin(text);
         INVENTORY_EACH (g, &v) {
                 AUTO_JSON *row = guest_to_json(g);
@@ -228,7 +229,7 @@ int job_guests_for_moves(Job *j, const char *storage, const char *volid, Invento
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
-        int r = list_for_moves(j, NULL, volid, &v, err);
 
-        return r < 0 ? r : guest_find_use(&v, volid, ret, err);
+        TRY(list_for_moves(j, NULL, volid, &v, err));
+        return guest_find_use(&v, volid, ret, err);
 }

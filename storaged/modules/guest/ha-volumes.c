@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/ha-volumes.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/report.h"
 #include "modules/ha-state/store.h"
@@ -21,23 +23,22 @@ static int add_volume(const Search *s, int resource, const char *volid)
 
         if (s->query->volid ? !volid_is_same(volid, s->query->volid) : !volid_is_on(volid, s->query->storage))
                 return 0;
-        if (VEC_PUSH(&s->inventory->ha_volumes, (HaVolume) { 0 }) < 0)
-                return -ENOMEM;
+        VEC_APPEND(&s->inventory->ha_volumes, (HaVolume) { 0 });
         added = &s->inventory->ha_volumes.items[s->inventory->ha_volumes.n - 1];
         added->is_of_unit = section->type == HA_TYPE_UNIT;
         added->is_changing_nodes = record->state == HA_STATE_MIGRATE || record->state == HA_STATE_RELOCATE ||
                                    record->state == HA_STATE_FENCE || record->state == HA_STATE_RECOVERY;
-        return str_set(&added->volid, volid) ?: str_set(&added->resource, section->id)
-                ?: str_set(&added->name, ha_resource_get_name(section))
-                ?: str_set(&added->owner, record->owner == HA_NONE ? "" : s->store->policy.nodes[record->owner]);
+        str_assign(&added->volid, volid);
+        str_assign(&added->resource, section->id);
+        str_assign(&added->name, ha_resource_get_name(section));
+        return str_set(&added->owner, record->owner == HA_NONE ? "" : s->store->policy.nodes[record->owner]);
 }
 
 static int search(Core *c, void *data, struct storaged_error *err)
 {
         const Search *s = data;
-        int r = 0;
 
-        for (int i = 0; r >= 0 && i < s->store->policy.n_resources; i++) {
+        for (int i = 0; i < s->store->policy.n_resources; i++) {
                 AUTO(ha_profile_deinit) HaProfile profile = { 0 };
                 const HaSection *section = s->store->policy.resources[i].section;
                 const StrList *volumes = section->type == HA_TYPE_UNIT ? &section->volumes : &profile.volumes;
@@ -45,11 +46,12 @@ static int search(Core *c, void *data, struct storaged_error *err)
                 if (section->request == HA_REQUEST_IGNORED)
                         continue;
                 if (section->type != HA_TYPE_UNIT)
-                        r = ha_profile_load(&c->paths, section->id, &profile, err);
-                for (size_t k = 0; r >= 0 && k < volumes->n; k++)
-                        r = add_volume(s, i, volumes->items[k]) < 0 ? error_oom(err) : 0;
+                        TRY(ha_profile_load(&c->paths, section->id, &profile, err));
+                for (size_t k = 0; k < volumes->n; k++)
+                        if (add_volume(s, i, volumes->items[k]) < 0)
+                                return error_oom(err);
         }
-        return r;
+        return 0;
 }
 
 int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
@@ -60,7 +62,8 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
         if (!ha_is_used(job_get_core(j)) || !(q->volid ?: q->storage) || q->depth == INVENTORY_PROCESSES ||
             q->part == INVENTORY_UNDER_LOCK)
                 return 0;
-        return job_ha_store_load(j, &store, err) ?: job_in_io_thread(j, search, &s, err);
+        TRY(job_ha_store_load(j, &store, err));
+        return job_in_io_thread(j, search, &s, err);
 }
 
 int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)

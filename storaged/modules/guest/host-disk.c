@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/str.h"
+#include "base/try.h"
 
 static const char *last_part(const char *absolute)
 {
@@ -23,14 +25,12 @@ int host_disk_find(const char *root, const char *path, char **name)
 
         if (!str_skip(path, "/dev/"))
                 return 0;
-        if (str_printf(&link, "%s%s", root, path) < 0)
-                return -ENOMEM;
+        link = xasprintf("%s%s", root, path);
         device = realpath(link, NULL);
         if (!device)
                 return 0;
-        if (str_printf(&partition, "%s/sys/class/block/%s/partition", root, last_part(device)) < 0 ||
-            str_printf(&slaves, "%s/sys/block/%s/slaves/*", root, last_part(device)) < 0)
-                return -ENOMEM;
+        partition = xasprintf("%s/sys/class/block/%s/partition", root, last_part(device));
+        slaves = xasprintf("%s/sys/block/%s/slaves/*", root, last_part(device));
         disk = realpath(partition, NULL);
         if (disk) { /* …/sdb/sdb1/partition */
                 *strrchr(disk, '/') = '\0';
@@ -55,10 +55,11 @@ static char *read_attribute(const char *root, const char *disk, const char *name
 int host_disk_identify(const char *root, const char *path, char **id)
 {
         AUTO(freep) char *link = NULL, *device = NULL, *disk = NULL, *uuid = NULL, *part = NULL, *wwid = NULL;
-        int r = host_disk_find(root, path, &disk) ?: str_printf(&link, "%s%s", root, path);
 
-        if (r < 0 || !disk || !(device = realpath(link, NULL)))
-                return r;
+        TRY(host_disk_find(root, path, &disk));
+        link = xasprintf("%s%s", root, path);
+        if (!disk || !(device = realpath(link, NULL)))
+                return 0;
         uuid = read_attribute(root, last_part(device), "dm/uuid");
         if (uuid && !str_skip(uuid, "mpath-"))
                 return uuid[0] ? str_set(id, uuid) : 0;

@@ -4,6 +4,7 @@
  * stopped guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
  * goes for the size in a <vmid>.conf, if the argument "follow-size" is "try" or "must".
  */
+#include "base/try.h"
 #include "modules/guest/in-use.h"
 
 #include "access/access.h"
@@ -182,8 +183,8 @@ static int check_chain(Job *j, Checked *g, struct storaged_error *err)
         deleted = volid_of_snapshot(g->volid, json_get_string(g->request->args, "snapshot") ?: "");
         if (!deleted)
                 return error_oom(err);
-        return job_find_overlays_beside(j, g->volid, &g->guests, err)
-                       ?: in_use_check_chain(&g->guests, g->volid, deleted, err);
+        TRY(job_find_overlays_beside(j, g->volid, &g->guests, err));
+        return in_use_check_chain(&g->guests, g->volid, deleted, err);
 }
 
 static int note_rename(Job *j, Checked *g, struct storaged_error *err)
@@ -274,7 +275,9 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
         if (r >= 0 && json_get_bool(g->request->args, "reclaim", false))
                 r = job_managed_get(j, g->request->storage, err);
         g->query.trusts_configs = r > 0;
-        return r < 0 ? r : job_inventory(j, &g->query, &g->guests, err);
+        if (r < 0)
+                return r;
+        return job_inventory(j, &g->query, &g->guests, err);
 }
 
 /* A guest that writes to a snapshot's file has newer data than the volume. A silent node must not prevent a backup. */
@@ -369,7 +372,10 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
                 q.node = nodes.items[i];
                 r = job_inventory(j, &q, &there, err);
         }
-        return r < 0 ? r : in_use_check(&there, g->volid, IN_USE_RELEASE, err) ?: check_backing(j, g, &there, &nodes, err);
+        if (r < 0)
+                return r;
+        TRY(in_use_check(&there, g->volid, IN_USE_RELEASE, err));
+        return check_backing(j, g, &there, &nodes, err);
 }
 
 /* After a migration the source's QEMU is paused for good, and after a failed one the target's has never run. */

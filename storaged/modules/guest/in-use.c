@@ -2,6 +2,7 @@
 /* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
 #include "modules/guest/in-use.h"
 
+#include "base/try.h"
 #include "core/nodes/fenced.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/overlays.h"
@@ -373,11 +374,10 @@ int job_check_in_use(Job *j, const char *volid, const char *node, enum in_use_in
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
         InventoryQuery q = in_use_get_query(volid, intent);
-        int r;
 
         q.node = intent == IN_USE_RELEASE ? job_get_core(j)->node : node;
-        r = job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err) ?: add_overlays(j, volid, intent, &v, err);
-        return r < 0 ? r : in_use_check(&v, volid, intent, err);
+        TRY(job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err) ?: add_overlays(j, volid, intent, &v, err));
+        return in_use_check(&v, volid, intent, err);
 }
 
 /* A command line is outdated after a disk was unplugged or moved: it counts only if libvirt has not described the
@@ -409,5 +409,7 @@ int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_int
         }
         if (r >= 0)
                 r = trust_fences(j, volid, v, err) ?: add_overlays(j, volid, intent, v, err);
-        return r < 0 ? r : in_use_check(v, volid, intent, err);
+        if (r < 0)
+                return r;
+        return in_use_check(v, volid, intent, err);
 }

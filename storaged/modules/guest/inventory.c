@@ -3,7 +3,9 @@
  */
 #include "modules/guest/inventory.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/everywhere.h"
@@ -42,11 +44,9 @@ void inventory_deinit(Inventory *v)
 
 int inventory_add(Inventory *v, Guest *g)
 {
-        int r = VEC_PUSH(&v->guests, *g);
-
-        if (r >= 0)
-                *g = (Guest) { 0 };
-        return r;
+        VEC_APPEND(&v->guests, *g);
+        *g = (Guest) { 0 };
+        return 0;
 }
 
 bool inventory_has_guest_with(const Inventory *v, const char *volid)
@@ -59,18 +59,15 @@ bool inventory_has_guest_with(const Inventory *v, const char *volid)
 
 int inventory_add_json(Inventory *v, json_object *guests)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < json_count_rows(guests); i++) {
+        for (size_t i = 0; i < json_count_rows(guests); i++) {
                 AUTO(guest_deinit) Guest g = { 0 };
 
-                r = guest_from_json(json_get_row(guests, i), &g);
-                if (r >= 0 && !g.id)
-                        r = guest_set_id(&g);
-                if (r >= 0)
-                        r = inventory_add(v, &g);
+                TRY(guest_from_json(json_get_row(guests, i), &g));
+                if (!g.id)
+                        TRY(guest_set_id(&g));
+                TRY(inventory_add(v, &g));
         }
-        return r;
+        return 0;
 }
 
 bool inventory_has_file(const Core *c, const char *name)
@@ -215,7 +212,9 @@ static int add_running(Job *j, Asking *a, const char *node, int error)
 
         for (size_t i = first; r >= 0 && i < a->running.guests.n; i++)
                 r = str_set(&a->running.guests.items[i].node, node);
-        return r < 0 ? r : rows != NULL;
+        if (r < 0)
+                return r;
+        return rows != NULL;
 }
 
 static int skip_late_nodes(Job *j, Asking *a, struct storaged_error *err)
@@ -244,10 +243,7 @@ static int do_records_count(Job *j, Asking *a, const char *node, int error)
 
 static int fail_to_list(Job *j, const NodeAnswer *answer, struct storaged_error *err)
 {
-        int r = release_check(job_get_core(j), answer->node, err);
-
-        if (r < 0)
-                return r;
+        TRY(release_check(job_get_core(j), answer->node, err));
         return error_set(err, answer->err.code, "can't list the guests of node %s: %s", answer->node, answer->err.text);
 }
 

@@ -3,6 +3,8 @@
  * The inventory of this node. It begins with the QEMU processes. The definitions of libvirt and the <vmid>.conf
  * files are then joined with their processes, or added as stopped guests.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/guest/inventory.h"
 
 #include "base/clock.h"
@@ -492,32 +494,35 @@ static int add_layer(const Image *image, json_object *row)
         /* Like its disk, it is not current. */
         if (r >= 0 && !disk_ref_is_current(disk))
                 r = str_printf(&layer.section, "%s", disk->section ?: "unused");
-        return r < 0 ? r : guest_add_disk_ref(image->guest, &layer);
+        if (r < 0)
+                return r;
+        return guest_add_disk_ref(image->guest, &layer);
 }
 
 static int read_headers(Job *j, const Local *l, const Image *images, size_t n, struct storaged_error *err)
 {
         AUTO_JSON *args = places_to_args(&l->places), *chains = NULL;
         json_object *disks = json_ensure(args, "disks", json_object_new_array);
-        int r = disks ? 0 : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < n; i++) {
+        if (!disks)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++) {
                 json_object *disk =
                         disk_ref_to_json(images[i].guest, &images[i].guest->disk_refs.items[images[i].index]);
 
                 if (disk && l->is_foreign)
                         json_object_object_del(disk, "path"); /* it may mean nothing here */
-                r = disk ? json_push(disks, disk) : -ENOMEM;
-                if (r >= 0)
-                        r = json_add_bool01(disk, "header", images[i].has_header)
-                                    ?: json_add_bool01(disk, "link", images[i].may_be_link);
+                if (!disk)
+                        return -ENOMEM;
+                TRY(json_push(disks, disk));
+                TRY(json_add_bool01(disk, "header", images[i].has_header));
+                TRY(json_add_bool01(disk, "link", images[i].may_be_link));
         }
-        if (r >= 0)
-                r = job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err);
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                for (size_t k = 0; r >= 0 && k < json_count_rows(json_get_row(chains, i)); k++)
-                        r = add_layer(&images[i], json_get_row(json_get_row(chains, i), k));
-        return r;
+        TRY(job_agent_within(j, HEADERS_TIMEOUT_USEC, "layers", args, &chains, err));
+        for (size_t i = 0; i < n; i++)
+                for (size_t k = 0; k < json_count_rows(json_get_row(chains, i)); k++)
+                        TRY(add_layer(&images[i], json_get_row(json_get_row(chains, i), k)));
+        return 0;
 }
 
 static bool is_unresponsive(Core *c, const char *storage)
@@ -615,12 +620,12 @@ static int pin_indirect(const Guest *g, DiskRef *n, const char *volid)
         if (!volid || disk_ref_is_on(n, volid) || (known && n->is_attached && !n->is_configured))
                 return 0;
         free(TAKE(n->pinned));
-        if (str_printf(&n->pinned, "it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
-                       n->volid ? "use that id" : "give it the storage's own path") < 0)
-                return -ENOMEM;
+        n->pinned = xasprintf("it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
+                              n->volid ? "use that id" : "give it the storage's own path");
         if (!n->volid)
                 return str_printf(&n->volid, "%s", volid);
-        return (n->aliases.n > 0 ? 0 : strlist_adds(&n->aliases, n->volid)) ?: strlist_adds(&n->aliases, volid);
+        TRY(n->aliases.n > 0 ? 0 : strlist_adds(&n->aliases, n->volid));
+        return strlist_adds(&n->aliases, volid);
 }
 
 static int add_indirect(Job *j, Local *l, struct storaged_error *err)

@@ -5,7 +5,9 @@
  */
 #include "modules/guest/migration.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/node-call.h"
@@ -16,6 +18,7 @@
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/name-conflict.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -180,8 +183,8 @@ static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
                 }
         if (!s || !preflight_is_needed(job_get_core(j), s))
                 return 0;
-        if (strlist_adds(&nodes, c->source) < 0 || strlist_adds(&nodes, c->target) < 0)
-                return error_oom(err);
+        strlist_append(&nodes, c->source);
+        strlist_append(&nodes, c->target);
         /* Only a difference counts; check_reachable() has asked the target for the disk itself. */
         if (job_preflight(j, s, false, &nodes, &rows, err) < 0 && !rows)
                 return err->code;
@@ -194,17 +197,18 @@ static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
                                         : str_eq(node, c->target) ? c->target
                                                                   : NULL;
         }
-        return VEC_PUSH(&c->proofs, *ret) < 0 ? error_oom(err) : 0;
+        VEC_APPEND(&c->proofs, *ret);
+        return 0;
 }
 
 /* A volume of the same name proves nothing: it may be an old copy. */
 static int check_identity(Job *j, Check *c, struct storaged_error *err)
 {
         Proof proof = { 0 };
-        int r = prove(j, c, &proof, err);
 
-        if (r < 0 || !proof.odd_node)
-                return r;
+        TRY(prove(j, c, &proof, err));
+        if (!proof.odd_node)
+                return 0;
         return error_set(err, -EXDEV, "node %s reaches a different storage under the name '%s': see 'pvesm doctor'",
                          proof.odd_node, c->storage);
 }
@@ -228,9 +232,9 @@ int migrate_check_lease(const Guest *g, const DiskRef *disk, const VolumeRecords
 static int check_lease(Job *j, Check *c, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *v = NULL;
-        int r = job_read_records(j, c->volid, &v, err);
 
-        return r < 0 ? r : migrate_check_lease(c->guest, c->disk, v, c->target, err);
+        TRY(job_read_records(j, c->volid, &v, err));
+        return migrate_check_lease(c->guest, c->disk, v, c->target, err);
 }
 
 static const struct {
@@ -309,11 +313,9 @@ static int check_all(Job *j, Check *c, json_object *result)
                         continue;
                 code = check_disk(j, c, disk, &why);
                 row = json_push_object(rows);
-                if (json_add_bool01(row, "possible", !code) < 0 || json_add_string(row, "code", code) < 0 ||
-                    json_add_string(row, "reason", code ? why.text : NULL) < 0 ||
-                    json_add_string(row, "key", disk->slot) < 0 || json_add_string(row, "volume", disk->volid) < 0 ||
-                    json_add_string(row, "path", disk->path) < 0)
-                        return -ENOMEM;
+                JSON_SET(row, J_BOOL01("possible", !code), J_STRING("code", code),
+                         J_STRING("reason", code ? why.text : NULL), J_STRING("key", disk->slot),
+                         J_STRING("volume", disk->volid), J_STRING("path", disk->path));
                 is_possible &= !code;
         }
         return json_add_bool01(result, "possible", is_possible);
@@ -333,22 +335,17 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *result = json_object_new_object();
         Check *c = data;
-        int r;
 
         if (!c || !c->name || !c->target)
                 return error_oom(err);
         if (!membership_find(job_get_core(j)->members, c->target))
                 return error_set_param(err, -EINVAL, "target", "node '%s' is not a member of the cluster", c->target);
-        r = job_inventory_of_online_nodes(j, c->name, &guests, err);
-        if (r < 0)
-                return r;
+        TRY(job_inventory_of_online_nodes(j, c->name, &guests, err));
         c->guest = inventory_find_named(&guests, c->name);
         c->source = c->guest ? c->guest->node : NULL;
         if (!c->source)
                 return error_set(err, -ENOENT, "no online node has a guest '%s': see 'pvesm guest list'", c->name);
-        r = name_conflict_check(&guests, c->guest, c->name, err);
-        if (r < 0)
-                return r;
+        TRY(name_conflict_check(&guests, c->guest, c->name, err));
         if (count_running(&guests, c->name) > 1)
                 return error_set_param(err, -EINVAL, "guest",
                                        "several running guests are named '%s': see 'pvesm guest list'", c->name);
@@ -398,7 +395,8 @@ static int add_ticket(const Core *c, const char *volume, Listing *l)
         if (r != -EBADMSG && (r < 0 || one.ticket.state == TICKET_NONE))
                 return r;
         one.damage.code = r;
-        return VEC_PUSH(l, one) ?: str_set(&l->items[l->n - 1].volume, volume);
+        VEC_APPEND(l, one);
+        return str_set(&l->items[l->n - 1].volume, volume);
 }
 
 static int read_tickets(Core *c, void *listing, struct storaged_error *err)
@@ -417,8 +415,10 @@ static int describe_ticket(const Listed *one, json_object *row)
 
         if (json_add_string(row, "volume", one->volume) < 0)
                 return -ENOMEM;
-        if (one->damage.code < 0)
-                return json_add_string(row, "state", "damaged") ?: json_add_string(row, "reason", one->damage.text);
+        if (one->damage.code < 0) {
+                TRY(json_add_string(row, "state", "damaged"));
+                return json_add_string(row, "reason", one->damage.text);
+        }
         if (json_add_string(row, "state", ticket_state_to_string(t->state)) < 0 ||
             json_add_string(row, "source", t->source) < 0 || json_add_string(row, "target", t->target) < 0 ||
             json_add_uint(row, "created", t->created) < 0)

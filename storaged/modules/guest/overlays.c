@@ -2,6 +2,7 @@
 /* Storages protect only templates from being deleted under their clones, but qemu-img can build on any file. */
 #include "modules/guest/overlays.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/macro.h"
@@ -31,8 +32,7 @@ static int add_overlay(Inventory *v, json_object *row, DiskRef *location)
 {
         DiskRef *n;
 
-        if (VEC_PUSH(&v->overlays, (DiskRef) { 0 }) < 0)
-                return -ENOMEM;
+        VEC_APPEND(&v->overlays, (DiskRef) { 0 });
         n = &v->overlays.items[v->overlays.n - 1];
         if (disk_ref_from_json(row, n) < 0)
                 return -ENOMEM;
@@ -117,8 +117,7 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
 
                 if (!name || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
                         continue; /* the operation reports that, or repeats its check */
-                if (str_printf(&dir, "%s/%.*s", place->dir, (int) strcspn(name, "/"), name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                dir = xasprintf("%s/%.*s", place->dir, (int) strcspn(name, "/"), name);
                 r = read_directory(j, &places, place->storage, dir, OWN_TIMEOUT_USEC, v, err);
                 if (now_usec() > late_usec) /* the other nodes may have given up on its images meanwhile */
                         storage_note_stall(c, place->storage);

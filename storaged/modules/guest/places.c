@@ -2,10 +2,13 @@
 /* Derived from storage.cfg alone: disabled storages and those that hang may have running guests, too. */
 #include "modules/guest/places.h"
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 
@@ -154,7 +157,9 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
                 r = add_place(places, s, top, &loose_files, may_hang);
         if (r >= 0 && !is_tree)
                 r = add_place(places, s, top, NULL, may_hang);
-        return r < 0 ? r : add_qemu_place(places, s);
+        if (r < 0)
+                return r;
+        return add_qemu_place(places, s);
 }
 
 static int add_storage(const Core *c, Places *places, const StorageConfig *s)
@@ -166,20 +171,18 @@ static int add_storage(const Core *c, Places *places, const StorageConfig *s)
 
 int places_collect_all(const Core *c, const Config *config, Places *ret)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < config->n_storages; i++)
-                r = add_places(c, ret, config->storages[i]);
-        return r;
+        for (size_t i = 0; i < config->n_storages; i++)
+                TRY(add_places(c, ret, config->storages[i]));
+        return 0;
 }
 
 int places_collect(const Core *c, const char *volid, Places *ret)
 {
-        int r = volid ? str_printf(&ret->volid, "%s", volid) : 0;
-
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++)
-                r = add_storage(c, ret, c->config->storages[i]);
-        return r;
+        if (volid)
+                ret->volid = xasprintf("%s", volid);
+        for (size_t i = 0; i < c->config->n_storages; i++)
+                TRY(add_storage(c, ret, c->config->storages[i]));
+        return 0;
 }
 
 int places_add_whole(const Core *c, const StorageConfig *s, Places *places)
@@ -222,8 +225,7 @@ int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct st
         /* `path` may fail for a volume that is missing or inactive. That must not block its removal. */
         if (r < 0)
                 return r == -ENOMEM || r == -ETIMEDOUT ? error_set(err, r, "%s", why.text) : job_check_stop(j, err);
-        if (str_set(&dir, json_get_string(answer, "path") ?: "") < 0)
-                return error_oom(err);
+        str_assign(&dir, json_get_string(answer, "path") ?: "");
         name = strrchr(dir, '/');
         s = config_find(job_get_core(j)->config, id);
         if (!s || !name || !str_eq(name + 1, volid_get_file_name(call.volname)))
@@ -274,14 +276,12 @@ int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_err
         AUTO(places_deinit) Places places = { .with_watchers = true };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(locations_deinit) Locations found = { 0 };
-        int r;
 
         if (places_collect(job_get_core(j), NULL, &places) < 0 || strlist_adds(&names, name ?: "") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err);
-        if (r >= 0)
-                *ret = found.items[--found.n];
-        return r;
+        TRY(job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err));
+        *ret = found.items[--found.n];
+        return 0;
 }
 
 static const StorageConfig *storage_of(Job *j, const char *volid)
@@ -300,8 +300,10 @@ int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err)
                                      ? job_held_pick(j, &n->aliases)
                                      : NULL;
 
-        if (leased)
-                return str_set(&n->volid, leased) < 0 ? error_oom(err) : 0;
+        if (leased) {
+                str_assign(&n->volid, leased);
+                return 0;
+        }
         for (size_t i = 0; i < n->aliases.n; i++) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 char storage[STORAGE_ID_MAX];
@@ -337,17 +339,17 @@ int job_is_also_on(Job *j, const char *volid, const char *storage, struct storag
         const StorageConfig *from, *to = config_find(c->config, storage);
         AUTO(freep) char *other = NULL;
         char id[STORAGE_ID_MAX];
-        int r = volid_split(volid, id, &call.volname, err);
 
-        if (r < 0 || !(from = config_find(c->config, id)) || !to)
-                return r;
+        TRY(volid_split(volid, id, &call.volname, err));
+        if (!(from = config_find(c->config, id)) || !to)
+                return 0;
         if (add_storage(c, &places, from) < 0 || add_storage(c, &places, to) < 0 || !(args = places_to_args(&places)) ||
             str_printf(&other, "%s:%s", storage, call.volname) < 0 || json_add_string(args, "volume", volid) < 0 ||
             json_add_string(args, "other", other) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err);
-        if (r < 0 || !json_get_bool(answer, "same", false))
-                return r;
+        TRY(job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err));
+        if (!json_get_bool(answer, "same", false))
+                return 0;
         /* Storages of two types may share a volume group. */
         return job_volume(j, &call, NULL, &ignored) >= 0 ? 1 : job_check_stop(j, err);
 }
@@ -358,13 +360,10 @@ int job_is_link(Job *j, const char *volid, struct storaged_error *err)
         AUTO_JSON *args = places_collect(job_get_core(j), volid, &places) < 0 ? NULL : places_to_args(&places),
                   *chains = NULL;
         json_object *disk = json_push_object(json_ensure(args, "disks", json_object_new_array));
-        int r;
 
-        if (json_add_string(disk, "volume", volid) < 0 || json_add_bool01(disk, "link", true) < 0 ||
-            json_add_bool01(disk, "header", false) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = job_agent(j, AGENT_QEMU, "layers", NULL, args, &chains, err);
-        return r < 0 ? r : json_count_rows(json_get_row(chains, 0)) > 0;
+        JSON_SET(disk, J_STRING("volume", volid), J_BOOL01("link", true), J_BOOL01("header", false));
+        TRY(job_agent(j, AGENT_QEMU, "layers", NULL, args, &chains, err));
+        return json_count_rows(json_get_row(chains, 0)) > 0;
 }
 
 static int drop_watchers_without_lease(Job *j, DiskRef *n)

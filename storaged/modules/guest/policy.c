@@ -2,7 +2,9 @@
 /* One record for the cluster. It is read without its lock, since it is replaced atomically. */
 #include "modules/guest/policy.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
 #include "wire/json-struct.h"
@@ -62,10 +64,8 @@ int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
 {
         AUTO_JSON *stored = NULL;
-        int r = job_record_read(j, &policy_record_kind, NULL, &stored, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_record_read(j, &policy_record_kind, NULL, &stored, err));
         if ((stored && json_struct_read(policy_fields, stored, ret, NULL) < 0) ||
             str_set(&ret->order, ret->order ?: "") < 0 || str_set(&ret->skip, ret->skip ?: "") < 0)
                 return error_oom(err);
@@ -95,8 +95,9 @@ static int store_change(Job *j, ResumePolicy *p, const PolicyChange *change, str
 
         p->is_auto = change->has_auto ? change->is_auto : p->is_auto;
         p->delay_s = change->has_delay ? change->delay_s : p->delay_s;
-        if (str_set(&p->order, change->order ?: p->order) < 0 || str_set(&p->skip, change->skip ?: p->skip) < 0 ||
-            !(record = json_struct_new(policy_fields, p)))
+        str_assign(&p->order, change->order ?: p->order);
+        str_assign(&p->skip, change->skip ?: p->skip);
+        if (!(record = json_struct_new(policy_fields, p)))
                 return error_oom(err);
         return job_record_write(j, &policy_record_kind, NULL, record, job_get_lock(j), err);
 }

@@ -10,8 +10,10 @@
 #include <limits.h>
 #include <sys/utsname.h>
 
+#include "base/alloc.h"
 #include "base/boot-id.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
@@ -178,8 +180,7 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
         AUTO(freep) char *key = NULL;
         GuestVolumeState state = { 0 };
 
-        if (str_printf(&key, "%ju %s", (uintmax_t) g->pid, n->volid) < 0)
-                return error_oom(err);
+        key = xasprintf("%ju %s", (uintmax_t) g->pid, n->volid);
         state.is_held = strlist_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
         if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
                 return job_check_stop(j, err);
@@ -244,7 +245,9 @@ static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, 
                 p->follow_usec = now_usec();
         else if (is_due || p->follow_usec == 0)
                 p->follow_usec = now_usec() + (is_due ? 3 : 1) * FOLLOW_USEC;
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 static int write_record(Job *j, bool has_guests, struct storaged_error *err)
@@ -280,16 +283,11 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
 
 static int take_sketch(Job *j, RunningPublisher *p, Sketch *s, struct storaged_error *err)
 {
-        int r;
-
         s->wants_others = !p->others || now_usec() >= p->others_usec + IDLE_USEC;
-        r = job_thread(j, "looking for guests", make_sketch, s, err);
-        if (r < 0)
-                return r;
+        TRY(job_thread(j, "looking for guests", make_sketch, s, err));
         if (s->wants_others) {
                 p->others_usec = now_usec();
-                if (str_set(&p->others, s->others.data ?: "") < 0)
-                        return error_oom(err);
+                str_assign(&p->others, s->others.data ?: "");
         }
         strbuf_adds(&s->text, p->others);
         return strbuf_error(&s->text) < 0 ? error_oom(err) : 0;

@@ -4,11 +4,13 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/everywhere.h"
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/message-codes.h"
@@ -41,7 +43,8 @@ static int add_answer(json_object *o, const NodeAnswer *a)
 
         if (!a->data) {
                 row = json_push_object(unknown);
-                if (json_add_string(row, "node", a->node) < 0 || message_code_add(row, "reason", a->err.text) < 0)
+                JSON_SET(row, J_STRING("node", a->node));
+                if (message_code_add(row, "reason", a->err.text) < 0)
                         return -ENOMEM;
         }
         for (; r >= 0 && (r = json_scan_parse_next(&s, &volume)) > 0; n++) {
@@ -101,16 +104,14 @@ static int removal_preview_run(Job *j, void *storage, json_object **ret, struct 
         AUTO_JSON *o = json_object_new_object();
         AUTO(freep) char *text = NULL;
         const Core *c = job_get_core(j);
-        int r = storage && o ? membership_check_quorum(c->members, err) : error_set(err, -ENOMEM, "out of memory");
 
-        if (r >= 0)
-                r = config_remove(c->config, storage, &text, err);
-        if (r >= 0)
-                r = add_volumes(j, storage, o, err);
-        if (r >= 0)
-                r = job_guests_recorded(j, &guests, err);
-        if (r < 0)
-                return r;
+        if (storage && o)
+                TRY(membership_check_quorum(c->members, err));
+        else
+                return error_set(err, -ENOMEM, "out of memory");
+        TRY(config_remove(c->config, storage, &text, err));
+        TRY(add_volumes(j, storage, o, err));
+        TRY(job_guests_recorded(j, &guests, err));
         if (add_guests(&guests, storage, o) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         *ret = TAKE(o);
@@ -121,10 +122,8 @@ static int guests_run(Job *j, void *storage, json_object **ret, struct storaged_
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO_JSON *o = json_object_new_object();
-        int r = job_guests_recorded(j, &guests, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_guests_recorded(j, &guests, err));
         if (!storage || add_guests(&guests, storage, o) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         *ret = json_object_get(json_get(o, "guests"));

@@ -5,6 +5,7 @@
  */
 #include "modules/guest/renamed.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "core/job/record.h"
 #include "core/volume/volume.h"
@@ -57,14 +58,13 @@ int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guest
         AUTO_JSON *stat = NULL, *rows = NULL, *record = NULL;
         int r = ask(j, VOLUME_STAT, volid, &stat, err);
 
-        if (str_set(&m.volume, volid) < 0 || str_set(&m.format, json_get_string(stat, "format")) < 0)
-                return error_oom(err);
+        str_assign(&m.volume, volid);
+        str_assign(&m.format, json_get_string(stat, "format"));
         m.size = json_get_uint(stat, "size", 0);
         m.vmid = vmid ?: json_get_uint(stat, "vmid", 0);
         r = r ?: list_owned(j, &m, &rows, err);
         JSON_EACH (row, rows)
-                if (strlist_adds(&m.before, json_get_string(row, "volid")) < 0)
-                        return error_oom(err);
+                strlist_append(&m.before, json_get_string(row, "volid"));
         record = json_struct_new(fields, &m);
         return r ?: job_record_write(j, &rename_record_kind, volid, record, NULL, err);
 }

@@ -9,10 +9,12 @@
 #include <sys/param.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/volume/state.h"
 #include "host/guest-process.h"
@@ -25,6 +27,7 @@
 #include "modules/guest/policy.h"
 #include "modules/guest/volumes.h"
 #include "modules/ha-state/gate.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define ROOM_ENOUGH (UINT64_C(256) << 20) /* or a hundredth of the storage */
@@ -101,7 +104,8 @@ static int check_storage(Job *j, Round *round, const char *id, const DiskRef *di
         status = storage_get_status(c, s);
         found = (ResumeStorage) { "", status->state, status->avail_bytes, status->total_bytes };
         (void) snprintf(found.id, sizeof(found.id), "%s", id);
-        return VEC_PUSH(&round->storages, found) < 0 ? error_oom(err) : resume_check_storage(&found, disk, err);
+        VEC_APPEND(&round->storages, found);
+        return resume_check_storage(&found, disk, err);
 }
 
 int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
@@ -263,7 +267,9 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
                 if (is_paused)
                         return 0;
         }
-        return r < 0 ? r : error_set(err, -EALREADY, "its state has changed meanwhile");
+        if (r < 0)
+                return r;
+        return error_set(err, -EALREADY, "its state has changed meanwhile");
 }
 
 static int by_order(const void *a, const void *b, void *policy)
@@ -318,19 +324,16 @@ static int request_run(Job *j, void *mode, json_object **ret, struct storaged_er
 {
         AUTO(round_deinit) Round round = { .mode = *(const enum resume_mode *) mode };
         AUTO_JSON *rows = json_object_new_array();
-        int r = job_read_policy(j, &round.policy, err) ?: handle_all(j, &round, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_read_policy(j, &round.policy, err));
+        TRY(handle_all(j, &round, err));
         if (round.mode == RESUME_NOW && round.paused.n > 0) /* to see whether they keep running */
                 background_task_schedule(job_get_core(j), &resume_background_task, SPACING_USEC);
         VEC_EACH (p, &round.paused) {
                 json_object *row = json_push_object(rows);
 
-                if (json_add_string(row, "guest", p->guest->id) < 0 ||
-                    json_add_string(row, "state", outcomes[p->outcome]) < 0 ||
-                    json_add_string(row, "reason", p->outcome == OUTCOME_WAITING ? p->why.text : NULL) < 0)
-                        return error_oom(err);
+                JSON_SET(row, J_STRING("guest", p->guest->id), J_STRING("state", outcomes[p->outcome]),
+                         J_STRING("reason", p->outcome == OUTCOME_WAITING ? p->why.text : NULL));
         }
         *ret = TAKE(rows);
         return *ret ? 0 : error_oom(err);
@@ -364,7 +367,9 @@ static int examine(Job *j, Round *round, struct storaged_error *err)
         round->only_flushes = !round->policy.is_auto;
         if (r >= 0)
                 r = handle_all(j, round, err);
-        return r < 0 ? r : 1;
+        if (r < 0)
+                return r;
+        return 1;
 }
 
 static int look(Job *j, void *data, struct storaged_error *err)

@@ -8,11 +8,13 @@
 
 #include "base/clock.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/guest-files.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/guest/places.h"
 #include "wire/config/guestconf.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define LOCK_RETRY_USEC (50 * USEC_PER_MSEC)
@@ -150,23 +152,19 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
 {
         AUTO_JSON *args = places_make_args(job_get_core(j));
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        int r;
 
         assert(g->is_persistent);
         for (size_t i = 0; i < n; i++) {
                 json_object *row = json_push_object(json_ensure(args, "pairs", json_object_new_array));
 
-                if (json_add_string(row, "from", pairs[i].from) < 0 || json_add_string(row, "to", pairs[i].to) < 0 ||
-                    json_add_string(row, "path", pairs[i].to_path) < 0 ||
-                    json_add_string(row, "format", pairs[i].format) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                JSON_SET(row, J_STRING("from", pairs[i].from), J_STRING("to", pairs[i].to),
+                         J_STRING("path", pairs[i].to_path), J_STRING("format", pairs[i].format));
         }
         /* libvirt only replaces whole definitions: two moves would undo each other's change. */
-        r = job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, &lock, err);
-        if (r >= 0)
-                r = job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err);
+        TRY(job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, &lock, err));
+        TRY(job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err));
         /* Otherwise a failover would start the guest from the old volume. */
-        return r < 0 ? r : job_definition_publish(j, g->name ?: g->id, err);
+        return job_definition_publish(j, g->name ?: g->id, err);
 }
 
 static bool is_defined_with(const Guest *domain, const char *volid)
@@ -184,15 +182,14 @@ static int which_in_domain(Job *j, const Guest *g, const char *from, const char 
 {
         AUTO(guest_deinit) Guest domain = { 0 };
         AUTO_JSON *answer = NULL;
-        int r = job_guest_domain(j, g, &answer, err);
 
-        if (r >= 0 && guest_from_json(answer, &domain) < 0)
+        TRY(job_guest_domain(j, g, &answer, err));
+        if (guest_from_json(answer, &domain) < 0)
                 return error_oom(err);
-        if (r >= 0)
-                *ret = is_defined_with(&domain, from) ? GUEST_NAMES_FROM
-                       : is_defined_with(&domain, to) ? GUEST_NAMES_TO
-                                                      : GUEST_NAMES_NEITHER;
-        return r;
+        *ret = is_defined_with(&domain, from) ? GUEST_NAMES_FROM
+               : is_defined_with(&domain, to) ? GUEST_NAMES_TO
+                                              : GUEST_NAMES_NEITHER;
+        return 0;
 }
 
 /* --- any owner */

@@ -8,11 +8,13 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/volume/held.h"
 #include "core/volume/volume.h"
 #include "modules/guest/guest.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 typedef struct Listing {
@@ -55,11 +57,11 @@ static void index_deinit(Index *x)
 static int index_words(const Index *x, const char *text)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
-        int r = strlist_split(&words, text, GUEST_WORD_ENDS "\n");
 
-        for (size_t i = 0; r >= 0 && i < words.n; i++)
-                r = json_add_bool01(x->words, words.items[i], true);
-        return r;
+        TRY(strlist_split(&words, text, GUEST_WORD_ENDS "\n"));
+        for (size_t i = 0; i < words.n; i++)
+                TRY(json_add_bool01(x->words, words.items[i], true));
+        return 0;
 }
 
 /* A disk may also be named by its path, through another storage, or in a line that was commented out. */
@@ -171,16 +173,12 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
         const char *state = g->is_unasked ? "unknown" : g->is_running ? "running" : "stopped";
         json_object *row = json_push_object(rows);
 
-        if (json_add_string(row, "volid", volid) < 0 || json_add_text(row, "guest", g->id) < 0 ||
-            json_add_text(row, "name", g->name) < 0 || json_add_string(row, "node", g->node) < 0 ||
-            json_add_string(row, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0 ||
-            json_add_string(row, "slot", n->slot) < 0 ||
-            json_add_string(row, "owner", guest_owners[g->owner].name) < 0 ||
-            json_add_string(row, "role", disk_ref_role_to_string(n->role)) < 0 ||
-            json_add_text(row, "section", n->section) < 0 ||
-            json_add_bool01(row, "current", disk_ref_is_current(n)) < 0 ||
-            json_add_bool01(row, "open", disk_ref_is_in_use(g, n)) < 0 ||
-            (volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
+        JSON_SET(row, J_STRING("volid", volid), J_TEXT("guest", g->id), J_TEXT("name", g->name),
+                 J_STRING("node", g->node), J_STRING("uuid", g->vmid > 0 ? NULL : g->uuid), J_STRING("slot", n->slot),
+                 J_STRING("owner", guest_owners[g->owner].name), J_STRING("role", disk_ref_role_to_string(n->role)),
+                 J_TEXT("section", n->section), J_BOOL01("current", disk_ref_is_current(n)),
+                 J_BOOL01("open", disk_ref_is_in_use(g, n)));
+        if ((volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
             (guest_is_stalled(g) && json_add_bool01(row, "io-error", true) < 0))
                 return -ENOMEM;
         return json_add_string(row, "state", state);
@@ -191,10 +189,11 @@ int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct 
         const InventoryQuery query = { INVENTORY_ALL, .storage = storage, .trusts_configs = true };
         AUTO(inventory_deinit) Inventory v = { 0 };
         AUTO_JSON *rows = json_object_new_array();
-        int r = core_find_usable(job_get_core(j), storage, err) ? job_inventory(j, &query, &v, err) : err->code;
 
-        if (r < 0)
-                return r;
+        if (core_find_usable(job_get_core(j), storage, err))
+                TRY(job_inventory(j, &query, &v, err));
+        else
+                TRY(err->code);
         INVENTORY_EACH (g, &v)
                 GUEST_EACH_DISK_REF (n, g) {
                         const char *volid = find_id_on(n, storage);

@@ -5,7 +5,9 @@
 
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/nodes/running.h"
 #include "core/volume/state.h"
@@ -86,14 +88,14 @@ static int add_volume(Job *j, const DiskRef *n, enum disk_ref_lease lease, Guest
         }
         if (!volume_can_have_lease(job_get_core(j), volid, lease))
                 return 0;
-        if (VEC_PUSH(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional })) < 0)
-                return error_oom(err);
+        VEC_APPEND(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional }));
         v = &all->items[all->n - 1];
         /* The name alone does not prove that it is ours: another Ceph cluster may have a pool of the same name. */
         v->is_optional |= !volid_is_overlay(volid) && volume_is_lease_only(job_get_core(j), volid);
         v->volid = TAKE(volid);
         v->is_backing = n->role == DISK_REF_BACKING;
-        return str_set(&v->path, n->path) < 0 ? error_oom(err) : 0;
+        str_assign(&v->path, n->path);
+        return 0;
 }
 
 int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged_error *err)
@@ -157,10 +159,8 @@ static int add_bases(Job *j, Guest *g, size_t drive, struct storaged_error *err)
 
 int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && !g->is_running && i < g->disk_refs.n; i++)
+        for (size_t i = 0; !g->is_running && i < g->disk_refs.n; i++)
                 if (lacks_layers(g, &g->disk_refs.items[i]))
-                        r = add_bases(j, g, i, err);
-        return r;
+                        TRY(add_bases(j, g, i, err));
+        return 0;
 }

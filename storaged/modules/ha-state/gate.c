@@ -2,6 +2,7 @@
 /* A node without quorum may have missed that a guest became a resource, but it can't get a lease either. */
 #include "modules/ha-state/gate.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/guard-client.h"
@@ -53,22 +54,16 @@ static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struc
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         AUTO(freep) char *published = NULL, *seen_here = NULL;
         const Core *c = job_get_core(j);
-        int r;
 
         if (!record->is_guarded) /* the local definition is the only one */
                 return 0;
         if (record->lost_s > 0)
                 return 1;
-        r = job_ha_profile_read(j, id, &profile, err);
-        if (r < 0)
-                return r;
+        TRY(job_ha_profile_read(j, id, &profile, err));
         if (profile.last.has_ended_unseen && !str_eq(profile.last.node, c->node))
                 return 1;
-        r = job_ha_definition_read(j, id, &published, err);
-        if (r >= 0)
-                r = record_load_text(&c->paths, &ha_synced_record_kind, id, &seen_here, err);
-        if (r < 0)
-                return r;
+        TRY(job_ha_definition_read(j, id, &published, err));
+        TRY(record_load_text(&c->paths, &ha_synced_record_kind, id, &seen_here, err));
         return published && !str_eq(published, seen_here);
 }
 

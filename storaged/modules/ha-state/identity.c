@@ -3,6 +3,7 @@
 
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "modules/ha-state/record-kinds.h"
@@ -138,9 +139,9 @@ static int load_profile(Core *c, void *data, struct storaged_error *err)
 int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
-        int r = job_in_io_thread(j, load_profile, &(ProfileQuery) { id, &profile }, err);
 
-        for (size_t i = 0; r >= 0 && i < profile.storages.n; i++) {
+        TRY(job_in_io_thread(j, load_profile, &(ProfileQuery) { id, &profile }, err));
+        for (size_t i = 0; i < profile.storages.n; i++) {
                 const StorageConfig *s = config_find(job_get_core(j)->config, profile.storages.items[i]);
 
                 for (size_t k = 0; s && s->is_shared && k < profile.volumes.n; k++)
@@ -148,7 +149,7 @@ int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct stor
                             strlist_adds(ret, profile.volumes.items[k]) < 0)
                                 return error_oom(err);
         }
-        return r;
+        return 0;
 }
 
 int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *owned, struct storaged_error *err)
@@ -163,17 +164,13 @@ int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *ow
         /* The cluster's copy follows the owner's, even if the guest was installed anew there. */
         if (owned && (!owned->is_guarded || has_had_guest(job_get_core(j), id)))
                 return HA_IDENTITY_SAME;
-        r = job_ha_definition_read(j, id, &published, err);
-        if (r < 0)
-                return r;
+        TRY(job_ha_definition_read(j, id, &published, err));
         theirs = find_uuid(published);
         if (!published || !theirs.text[0])
                 return HA_IDENTITY_UNKNOWN;
         if (str_eq(ours.text, theirs.text))
                 return HA_IDENTITY_SAME;
-        r = job_ha_list_shared_volumes(j, id, &volumes, err);
-        if (r < 0)
-                return r;
+        TRY(job_ha_list_shared_volumes(j, id, &volumes, err));
         r = ha_domains_share_disk(local, published, &volumes);
         if (r < 0)
                 return error_oom(err);

@@ -111,7 +111,9 @@ int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct stora
                                            : load(p, &ha_profile_record_kind, name, profile_fields, ret, err);
 
         ret->is_known = r > 0;
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 typedef struct Loading {

@@ -4,6 +4,8 @@
 
 #include <assert.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
@@ -124,7 +126,9 @@ static int load_struct(const Paths *p, const RecordKind *kind, const char *name,
         if (r < 0 || !o)
                 return r;
         r = json_struct_read(fields, o, ret, NULL);
-        return r == -ENOMEM ? error_oom(err) : r < 0 ? record_damaged(p, kind, name, err) : 0;
+        if (r == -ENOMEM)
+                return error_oom(err);
+        return r < 0 ? record_damaged(p, kind, name, err) : 0;
 }
 
 static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct storaged_error *err)
@@ -267,8 +271,8 @@ static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct st
                 return error_set(err, r, "%s", why.text);
         if (!record.is_guarded)
                 return 0;
-        if (str_set(&resource->domain, domain) < 0 ||
-            ignored_add(&s->policy.ignored[HA_FILE_RESOURCES], resource->line,
+        str_assign(&resource->domain, domain);
+        if (ignored_add(&s->policy.ignored[HA_FILE_RESOURCES], resource->line,
                         "the domain of %s stays '%s': correct the section, or remove the resource and add it again",
                         resource->id, domain) < 0)
                 return error_oom(err);
@@ -328,7 +332,10 @@ static int load(Core *c, void *data, struct storaged_error *err)
         s->records = calloc((size_t) s->policy.n_resources + 1, sizeof(*s->records));
         if (!s->nodes || !s->can_fence || !s->records)
                 return error_oom(err);
-        return is_done ? 0 : load_nodes(&c->paths, s, err) ?: load_records(&c->paths, l, err);
+        if (is_done)
+                return 0;
+        TRY(load_nodes(&c->paths, s, err));
+        return load_records(&c->paths, l, err);
 }
 
 static int load_store(Job *j, HaStore *s, const char *only, struct storaged_error *err)
@@ -341,10 +348,11 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
 
         if (c->is_stopping) /* a file system that hangs must not delay the stop */
                 return error_set(err, -ECANCELED, "storaged is stopping");
-        for (size_t i = 0; i < n; i++)
-                if (strlist_adds(&s->names, members[i].name) < 0 ||
-                    (!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0))
+        for (size_t i = 0; i < n; i++) {
+                strlist_append(&s->names, members[i].name);
+                if ((!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0))
                         return error_oom(err);
+        }
         strlist_sort(&s->names);
         r = job_in_io_thread(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);
         s->self = r < 0 ? HA_NONE : find_node(s, c->node);
@@ -360,9 +368,8 @@ int job_ha_store_load(Job *j, HaStore *ret, struct storaged_error *err)
 
 int job_ha_store_lock(Job *j, HaStore *ret, struct storaged_error *err)
 {
-        int r = job_lock(j, HA_LOCK, false, HA_LOCK_WAIT_USEC, &ret->lock, err);
-
-        return r < 0 ? r : load_store(j, ret, NULL, err);
+        TRY(job_lock(j, HA_LOCK, false, HA_LOCK_WAIT_USEC, &ret->lock, err));
+        return load_store(j, ret, NULL, err);
 }
 
 int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resource, struct storaged_error *err)
@@ -412,10 +419,11 @@ static int write_record(Job *j, const HaStore *s, const char *name, const HaReco
                                 .origin = get_node(s, record->origin),
                                 .rescued_from = record->rescued_fence > 0 ? get_node(s, record->rescued_from) : NULL };
 
-        HA_EACH_NODE (node, record->tried)
-                if (strlist_adds(&tried, s->names.items[node]) < 0 ||
-                    (record->lacking & ha_node_bit(node) && strlist_adds(&lacking, s->names.items[node]) < 0))
+        HA_EACH_NODE (node, record->tried) {
+                strlist_append(&tried, s->names.items[node]);
+                if ((record->lacking & ha_node_bit(node) && strlist_adds(&lacking, s->names.items[node]) < 0))
                         return error_oom(err);
+        }
         stored.tried = tried;
         stored.lacking = lacking;
         return write_struct(j, s, &ha_guest_record_kind, name, record_fields, &stored, err);
@@ -541,11 +549,12 @@ static int load_resources(Core *c, void *data, struct storaged_error *err)
 static int settle_orphans(Job *j, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore seen = { 0 }, s = { 0 };
-        int r = job_ha_store_load(j, &seen, err);
 
-        if (r < 0 || seen.orphans.n == 0)
-                return r;
-        return job_ha_store_lock(j, &s, err) ?: job_ha_store_reconcile_orphans(j, &s, err);
+        TRY(job_ha_store_load(j, &seen, err));
+        if (seen.orphans.n == 0)
+                return 0;
+        TRY(job_ha_store_lock(j, &s, err));
+        return job_ha_store_reconcile_orphans(j, &s, err);
 }
 
 static int read_use(Job *j, void *data, struct storaged_error *err)

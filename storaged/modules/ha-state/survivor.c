@@ -2,6 +2,7 @@
 /* The node's record names a storage before its guard relies on that, so one that is not named means a reset. */
 #include "modules/ha-state/survivor.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/fenced.h"
 #include "core/nodes/nodes.h"
@@ -20,13 +21,13 @@ int ha_check_no_survivor(const Paths *p, const char *node, const char *storage, 
         AUTO(strlist_deinit) StrList can_fence = STRLIST_INIT;
         AUTO_JSON *fenced = NULL;
         HaNodeRecord n;
-        int r = ha_store_read_node(p, node, &n, &can_fence, err);
 
-        if (r < 0 || !may_be_running(&n) || (!n.is_on_standby && !strlist_has(&can_fence, storage)))
-                return r;
-        r = fenced_load(p, &fenced, err);
-        if (r < 0 || fenced_is_proven(fenced, node, storage))
-                return r;
+        TRY(ha_store_read_node(p, node, &n, &can_fence, err));
+        if (!may_be_running(&n) || (!n.is_on_standby && !strlist_has(&can_fence, storage)))
+                return 0;
+        TRY(fenced_load(p, &fenced, err));
+        if (fenced_is_proven(fenced, node, storage))
+                return 0;
         if (n.is_on_standby)
                 return error_set_param(
                         err, -EBUSY, "dead-node",
@@ -84,5 +85,7 @@ int job_check_gone_from(Job *j, const char *node, const char *volid, struct stor
 
         if (r != NODE_E_GONE || !membership_find(job_get_core(j)->members, node))
                 return r;
-        return volid_split(volid, q.storage, &volname, err) ?: job_in_io_thread(j, ask, &q, err) ?: NODE_E_GONE;
+        TRY(volid_split(volid, q.storage, &volname, err));
+        TRY(job_in_io_thread(j, ask, &q, err));
+        return NODE_E_GONE;
 }

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/fencing/fence-node.h"
 #include "modules/fencing/locks.h"
 #include "modules/fencing/power.h"
@@ -50,7 +51,9 @@ static int change_fence(Job *j, void *data, json_object **ret, struct storaged_e
         (void) ret;
         if (r == FENCE_E_UNWANTED)
                 job_log(j, "this is no longer needed");
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 static int break_locks(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -79,11 +82,9 @@ static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_er
 {
         const Action *a = data;
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_power_off(j, a->node, err);
 
         (void) ret;
-        if (r < 0)
-                return r;
+        TRY(job_power_off(j, a->node, err));
         job_undo(j);
         if (note_off(j, a, &why) < 0)
                 job_log(j, "warning: can't note that node %s is off: %s", a->node, why.text);

@@ -3,6 +3,7 @@
 #include "modules/ha/admin.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "modules/guest/domain/portable.h"
@@ -44,13 +45,12 @@ static int make_directory(Core *c, void *data, struct storaged_error *err)
 
 static int write_texts(Job *j, const HaStore *s, const Texts *t, struct storaged_error *err)
 {
-        int r = job_in_io_thread(j, make_directory, NULL, err);
-
-        for (size_t i = 0; r >= 0 && i < HA_FILE_MAX; i++)
+        TRY(job_in_io_thread(j, make_directory, NULL, err));
+        for (size_t i = 0; i < HA_FILE_MAX; i++)
                 if (!str_eq(t->of[i].data, s->texts[i] ?: ""))
-                        r = job_write_file(j, &(ClusterFileType) { ha_file_names[i], HA_LOCK }, s->lock, t->of[i].data,
-                                           err);
-        return r;
+                        TRY(job_write_file(j, &(ClusterFileType) { ha_file_names[i], HA_LOCK }, s->lock, t->of[i].data,
+                                           err));
+        return 0;
 }
 
 static const char *get_pair(const HaEdit *edit, const char *key)
@@ -70,17 +70,17 @@ static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_err
         const StrBuf *text = &t.of[HA_FILE_RESOURCES];
         const HaSection *resource;
         char what[160];
-        int r = job_ha_store_load(j, &s, err) ?: apply(&s, edit, &t, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_store_load(j, &s, err));
+        TRY(apply(&s, edit, &t, err));
         if (ha_config_parse(&after, HA_FILE_RESOURCES, text->data, text->len) < 0)
                 return error_oom(err);
         resource = ha_config_find(&after, HA_FILE_RESOURCES, edit->id);
         if (edit->kind == HA_EDIT_SET)
                 return job_ha_adopt(j, resource, ret_xml, err);
         (void) snprintf(what, sizeof(what), "add %s", edit->id);
-        return job_ha_check_setup(j, what, err) ?: job_ha_adopt(j, resource, ret_xml, err);
+        TRY(job_ha_check_setup(j, what, err));
+        return job_ha_adopt(j, resource, ret_xml, err);
 }
 
 /* A failover would not wait for the fence of a volume that the unit still has open, and nobody would release it. */
@@ -132,8 +132,11 @@ static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
 {
         int r = job_lock(j, HA_LOCK, false, REMOVAL_PATIENCE_S * USEC_PER_SEC, &s->lock, err);
 
-        if (r != -ETIMEDOUT)
-                return r < 0 ? r : job_ha_store_load(j, s, err);
+        if (r != -ETIMEDOUT) {
+                if (r < 0)
+                        return r;
+                return job_ha_store_load(j, s, err);
+        }
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         r = membership_is_majority(job_get_core(j)->members) ? job_in_io_thread(j, break_lock, NULL, err) : 0;
         return r ?: job_ha_store_lock(j, s, err);
@@ -225,10 +228,9 @@ int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struc
 
 static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_error *err)
 {
-        int r = job_ha_view_lock(j, v, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_view_lock(j, v, err));
         r = ha_policy_find_resource(&v->store.policy, id);
         return r != HA_NONE ? r : error_set(err, -ENOENT, "resource '%s' is not HA managed", id);
 }
@@ -285,7 +287,10 @@ int job_ha_set_maintenance(Job *j, const char *node, bool is_on, struct storaged
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
         int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
 
-        return i < 0 ? i : ha_command_maintenance(&v.cluster, i, is_on, &d, err) ?: job_ha_view_write(j, &v, &d, err);
+        if (i < 0)
+                return i;
+        TRY(ha_command_maintenance(&v.cluster, i, is_on, &d, err));
+        return job_ha_view_write(j, &v, &d, err);
 }
 
 int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)

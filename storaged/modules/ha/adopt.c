@@ -2,13 +2,16 @@
 /* All nodes check first, so a refusal changes nothing. */
 #include "modules/ha/adopt.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/everywhere.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/runner.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 typedef struct Adoption {
@@ -44,10 +47,8 @@ static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_erro
                 r = job_domain_read(j, a->guest.name, &domain, err);
         if (r < 0)
                 return r;
-        if (json_add_string(answer, "xml", domain.xml) < 0)
-                return error_oom(err);
-        r = json_add_bool01(answer, "found", profile.is_known) ?: json_add_bool01(answer, "running", seen.pid > 0)
-                                                               ?: json_add_uint(answer, "memory", profile.memory);
+        JSON_SET(answer, J_STRING("xml", domain.xml));
+        r = json_add_bool01(answer, "found", profile.is_known) ?: json_add_bool01(answer, "running", seen.pid > 0) ?: json_add_uint(answer, "memory", profile.memory);
         for (size_t i = 0; r >= 0 && i < profile.storages.n; i++)
                 r = json_push_unique(storages, profile.storages.items[i]);
         if (r < 0)
@@ -88,11 +89,12 @@ static int was_removed(Job *j, const char *id, struct storaged_error *err)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) char *name = NULL;
         AUTO_JSON *record = NULL;
-        int r = record_name(id, &name) < 0 ? error_oom(err) : job_ha_store_lock(j, &s, err);
 
-        if (r >= 0)
-                r = job_record_read(j, &ha_guest_record_kind, name, &record, err);
-        return r < 0 ? r : !record && ha_store_find(&s, id) == HA_NONE;
+        if (record_name(id, &name) < 0)
+                return error_oom(err);
+        TRY(job_ha_store_lock(j, &s, err));
+        TRY(job_record_read(j, &ha_guest_record_kind, name, &record, err));
+        return !record && ha_store_find(&s, id) == HA_NONE;
 }
 
 static int give_back_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -181,13 +183,12 @@ int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct stora
                         r = strlist_adds(&online, m->name);
         if (r < 0)
                 return error_oom(err);
-        r = ask(j, resource, &online, true, &checked, err) ?: choose(resource, &checked, &chosen, err);
-        if (r < 0)
-                return r;
-        if (strlist_adds(&home, chosen->node) < 0)
-                return error_oom(err);
+        TRY(ask(j, resource, &online, true, &checked, err));
+        TRY(choose(resource, &checked, &chosen, err));
+        strlist_append(&home, chosen->node);
         r = resource->type == HA_TYPE_VM ? ask(j, resource, &home, false, &changed, err) : 0;
         if (r < 0 || changed.n == 0)
                 return r;
-        return str_set(ret_xml, json_get_string(changed.items[0].data, "xml")) < 0 ? error_oom(err) : 0;
+        str_assign(ret_xml, json_get_string(changed.items[0].data, "xml"));
+        return 0;
 }

@@ -3,6 +3,7 @@
 #include "modules/ha/can-fence.h"
 
 #include "base/log.h"
+#include "base/try.h"
 #include "core/nodes/guard-client.h"
 #include "core/storage/storage.h"
 #include "core/volume/held.h"
@@ -65,10 +66,10 @@ static int write_list(Job *j, StrList *list, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         StrList old;
-        int r = job_ha_store_lock(j, &s, err);
 
-        if (r < 0 || !is_up(job_get_core(j), &s))
-                return r;
+        TRY(job_ha_store_lock(j, &s, err));
+        if (!is_up(job_get_core(j), &s))
+                return 0;
         old = s.can_fence[s.self];
         s.can_fence[s.self] = *list;
         *list = old;
@@ -89,7 +90,9 @@ static int keep_list(Job *j, struct storaged_error *err)
                 return asked;
         if (!has_all(&list, &s.can_fence[s.self]))
                 r = job_guard_set_fenceable(j, false, err);
-        return r < 0 ? r : write_list(j, &list, err) ?: asked;
+        if (r < 0)
+                return r;
+        return write_list(j, &list, err) ?: asked;
 }
 
 static int keep_flag(Job *j, struct storaged_error *err)
@@ -126,7 +129,10 @@ static int run(Job *j, void *data, struct storaged_error *err)
                         a->ask_storages_usec = 0;
         }
         background_task_schedule(c, &ha_can_fence_background_task, ASK_USEC);
-        return r < 0 ? r : keep_flag(j, err) ?: r;
+        if (r < 0)
+                return r;
+        TRY(keep_flag(j, err));
+        return r;
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)

@@ -2,6 +2,7 @@
 /* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
 #include "modules/ha/disks.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/each.h"
@@ -30,8 +31,8 @@ static int call(Job *j, enum volume_op op, const char *volid, json_object *args,
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
-        return volid_split(volid, storage, &volname, err)
-                       ?: job_volume(j, &(VolumeCall) { op, storage, volname, args, .is_part = true }, &answer, err);
+        TRY(volid_split(volid, storage, &volname, err));
+        return job_volume(j, &(VolumeCall) { op, storage, volname, args, .is_part = true }, &answer, err);
 }
 
 typedef struct Taking {
@@ -90,7 +91,8 @@ static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
         if (r < 0 || !is_elsewhere(v, job_get_core(j)->node))
                 return r;
         /* The nodes' records are read anew each time, since a takeover may take long. */
-        return job_ha_store_load_one(j, "", &s, &none, err) ?: take(j, &s, v, t->active, err);
+        TRY(job_ha_store_load_one(j, "", &s, &none, err));
+        return take(j, &s, v, t->active, err);
 }
 
 int job_ha_disks_take(Job *j, const StrList *volumes, StrList *ret_active, struct storaged_error *err)
@@ -215,12 +217,10 @@ int job_ha_disks_check_not_moving(Job *j, const StrList *volumes, struct storage
 
 int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < volumes->n; i++)
+        for (size_t i = 0; i < volumes->n; i++)
                 if (!strlist_has(except, volumes->items[i]))
-                        r = call(j, VOLUME_ACTIVATE, volumes->items[i], NULL, err);
-        return r;
+                        TRY(call(j, VOLUME_ACTIVATE, volumes->items[i], NULL, err));
+        return 0;
 }
 
 int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *err)

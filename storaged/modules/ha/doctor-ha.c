@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/options.h"
 #include "modules/ha/doctor-ha.h"
@@ -67,17 +68,16 @@ static int report_failure_plan(Doctor *d, struct storaged_error *err)
 static int report_softdog(Doctor *d, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList switched = STRLIST_INIT;
-        int r;
 
         if (!ha_depends_on_reset(d->core) || !inventory_has_file(d->core, "/sys/module/softdog"))
                 return 0;
-        r = job_power_list_nodes(d->job, &switched, err);
-        if (r >= 0 && !strlist_has(&switched, d->core->node))
+        TRY(job_power_list_nodes(d->job, &switched, err));
+        if (!strlist_has(&switched, d->core->node))
                 doctor_row(d, "warning", "HA_WEAK_WATCHDOG", d->core->node,
                            "replace softdog with a hardware watchdog, or run pvesm fence-device add",
                            "softdog can hang with the kernel, and a storage can't fence this node: a disk could get "
                            "two writers");
-        return r;
+        return 0;
 }
 
 void check_ha(Doctor *d)

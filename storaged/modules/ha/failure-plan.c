@@ -3,6 +3,7 @@
 #include "modules/ha/failure-plan.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/ha-state/rules/plan.h"
@@ -136,10 +137,10 @@ int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct s
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
         FailurePlan o = { .view = &v, .core = c };
-        int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_view_load(j, &v, err));
+        TRY(job_ha_find_hazards(j, &v, &hazards, err));
         o.detect_s = (unsigned) ((membership_get_stall_usec(c->members) + USEC_PER_SEC - 1) / USEC_PER_SEC);
         (void) snprintf(o.obstacle, sizeof(o.obstacle), "%s", find_standstill(c, &v.store));
         jsonw_object_begin(&o.json);

@@ -9,6 +9,7 @@
 #include "modules/ha/agent.h"
 #include "modules/ha/own-node.h"
 #include "modules/proxmox/claim-idle.h"
+#include "wire/json-literal.h"
 
 static const char *const phases[] = {
         [HA_PHASE_POWEROFF] = "poweroff", [HA_PHASE_REBOOT] = "reboot", [HA_PHASE_LEAVE] = "leave", NULL
@@ -55,7 +56,8 @@ static int run_join(Job *j, void *data, json_object **ret, struct storaged_error
         if (result < 0)
                 return result;
         *ret = json_object_new_object();
-        return json_add_bool01(*ret, "up", result == HA_JOIN_RESUME) < 0 ? error_oom(err) : 0;
+        JSON_SET(*ret, J_BOOL01("up", result == HA_JOIN_RESUME));
+        return 0;
 }
 
 static void join(Request *r)

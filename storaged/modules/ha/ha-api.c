@@ -4,6 +4,7 @@
 
 #include "api/hidden.h"
 #include "api/request.h"
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "core/nodes/nodes.h"
 #include "modules/ha/admin.h"
@@ -47,10 +48,10 @@ static int get_id(const Request *r, enum ha_file file, char **ret, struct storag
         AUTO(freep) char *typed = NULL;
 
         /* Ansible sends only what follows the colon. */
-        if (id && file == HA_FILE_RESOURCES)
-                return str_printf(&typed, "%s%s", strchr(id, ':') ? "" : "vm:", id) < 0
-                               ? error_oom(err)
-                               : ha_resource_id_parse(typed, ret, err);
+        if (id && file == HA_FILE_RESOURCES) {
+                typed = xasprintf("%s%s", strchr(id, ':') ? "" : "vm:", id);
+                return ha_resource_id_parse(typed, ret, err);
+        }
         return id && str_set(ret, id) < 0 ? error_oom(err) : 0;
 }
 

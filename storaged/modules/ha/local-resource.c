@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/timer.h"
+#include "base/try.h"
 #include "core/nodes/guard-client.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/portable.h"
@@ -335,7 +336,8 @@ static int find(Job *j, LocalResource *r, bool is_thorough, HaSighting *seen, st
         if (n >= 0 && local_resource_has_name_conflict(r)) {
                 *seen = (HaSighting) { 0 };
                 r->is_starting = r->is_defined = false;
-                return track(r, 0, err) ?: tell_guard(j, r, seen, err);
+                TRY(track(r, 0, err));
+                return tell_guard(j, r, seen, err);
         }
         if (n >= 0 && (!local_resource_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
                 n = track(r, seen->pid, err);
@@ -596,13 +598,18 @@ static int end_copy(Job *j, LocalResource *r, unsigned timeout_s, struct storage
                         (void) synchronize(j, r, &why); /* the next turn tries again */
         }
         if (n >= 0 && local_resource_is_alive(r) && !was_asked && timeout_s > 0 &&
-            r->record.state == HA_STATE_RELOCATE && !ha_module_state(r->core)->agent->is_stopping)
-                return answer(r, HA_OUTCOME_FAILED, &why) ?: 1;
+            r->record.state == HA_STATE_RELOCATE && !ha_module_state(r->core)->agent->is_stopping) {
+                TRY(answer(r, HA_OUTCOME_FAILED, &why));
+                return 1;
+        }
         if (n >= 0 && local_resource_is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
                 n = kill_copy(j, r, err);
         }
-        return n < 0 ? n : refresh(j, r, err) ?: clean_up(j, r, err);
+        if (n < 0)
+                return n;
+        TRY(refresh(j, r, err));
+        return clean_up(j, r, err);
 }
 
 static unsigned choose_stop_timeout(Job *j, const LocalResource *r)
@@ -625,11 +632,13 @@ static int stop(Job *j, LocalResource *r, struct storaged_error *err)
         /* The manager then asks for a report, and learns that the guest runs again. */
         if (job_manual_start_is_newer_than_stop(j, r))
                 return answer(r, HA_OUTCOME_STOPPED, NULL);
-        if (r->reach != HA_REACH_OK) /* it could not shut down */
+        if (r->reach != HA_REACH_OK) { /* it could not shut down */
                 timeout_s = 0;
-        else if (r->record.state == HA_STATE_RELOCATE &&
-                 ((has_changed(r) && synchronize(j, r, &why) < 0) || check_history(r, &why) < 0))
-                return job_check_stop(j, err) ?: answer(r, HA_OUTCOME_FAILED, &why);
+        } else if (r->record.state == HA_STATE_RELOCATE &&
+                   ((has_changed(r) && synchronize(j, r, &why) < 0) || check_history(r, &why) < 0)) {
+                TRY(job_check_stop(j, err));
+                return answer(r, HA_OUTCOME_FAILED, &why);
+        }
         r->manual_start = MANUAL_START_NONE;
         n = end_copy(j, r, timeout_s, err);
         if (ha_module_state(r->core)->agent->is_stopping && r->is_owner)
@@ -691,7 +700,8 @@ static int migrate(Job *j, LocalResource *r, struct storaged_error *err)
 
 static int discard(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        return job_migration_abandon(j, r->guest.name, err) ?: refresh(j, r, err);
+        TRY(job_migration_abandon(j, r->guest.name, err));
+        return refresh(j, r, err);
 }
 
 static int evict(Job *j, LocalResource *r, struct storaged_error *err)

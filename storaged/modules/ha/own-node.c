@@ -2,9 +2,11 @@
 /* Only a command announces a shutdown. The end of storaged never does, so a restart or an upgrade moves nothing. */
 #include "modules/ha/own-node.h"
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/options.h"
 #include "core/nodes/node-call.h"
@@ -189,8 +191,7 @@ static int holds_ha_volume(Job *j, struct storaged_error *err)
 
                 if (r < 0 || volid_split(*volid, storage, &volname, NULL) < 0 || strlist_has(&asked, storage))
                         continue;
-                if (strlist_adds(&asked, storage) < 0)
-                        return error_oom(err);
+                strlist_append(&asked, storage);
                 r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = storage }, &v, err);
         }
         VEC_EACH (ha, &v.ha_volumes)
@@ -283,10 +284,8 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         bool is_this_boot = str_eq(n->boot_id, a->boot_id) && n->state != HA_NODE_LEFT;
         enum ha_join result = HA_JOIN_WAIT;
         unsigned wanted_s;
-        int r = job_fencing_state_load_as(j, true, &fencing_state, err) ?: guard_state_read(c->paths.root, &guard, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_fencing_state_load_as(j, true, &fencing_state, err) ?: guard_state_read(c->paths.root, &guard, err));
         wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &fencing_state.options) : 0;
         a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
         if (a->has_left || (is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT))
@@ -302,9 +301,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
                 consider_standby(j, a, s);
                 return 1;
         }
-        r = join(j, n, &fencing_state.options, wanted_s, &result, err);
-        if (r < 0)
-                return r;
+        TRY(join(j, n, &fencing_state.options, wanted_s, &result, err));
         a->has_joined = true;
         a->watchdog.code = 0;
         if (result == HA_JOIN_RESUME) {
@@ -322,8 +319,9 @@ static int retire(Job *j, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
-        return job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
-                ?: job_guard_set_fenceable(j, false, err) ?: job_guard_retire(j, err);
+        TRY(job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err));
+        TRY(job_guard_set_fenceable(j, false, err));
+        return job_guard_retire(j, err);
 }
 
 /* dlm_controld ends with Corosync, and does not start again while the kernel has the lockspaces that it left. */
@@ -391,25 +389,24 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO_JSON *options = NULL;
         HaNodeRecord n;
-        int r = job_read_options(j, &options, err) ?: job_ha_store_lock(j, &s, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_read_options(j, &options, err));
+        TRY(job_ha_store_lock(j, &s, err));
         n = s.nodes[s.self];
         if (!str_eq(n.boot_id, ha_module_state(job_get_core(j))->agent->boot_id) || n.state != HA_NODE_UP)
                 return error_set(err, -ENOLINK, "it has not joined in this boot");
         ha_node_begin_shutdown(&n, get_policy(options), is_reboot);
         log_info("this node shuts down; its HA resources follow the policy %s", ha_shutdown_names[n.shutdown]);
-        for (int i = 0; r >= 0 && n.shutdown == HA_SHUTDOWN_MIGRATE && i < s.policy.n_resources; i++) {
+        for (int i = 0; n.shutdown == HA_SHUTDOWN_MIGRATE && i < s.policy.n_resources; i++) {
                 HaRecord *record = &s.records[i];
 
                 if (record->owner != s.self || record->failed_moves == 0)
                         continue;
                 record->failed_moves = 0; /* what has kept it here may be over */
                 record->number++;
-                r = job_ha_store_write_record(j, &s, i, record, err);
+                TRY(job_ha_store_write_record(j, &s, i, record, err));
         }
-        return r < 0 ? r : write_if_raised(j, &s, &n, err);
+        return write_if_raised(j, &s, &n, err);
 }
 
 static const LocalResource *find_active(const HaAgent *a)
@@ -463,10 +460,8 @@ static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         HaNodeRecord n;
-        int r = job_ha_store_lock(j, &s, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_store_lock(j, &s, err));
         n = s.nodes[s.self];
         if (str_eq(n.boot_id, a->boot_id))
                 ha_node_leave(&n);
@@ -512,10 +507,12 @@ static int leave(Job *j, HaAgent *a, struct storaged_error *err)
                 return error_set(err, -EINVAL, "node '%s' has not announced a shutdown: run pvesm ha-shutdown first",
                                  c->node);
         r = may_use_resources(j, a, err);
-        if (r != 0)
-                return r < 0 ? r
-                             : error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
-                                         c->node);
+        if (r != 0) {
+                if (r < 0)
+                        return r;
+                return error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
+                                 c->node);
+        }
         a->has_left = true;
         r = write_leave(j, a, err);
         /* Without that record the others count on the watchdog, unless there is no guest that it could stop. */

@@ -5,6 +5,7 @@
  */
 #include "modules/ha/presence.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -16,6 +17,7 @@
 #include "modules/ha/manager.h"
 #include "modules/ha/module-state.h"
 #include "modules/ha/record-kinds.h"
+#include "wire/json-literal.h"
 
 #define HEARTBEAT_USEC (3 * USEC_PER_SEC)
 #define SILENCE_USEC (10 * USEC_PER_SEC)
@@ -173,7 +175,8 @@ static int hear(HaPresence *p, const char *node, json_object *beat)
         if (json_get(p->heartbeats, node) && !json_get_bool(beat, "behind", false) &&
             note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
                 return -ENOMEM;
-        return json_add_uint(beat, "heard", now_usec()) ?: json_add(p->heartbeats, node, json_object_get(beat));
+        TRY(json_add_uint(beat, "heard", now_usec()));
+        return json_add(p->heartbeats, node, json_object_get(beat));
 }
 
 static int read_heartbeats(Job *j, HaPresence *p, struct storaged_error *err)
@@ -219,7 +222,7 @@ static bool can_all_hear(const Core *c, const HaPresence *p)
 
 static int give_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
 {
-        AUTO_JSON *self = NULL, *beat = json_object_new_object(), *heard = json_object_new_object();
+        AUTO_JSON *self = NULL, *beat = json_object_new_object(), *heard = json_empty_object();
         const bool was_hearing = p->is_hearing;
         const Core *c = job_get_core(j);
         const char *last_boot = json_get_string(get_heartbeat(c, c->node), "boot");
@@ -229,10 +232,9 @@ static int give_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
                 return error_set(err, r, "can't read this node's boot id: %s", strerror(-r));
         if (last_boot && !str_eq(last_boot, json_get_string(self, "boot")))
                 p->cold_start_usec = now_usec();
-        if (json_add_uint(beat, "usec", clock_usec(CLOCK_REALTIME)) < 0 ||
-            json_add_string(beat, "boot", json_get_string(self, "boot")) < 0 ||
-            json_add_bool01(beat, "manager", p->manager_usec > 0) < 0 ||
-            ((!is_behind || is_behind(c)) && json_add_bool01(beat, "behind", true) < 0) || !heard)
+        JSON_SET(beat, J_UINT("usec", clock_usec(CLOCK_REALTIME)), J_STRING("boot", json_get_string(self, "boot")),
+                 J_BOOL01("manager", p->manager_usec > 0));
+        if (((!is_behind || is_behind(c)) && json_add_bool01(beat, "behind", true) < 0))
                 return error_oom(err);
         p->is_hearing = job_heartbeats_exchange(j, &p->fd, beat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;
@@ -243,9 +245,8 @@ static int give_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
         if (was_hearing && p->is_hearing && can_all_hear(c, p) &&
             json_get_bool(json_get(p->files, c->node), "manager", false) == (p->manager_usec > 0))
                 return 0;
-        return json_add_bool01(beat, "hears", p->is_hearing) < 0
-                       ? error_oom(err)
-                       : job_record_write(j, &ha_heartbeat_record_kind, c->node, beat, NULL, err);
+        JSON_SET(beat, J_BOOL01("hears", p->is_hearing));
+        return job_record_write(j, &ha_heartbeat_record_kind, c->node, beat, NULL, err);
 }
 
 static int open_presence(Core *c)
@@ -271,15 +272,14 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
         const Core *c = job_get_core(j);
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = 0;
 
         for (const Member *m = members; m < members + n; m++)
                 if (m->is_online && get_heartbeat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
                     strlist_adds(&silent, m->name) < 0)
                         return error_oom(err);
-        for (size_t i = 0; r >= 0 && i < silent.n; i++)
-                r = job_locks_break_hung(j, silent.items[i], err);
-        return r;
+        for (size_t i = 0; i < silent.n; i++)
+                TRY(job_locks_break_hung(j, silent.items[i], err));
+        return 0;
 }
 
 static int note_members(Core *c)
@@ -298,7 +298,6 @@ static int beat(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         uint64_t began;
-        int r;
 
         (void) data;
         if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
@@ -315,9 +314,7 @@ static int beat(Job *j, void *data, struct storaged_error *err)
                 return 0;
         background_task_schedule(c, &ha_presence_background_task, HEARTBEAT_USEC);
         began = now_usec();
-        r = (get_heartbeat(c, c->node) ? 0 : read_heartbeats(j, ha_module_state(c)->presence, err)) ?: give_heartbeat(j, ha_module_state(c)->presence, err) ?: read_heartbeats(j, ha_module_state(c)->presence, err);
-        if (r < 0)
-                return r;
+        TRY((get_heartbeat(c, c->node) ? 0 : read_heartbeats(j, ha_module_state(c)->presence, err)) ?: give_heartbeat(j, ha_module_state(c)->presence, err) ?: read_heartbeats(j, ha_module_state(c)->presence, err));
         ha_module_state(c)->presence->read_usec = began;
         if (note_members(c) < 0)
                 return error_oom(err);

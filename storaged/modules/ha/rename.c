@@ -3,6 +3,7 @@
  * An HA guest is its UUID, so HA follows `virsh domrename`: the resource keeps its id, and gets the new name as its
  * `domain`. libvirt is not asked, because its hook may be waiting for this to start the guest.
  */
+#include "base/alloc.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/local-resource.h"
 
@@ -91,5 +92,6 @@ int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_e
                 return n;
         }
         log_info("%s: its domain was renamed from '%s' to '%s'", r->guest.id, r->guest.name, name);
-        return str_set(&r->guest.name, name) < 0 ? error_oom(err) : 0;
+        str_assign(&r->guest.name, name);
+        return 0;
 }

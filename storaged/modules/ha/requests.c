@@ -166,7 +166,9 @@ static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_err
         if (r >= 0)
                 r = str_ends_with(id, SERVICE) ? str_printf(&other, "%.*s", (int) (strlen(id) - strlen(SERVICE)), id)
                                                : str_printf(&other, "%s" SERVICE, id);
-        return r < 0 ? error_oom(err) : admit(j, id, HA_ENTRY_START, err) ?: admit(j, other, HA_ENTRY_START, err);
+        if (r < 0)
+                return error_oom(err);
+        return admit(j, id, HA_ENTRY_START, err) ?: admit(j, other, HA_ENTRY_START, err);
 }
 
 void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata)
@@ -187,7 +189,9 @@ static int has_guest(Job *j, const char *name, struct storaged_error *err)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
 
-        return r < 0 ? r : i != HA_NONE && ha_store_is_managed(&s, i);
+        if (r < 0)
+                return r;
+        return i != HA_NONE && ha_store_is_managed(&s, i);
 }
 
 static int request_migration(Job *j, const char *name, const char *target, struct storaged_error *err)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* libvirt's domains. Its files tell whether one is defined or runs, so a libvirtd that is down or hangs means nothing.
  */
+#include "base/try.h"
 #include "modules/ha/runner.h"
 
 #include "base/clock.h"
@@ -80,7 +81,9 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
                 r = check(j, g, &p, err);
         if (r >= 0 && !is_dry_run && p.domain.has_autostart)
                 r = job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
-        return r < 0 ? r : portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
+        if (r < 0)
+                return r;
+        return portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 
 /* It asks for no real domain, which a hook may have locked. One answer serves a series of checks. */
@@ -104,11 +107,10 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
         AUTO_JSON *args = json_object_new_object();
         json_object *inactive = json_ensure(args, "inactive", json_object_new_array);
         AUTO(freep) char *xml = NULL;
-        int r = ping(j, err);
+        int r;
 
         (void) name;
-        if (r < 0)
-                return r;
+        TRY(ping(j, err));
         if (job_ha_definition_read(j, id, &xml, err) < 0)
                 return -ENODATA;
         if (!xml) /* its adoption waits for as long as libvirtd counts as silent */
@@ -152,7 +154,8 @@ static int make_persistent(Job *j, const HaGuest *g, struct storaged_error *err)
 
         if (ha_domain_query(job_get_core(j), g->name).inode != 0)
                 return 0;
-        return job_domain_read(j, g->name, &d, err) ?: job_domain_define(j, d.xml, err);
+        TRY(job_domain_read(j, g->name, &d, err));
+        return job_domain_define(j, d.xml, err);
 }
 
 static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
@@ -208,8 +211,8 @@ static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool
                 return r;
         json_object_object_foreach (tops, slot, path)
                 log_warning("%s: disk %s continues on the newer overlay %s", g->id, slot, json_object_get_string(path));
-        return job_domain_call(j, "domain-set-overlays", g->name, args, NULL, err)
-                       ?: error_set(err, -EAGAIN, "its definition now names the overlays that it was running on");
+        TRY(job_domain_call(j, "domain-set-overlays", g->name, args, NULL, err));
+        return error_set(err, -EAGAIN, "its definition now names the overlays that it was running on");
 }
 
 static int start(Job *j, const HaGuest *g, struct storaged_error *err)

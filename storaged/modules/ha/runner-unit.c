@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* systemd's units. They have no hook, so the agent activates their volumes before a start, and releases them after. */
+#include "base/try.h"
 #include "modules/ha/runner.h"
 
 #include "base/fs.h"
@@ -17,9 +18,9 @@
 static int show(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
-        int r = job_unit(j, "show", g->name, SHOW_TIMEOUT_S, &text, err);
 
-        return r < 0 ? r : strlist_split(ret, text, "\n") < 0 ? error_oom(err) : 0;
+        TRY(job_unit(j, "show", g->name, SHOW_TIMEOUT_S, &text, err));
+        return strlist_split(ret, text, "\n") < 0 ? error_oom(err) : 0;
 }
 
 /* `key` ends with '='. "" if there is no such line. */
@@ -117,11 +118,10 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = show(j, g, &lines, err) ?: make_profile(g, get_memory(&lines), ret, err);
 
         (void) is_dry_run;
-        if (r < 0)
-                return r;
+        TRY(show(j, g, &lines, err));
+        TRY(make_profile(g, get_memory(&lines), ret, err));
         if (why_unfit(&lines))
                 return error_set(err, -EINVAL, "unit %s on node '%s' %s", g->name, c->node, why_unfit(&lines));
         for (size_t i = 0; i < ret->storages.n; i++) {
@@ -138,11 +138,11 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
 static int check_fit(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
-        int r = show(j, &(HaGuest) { .name = (char *) name }, &lines, err);
 
         (void) id;
-        if (r < 0 || str_eq(get(&lines, "LoadState="), "loaded"))
-                return r;
+        TRY(show(j, &(HaGuest) { .name = (char *) name }, &lines, err));
+        if (str_eq(get(&lines, "LoadState="), "loaded"))
+                return 0;
         return error_set(err, -ENOENT, "unit %s on node '%s' %s", name, job_get_core(j)->node, why_unfit(&lines));
 }
 
@@ -160,7 +160,8 @@ static int sync_profile(Job *j, const HaGuest *g, bool is_guarded, struct storag
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
 
         (void) is_guarded;
-        return make_profile(g, g->memory, &profile, err) ?: job_ha_profile_write(j, g->id, &profile, err);
+        TRY(make_profile(g, g->memory, &profile, err));
+        return job_ha_profile_write(j, g->id, &profile, err);
 }
 
 static int activate(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err)

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/ha/runner.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 
 int ha_guest_set(HaGuest *g, const HaSection *resource)
 {
         AUTO(ha_guest_deinit) HaGuest fresh = { resource->type == HA_TYPE_UNIT ? &ha_unit_runner : &ha_domain_runner };
         HaGuest old = *g;
-        int r = str_set(&fresh.id, resource->id) ?: str_set(&fresh.name, ha_resource_get_name(resource));
 
-        for (size_t i = 0; r >= 0 && i < resource->volumes.n; i++)
-                r = strlist_adds(&fresh.volumes, resource->volumes.items[i]);
-        if (r < 0)
-                return r;
+        str_assign(&fresh.id, resource->id);
+        str_assign(&fresh.name, ha_resource_get_name(resource));
+        for (size_t i = 0; i < resource->volumes.n; i++)
+                strlist_append(&fresh.volumes, resource->volumes.items[i]);
         *g = fresh;
         fresh = old;
         return 0;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/everywhere.h"
@@ -13,6 +14,7 @@
 #include "core/storage/definition.h"
 #include "modules/fencing/upkeep.h"
 #include "modules/guest/ha-volumes.h"
+#include "wire/json-literal.h"
 
 static bool exists(const Core *c, const char *name)
 {
@@ -34,15 +36,12 @@ int job_ha_probe_setup(Job *j, json_object **ret, struct storaged_error *err)
         const Core *c = job_get_core(j);
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         AUTO_JSON *o = json_object_new_object();
-        int r = job_fencing_state_load(j, &fencing_state, err);
 
-        if (r < 0)
-                return r;
-        if (json_add_bool01(o, "pve", pve_is_host(c)) < 0 || json_add_bool01(o, "pacemaker", has_pacemaker(c)) < 0 ||
-            json_add_bool01(o, "watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))) < 0 ||
-            json_add_bool01(o, "watchdog",
-                            fencing_state.options.watchdog[0] == '/' && exists(c, fencing_state.options.watchdog)) < 0)
-                return error_oom(err);
+        TRY(job_fencing_state_load(j, &fencing_state, err));
+        JSON_SET(o, J_BOOL01("pve", pve_is_host(c)), J_BOOL01("pacemaker", has_pacemaker(c)),
+                 J_BOOL01("watchdog-busy", fencing_is_watchdog_busy(job_get_core(j))),
+                 J_BOOL01("watchdog",
+                          fencing_state.options.watchdog[0] == '/' && exists(c, fencing_state.options.watchdog)));
         *ret = TAKE(o);
         return 0;
 }
@@ -129,10 +128,9 @@ int job_ha_check_setup(Job *j, const char *what, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_hazards_deinit) HaHazards hazards = { 0 };
-        int r = job_ha_view_load(j, &v, err) ?: job_ha_find_hazards(j, &v, &hazards, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_view_load(j, &v, err));
+        TRY(job_ha_find_hazards(j, &v, &hazards, err));
         if (hazards.n == 0)
                 return check_returned_nodes(job_get_core(j), &v, what, err);
         return error_set(err, -EBUSY, "can't %s: %s; %s", what, hazards.items[0].text, hazards.items[0].action);

@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/each.h"
 #include "core/nodes/guard-client.h"
@@ -43,10 +44,10 @@ static int suspend(Job *j, GuardGuest *g, const char *name, struct storaged_erro
         Guest guest = { .id = g->id, .owner = GUEST_LIBVIRT };
         AUTO(guest_control_deinit) GuestControl control = { &guest, PAUSE_FREEZE };
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = job_domain_read(j, name, &d, err);
 
-        if (r < 0 || !d.xml || !strstr(d.xml, "<watchdog "))
-                return r;
+        TRY(job_domain_read(j, name, &d, err));
+        if (!d.xml || !strstr(d.xml, "<watchdog "))
+                return 0;
         guest.uuid = g->suspended = TAKE(d.uuid);
         return job_guest_pause(j, &control, tell_guard, g, err);
 }
@@ -104,15 +105,15 @@ static int run(Job *j, void *data, struct storaged_error *err)
         AUTO(round_deinit) Round round = { 0 };
         const GuardState *guard = &round.guard;
         Core *c = job_get_core(j);
-        int r = guard_state_read(c->paths.root, &round.guard, err);
 
         (void) data;
-        if (r < 0 || guard->is_paused)
-                return r;
-        if (membership_is_majority(c->members))
-                return job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err)
-                               ?: round.is_unfinished ? BACKGROUND_E_AGAIN
-                                                      : 0;
+        TRY(guard_state_read(c->paths.root, &round.guard, err));
+        if (guard->is_paused)
+                return 0;
+        if (membership_is_majority(c->members)) {
+                TRY(job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err));
+                return round.is_unfinished ? BACKGROUND_E_AGAIN : 0;
+        }
         /* The guard of an earlier release has no majority, and would not remember the pause. */
         if (guard->timeout_s == 0 || guard->majority == 0)
                 return 0;

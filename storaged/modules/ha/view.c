@@ -2,8 +2,10 @@
 /* The files are read first. What this node has observed is added without a wait, so that it is of one moment. */
 #include "modules/ha/view.h"
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/options.h"
@@ -46,7 +48,6 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
         HaView *v = data;
         const HaPolicy *p = &v->store.policy;
         size_t n_nodes = (size_t) p->n_nodes + 1, n = (size_t) p->n_resources + 1;
-        int r = 0;
 
         v->heartbeat_s = calloc(n_nodes, sizeof(*v->heartbeat_s));
         v->reports = calloc(n_nodes, sizeof(*v->reports));
@@ -55,11 +56,11 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
         v->facts = calloc(n, sizeof(*v->facts));
         if (!v->heartbeat_s || !v->reports || !v->node_facts || !v->profiles || !v->facts)
                 return error_oom(err);
-        for (int i = 0; r >= 0 && i < p->n_nodes; i++)
-                r = ha_node_report_load(&c->paths, p->nodes[i], &v->reports[i], err);
-        for (int i = 0; r >= 0 && i < p->n_resources; i++)
-                r = ha_profile_load(&c->paths, p->resources[i].section->id, &v->profiles[i], err);
-        return r;
+        for (int i = 0; i < p->n_nodes; i++)
+                TRY(ha_node_report_load(&c->paths, p->nodes[i], &v->reports[i], err));
+        for (int i = 0; i < p->n_resources; i++)
+                TRY(ha_profile_load(&c->paths, p->resources[i].section->id, &v->profiles[i], err));
+        return 0;
 }
 
 /* The proofs need only the storages that the node's record names. The others are tried once, for its other guests. */
@@ -203,7 +204,8 @@ static int add_storage(HaView *v, const char *id, HaNodeSet nodes)
                 if (str_eq(v->storage_ids.items[i], id) && v->storages[i].active == nodes)
                         return (int) i;
         v->storages[v->storage_ids.n].active = nodes;
-        return strlist_adds(&v->storage_ids, id) ?: (int) v->storage_ids.n - 1;
+        strlist_append(&v->storage_ids, id);
+        return (int) v->storage_ids.n - 1;
 }
 
 /* A guest without a profile may write to any storage that can fence its node. */
@@ -393,12 +395,14 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
 
 int job_ha_view_load(Job *j, HaView *ret, struct storaged_error *err)
 {
-        return job_ha_store_load(j, &ret->store, err) ?: complete(j, ret, err);
+        TRY(job_ha_store_load(j, &ret->store, err));
+        return complete(j, ret, err);
 }
 
 int job_ha_view_lock(Job *j, HaView *ret, struct storaged_error *err)
 {
-        return job_ha_store_lock(j, &ret->store, err) ?: complete(j, ret, err);
+        TRY(job_ha_store_lock(j, &ret->store, err));
+        return complete(j, ret, err);
 }
 
 int job_ha_view_write_nodes(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)

@@ -5,13 +5,16 @@
 #include "access/access.h"
 #include "api/request.h"
 #include "api/visible.h"
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/guest-files.h"
 #include "core/config/options.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/resources.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/ha/status.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/volname.h"
 
@@ -56,9 +59,9 @@ static int add_pools(const Request *r, json_object *rows)
 
                 if (!access_may(r->core, r->user, PRIV_POOL_AUDIT, "/pool", pool->id))
                         continue;
-                if (str_printf(&id, "/pool/%s", pool->id) < 0 || json_add_string(row, "id", id) < 0 ||
-                    json_add_string(row, "type", "pool") < 0 || json_add_string(row, "pool", pool->id) < 0 ||
-                    json_push(rows, TAKE(row)) < 0)
+                id = xasprintf("/pool/%s", pool->id);
+                JSON_SET(row, J_STRING("id", id), J_STRING("type", "pool"), J_STRING("pool", pool->id));
+                if (json_push(rows, TAKE(row)) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -84,7 +87,8 @@ static int run_with_ha(Job *j, void *data, json_object **ret, struct storaged_er
         if (!call)
                 return err->code;
         resources_query(r->core, request_get(r, "type"), job_call_on_reply, call);
-        return job_call_wait(call, NULL, NULL, ret, err) ?: job_ha_add_node_states(j, *ret, err);
+        TRY(job_call_wait(call, NULL, NULL, ret, err));
+        return job_ha_add_node_states(j, *ret, err);
 }
 
 static void list_resources(Request *r)
@@ -201,7 +205,8 @@ static int run_set_options(Job *j, void *data, json_object **ret, struct storage
                                                "storaged does not set the option '%.64s': edit datacenter.cfg",
                                                unset.items[i]);
         }
-        return node_check_quorum(r->core, NULL, err) ?: job_change_options(j, pairs, n, err);
+        TRY(node_check_quorum(r->core, NULL, err));
+        return job_change_options(j, pairs, n, err);
 }
 
 static void set_options(Request *r)

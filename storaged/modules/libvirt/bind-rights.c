@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/libvirt/bind-rights.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
@@ -23,8 +24,9 @@ static int add_own_domains(Core *c, void *guests, struct storaged_error *err)
                 domain_xml_read_uuid(xml, uuid);
                 if (!uuid[0])
                         continue;
-                if (str_set(&g.name, *name) < 0 || guest_set_id(&g) < 0 || str_set(&g.uuid, uuid) < 0 ||
-                    str_set(&g.node, c->node) < 0 || inventory_add(guests, &g) < 0)
+                str_assign(&g.name, *name);
+                if (guest_set_id(&g) < 0 || str_set(&g.uuid, uuid) < 0 || str_set(&g.node, c->node) < 0 ||
+                    inventory_add(guests, &g) < 0)
                         return error_oom(err);
         }
         return r;

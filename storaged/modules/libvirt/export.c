@@ -7,6 +7,7 @@
 #include "modules/libvirt/export.h"
 
 #include "base/fault.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
 #include "modules/guest/agent.h"
@@ -168,9 +169,8 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
             background_task_has(job_get_core(j), &export_background_task, g->uuid))
                 return error_set(err, -EBUSY, "guest %s: %s", g->id, GUEST_IN_BACKUP);
         (void) snprintf(lock, sizeof(lock), "export-%s", g->uuid);
-        r = job_lock(j, lock, true, LOCK_WAIT_BRIEF_USEC, &turn, err) ?: ask(j, &x, "export-prepare", &x.files, err);
-        if (r < 0)
-                return r;
+        TRY(job_lock(j, lock, true, LOCK_WAIT_BRIEF_USEC, &turn, err));
+        TRY(ask(j, &x, "export-prepare", &x.files, err));
         warn_of_other_drives(j, &x);
         if (json_get_string(x.files, "tpm"))
                 job_log(j, "a restore also needs the state of the TPM: copy %s/*.permall to %s", directory,

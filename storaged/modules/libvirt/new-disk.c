@@ -3,6 +3,7 @@
 #include "modules/libvirt/new-disk.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/domain/ceph-login.h"
@@ -21,27 +22,18 @@ int job_new_disk_describe(Job *j, const char *volid, const char *target, json_ob
         AUTO_JSON *volume = NULL, *place = NULL, *args = NULL;
         char storage[STORAGE_ID_MAX];
         const char *volname, *format;
-        int r;
 
         if (!is_target(target))
                 return error_set_param(err, -EINVAL, "target", "invalid target '%s': use a name such as vda or sdb",
                                        target);
-        r = volid_split(volid, storage, &volname, err);
-        if (r < 0)
-                return r;
-        r = job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_object_new_object(), &volume, err);
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &volname, err));
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_STAT }, volid, json_object_new_object(), &volume, err));
         format = json_get_string(volume, "format");
         if (!str_eq(format, "raw") && !str_eq(format, "qcow2") && !str_eq(format, "vmdk"))
                 return error_set_param(err, -EINVAL, "volume",
                                        "volume '%s' is not a disk image: choose a raw, qcow2 or vmdk volume", volid);
-        r = job_ceph_login_check(j, storage, err);
-        if (r < 0)
-                return r;
-        r = job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_object_new_object(), &place, err);
-        if (r < 0)
-                return r;
+        TRY(job_ceph_login_check(j, storage, err));
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, json_object_new_object(), &place, err));
         args = TEXTS("to", volid, "path", json_get_string(place, "path"), "format", format, "disk", target);
         if (json_add_uint(args, "size", json_get_uint(volume, "size", 0)) < 0)
                 return error_oom(err);

@@ -3,6 +3,7 @@
 #include "modules/libvirt/recover.h"
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/fenced.h"
@@ -60,12 +61,8 @@ static int refuse_unknown(const Recovery *rec, struct storaged_error *err)
 
 static int find_guest(Job *j, Recovery *rec, struct storaged_error *err)
 {
-        int r = membership_check_quorum(job_get_core(j)->members, err);
-
-        if (r >= 0)
-                r = job_stranded_collect(j, &rec->stranded, err);
-        if (r < 0)
-                return r;
+        TRY(membership_check_quorum(job_get_core(j)->members, err));
+        TRY(job_stranded_collect(j, &rec->stranded, err));
         rec->guest = inventory_find_named(&rec->stranded, rec->wanted);
         if (!rec->guest || !rec->guest->uuid)
                 return refuse_unknown(rec, err);
@@ -76,10 +73,8 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         Recovery *rec = data;
-        int r = record_load(&c->paths, &domain_record_kind, rec->guest->uuid, &rec->record, err);
 
-        if (r < 0)
-                return r;
+        TRY(record_load(&c->paths, &domain_record_kind, rec->guest->uuid, &rec->record, err));
         if (!str_eq(json_get_string(rec->record, "node"), rec->guest->node))
                 return refuse_unknown(rec, err);
         if (record_path(&c->paths, &definitions_record_kind, rec->guest->node, &path) >= 0)
@@ -89,12 +84,8 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
 
 static int read_guest(Job *j, Recovery *rec, struct storaged_error *err)
 {
-        int r = job_in_io_thread(j, load_records, rec, err);
-
-        if (r >= 0)
-                r = job_portable_parse(j, rec->guest->name, json_get_string(rec->record, "xml"), &rec->portable, err);
-        if (r < 0)
-                return r;
+        TRY(job_in_io_thread(j, load_records, rec, err));
+        TRY(job_portable_parse(j, rec->guest->name, json_get_string(rec->record, "xml"), &rec->portable, err));
         rec->portable.carries_firmware = json_get(rec->record, "firmware");
         return job_guest_volumes(j, &rec->portable.guest, &rec->volumes, err);
 }
@@ -125,12 +116,9 @@ static int check_volume(Job *j, const Recovery *rec, const GuestVolume *volume, 
         AUTO(freep) VolumeRecords *v = NULL;
         char storage[STORAGE_ID_MAX];
         bool is_cut_off;
-        int r = volid_split(volume->volid, storage, &volname, err);
 
-        if (r >= 0)
-                r = job_read_records(j, volume->volid, &v, err);
-        if (r < 0)
-                return r;
+        TRY(volid_split(volume->volid, storage, &volname, err));
+        TRY(job_read_records(j, volume->volid, &v, err));
         is_cut_off = rec->is_node_off || fenced_is_proven(rec->fenced, node, storage);
         if (volume_is_held_by(v, node) && !is_cut_off)
                 return error_set(err, -EBUSY,
@@ -285,16 +273,11 @@ static int recover_locked(Job *j, Recovery *rec, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         char name[64];
-        int r;
 
         (void) snprintf(name, sizeof(name), "storaged-recover-%s", rec->guest->uuid);
-        r = job_lock(j, name, false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
-        if (r >= 0)
-                r = read_guest(j, rec, err);
-        if (r >= 0)
-                r = check(j, rec, err);
-        if (r < 0)
-                return r;
+        TRY(job_lock(j, name, false, LOCK_WAIT_EXPIRY_USEC, &lock, err));
+        TRY(read_guest(j, rec, err));
+        TRY(check(j, rec, err));
         return bring_here(j, rec, err);
 }
 

@@ -2,7 +2,9 @@
 /* The member's side of a join: adds the node to corosync.conf, and hands out that file and Corosync's key. */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -15,6 +17,7 @@
 #include "modules/members/files.h"
 #include "modules/members/storages.h"
 #include "modules/members/token.h"
+#include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
 #define DEVICE_WARNING "the fence device of a former node of this name was removed: run `pvesm fence-device add`"
@@ -68,10 +71,8 @@ static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_er
         AUTO(freep) char *removed = NULL;
         uint64_t highest = 0, wanted = coroconf_get_number(a->args, "nodeid", 0);
         json_object *node;
-        int r = job_record_read_text(j, &removed_nodes_record_kind, NULL, &removed, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_record_read_text(j, &removed_nodes_record_kind, NULL, &removed, err));
         /* Each line begins with an id. */
         for (char *rest = removed; rest;) {
                 uint64_t id = strtoull(strsep(&rest, "\n"), NULL, 10);
@@ -120,8 +121,7 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
         AUTO(freep) char *pattern = NULL, *guest = NULL;
         int r;
 
-        if (str_printf(&pattern, "*/nodes/%s/*/[0-9]*.conf", name) < 0)
-                return error_oom(err);
+        pattern = xasprintf("*/nodes/%s/*/[0-9]*.conf", name);
         r = job_member_find(j, (const char *[]) { "-path", pattern, NULL }, &guest, err);
         return guest ? error_set(err, -EBUSY,
                                  "a former node '%s' has left guests (%s): move them, or take them over with --force",
@@ -133,20 +133,20 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
 static int spend_token(Job *j, json_object *conf, const char *secret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
-        int r = job_conf_verify(j, conf, &text, err);
 
-        return r < 0 ? r : job_token_spend(j, secret, err);
+        TRY(job_conf_verify(j, conf, &text, err));
+        return job_token_spend(j, secret, err);
 }
 
 /* The device of a former node of this name may switch another machine off, and HA would take that as a proof. */
 static int drop_fence_device(Job *j, Admission *a, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        AUTO_JSON *none = json_object_new_object();
-        int r = none ? job_power_list_nodes(j, &nodes, err) : error_oom(err);
+        AUTO_JSON *none = json_empty_object();
 
-        if (r < 0 || !strlist_has(&nodes, a->name))
-                return r;
+        TRY(job_power_list_nodes(j, &nodes, err));
+        if (!strlist_has(&nodes, a->name))
+                return 0;
         a->had_device = true;
         log_warning("removing the fence device of the former node '%s'", a->name);
         return job_power_edit(j, &(DeviceEdit) { DEVICE_REMOVE, a->name, none }, err);
@@ -199,14 +199,11 @@ static int hand_out(Job *j, const Admission *a, json_object **ret, struct storag
         AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
         AUTO_JSON *answer = json_object_new_object();
         AUTO(freep) char *text = NULL;
-        int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
 
-        if (r >= 0)
-                r = job_read_authkey(j, &key, err);
-        if (r < 0)
-                return r;
-        if (json_add_string(answer, "corosync_conf", text) < 0 ||
-            json_add_new(answer, "corosync_authkey", join_key_to_json(key.data, key.len)) < 0 ||
+        TRY(job_member_read(j, FILE_SHARED_CONF, &text, NULL, err));
+        TRY(job_read_authkey(j, &key, err));
+        JSON_SET(answer, J_STRING("corosync_conf", text));
+        if (json_add_new(answer, "corosync_authkey", join_key_to_json(key.data, key.len)) < 0 ||
             json_add_new(answer, "warnings", json_object_new_array()) < 0 ||
             (a->had_device && json_push(json_get(answer, "warnings"), json_object_new_string(DEVICE_WARNING)) < 0) ||
             (key.len == 0 &&

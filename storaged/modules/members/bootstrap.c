@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
@@ -73,16 +74,14 @@ int job_bootstrap_check(Job *j, struct storaged_error *err)
 
 static int turn_on(Job *j, const char *service, struct storaged_error *err)
 {
-        int r = job_service(j, "enable", service, err);
-
-        return r < 0 ? r : job_service(j, "start", service, err);
+        TRY(job_service(j, "enable", service, err));
+        return job_service(j, "start", service, err);
 }
 
 static int turn_off(Job *j, const char *service, struct storaged_error *err)
 {
-        int r = job_service(j, "disable", service, err);
-
-        return r < 0 ? r : job_service(j, "stop", service, err);
+        TRY(job_service(j, "disable", service, err));
+        return job_service(j, "stop", service, err);
 }
 
 /* A plain /etc/pve becomes a tree of clusterfs in local mode. */
@@ -99,10 +98,9 @@ static int adopt(Job *j, void *plan, struct storaged_error *err)
 
 static int stop(Job *j, void *plan, struct storaged_error *err)
 {
-        int r = turn_off(j, SERVICE_CLUSTERFS, err);
-
         (void) plan;
-        return r < 0 ? r : turn_off(j, SERVICE_COROSYNC, err);
+        TRY(turn_off(j, SERVICE_CLUSTERFS, err));
+        return turn_off(j, SERVICE_COROSYNC, err);
 }
 
 static int back_up(Job *j, void *plan, struct storaged_error *err)
@@ -133,15 +131,16 @@ static int install(Job *j, void *plan, struct storaged_error *err)
                 r = job_ring_key_forget(j, err); /* or a former cluster's key would be passed on to this one */
         if (r >= 0)
                 r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err);
-        return r < 0 ? r : job_member_write(j, FILE_OWN_CONF, conf, strlen(conf), 0644, NULL, err);
+        if (r < 0)
+                return r;
+        return job_member_write(j, FILE_OWN_CONF, conf, strlen(conf), 0644, NULL, err);
 }
 
 static int start(Job *j, void *plan, struct storaged_error *err)
 {
-        int r = turn_on(j, SERVICE_COROSYNC, err);
-
         (void) plan;
-        return r < 0 ? r : turn_on(j, SERVICE_CLUSTERFS, err);
+        TRY(turn_on(j, SERVICE_COROSYNC, err));
+        return turn_on(j, SERVICE_CLUSTERFS, err);
 }
 
 static size_t count_online(const Core *c)
@@ -218,7 +217,9 @@ static int restore_tree(Job *j, const char *backup, struct storaged_error *err)
                 return 0;
         r = job_member_remove_dir(j, BOOTSTRAP_STATE_DIR, err);
         (void) fault_point("join.undo.removed");
-        return r < 0 ? r : member_file_rename(job_get_core(j), backup, BOOTSTRAP_STATE_DIR, err);
+        if (r < 0)
+                return r;
+        return member_file_rename(job_get_core(j), backup, BOOTSTRAP_STATE_DIR, err);
 }
 
 /* Once a later step has begun, the node keeps clusterfs, with its previous tree. */
@@ -242,7 +243,9 @@ static int restore(Job *j, void *plan, struct storaged_error *err)
         if (r >= 0)
                 r = restore_tree(j, json_get_string(plan, "backup"), err);
         (void) fault_point("join.undo.restored");
-        return r < 0 ? r : turn_on(j, SERVICE_CLUSTERFS, err);
+        if (r < 0)
+                return r;
+        return turn_on(j, SERVICE_CLUSTERFS, err);
 }
 
 /* --- the two procedures */
@@ -375,13 +378,11 @@ static int remember(Job *j, json_object *plan, const char *key, const char *file
 
 int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err)
 {
-        int r = remember(j, plan, "old_conf", FILE_OWN_CONF, err);
-
-        if (r >= 0)
-                r = remember(j, plan, "old_authkey", FILE_AUTHKEY, err);
-        if (r >= 0 && json_add_bool01(plan, "was_plain", is_plain(job_get_core(j))) < 0)
-                r = error_oom(err);
-        return r < 0 ? r : proceed(j, plan, err);
+        TRY(remember(j, plan, "old_conf", FILE_OWN_CONF, err));
+        TRY(remember(j, plan, "old_authkey", FILE_AUTHKEY, err));
+        if (json_add_bool01(plan, "was_plain", is_plain(job_get_core(j))) < 0)
+                return error_oom(err);
+        return proceed(j, plan, err);
 }
 
 static int resume(Job *j, json_object *args, json_object **ret, struct storaged_error *err)

@@ -13,6 +13,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
 #include "modules/ha-state/store.h"
@@ -37,7 +38,9 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
                                  "node '%s' is not in a cluster: use pvecm create or pvecm add. Corosync's "
                                  "configuration does not exist - is this node part of a cluster?",
                                  job_get_core(j)->node);
-        return r < 0 ? r : coroconf_parse(text, ret, err);
+        if (r < 0)
+                return r;
+        return coroconf_parse(text, ret, err);
 }
 
 int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err)
@@ -77,18 +80,12 @@ int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error
 {
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO(freep) char *path = member_path(job_get_core(j), FILE_CANDIDATE), *text = coroconf_format(conf);
-        int r;
 
         if (!path || !text)
                 return error_oom(err);
-        r = coroconf_verify(conf, err);
-        if (r >= 0)
-                r = write_candidate(j, text, err);
-        if (r >= 0)
-                r = job_run(j, (const char *[]) { "corosync", "-t", "-c", path, NULL }, RUNTIME_TIMEOUT_S, &result,
-                            err);
-        if (r < 0)
-                return r;
+        TRY(coroconf_verify(conf, err));
+        TRY(write_candidate(j, text, err));
+        TRY(job_run(j, (const char *[]) { "corosync", "-t", "-c", path, NULL }, RUNTIME_TIMEOUT_S, &result, err));
         if (result.status != 0)
                 return error_set_param(
                         err, -EINVAL, "error0",
@@ -125,10 +122,8 @@ static int check_confirmed(Job *j, void *data, struct storaged_error *err)
         Confirmation *w = data;
         uint64_t version = coroconf_get_version(w->conf);
         json_object *node;
-        int r = job_runtime_read(j, "icmap", "runtime.members.", &keys, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_runtime_read(j, "icmap", "runtime.members.", &keys, err));
         for (size_t i = 0; (node = coroconf_get_node(w->conf, i)); i++)
                 if (is_behind(keys, node, version))
                         strbuf_addf(&behind, "%s%s", behind.len ? ", " : "", coroconf_get_name(node));
@@ -177,9 +172,7 @@ static int write_conf(Job *j, json_object *conf, const ClusterLock *lock, struct
 
         if (coroconf_set_number(json_get(conf, "totem"), "config_version", coroconf_get_version(conf) + 1) < 0)
                 return error_oom(err);
-        r = job_conf_verify(j, conf, &text, err);
-        if (r < 0)
-                return r;
+        TRY(job_conf_verify(j, conf, &text, err));
         (void) fault_point("member.conf.verified");
         r = job_member_write(j, FILE_SHARED_CONF, text, strlen(text), 0640, lock, err);
         (void) fault_point("member.conf.written");
@@ -389,8 +382,10 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
         if (r < 0)
                 return r;
         r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL, err);
-        if (r < 0)
-                return check_voters(job_get_core(j), expected, err) ?: r;
+        if (r < 0) {
+                TRY(check_voters(job_get_core(j), expected, err));
+                return r;
+        }
         if (expected < membership_count_votes(members, true) + membership_count_votes(members, false))
                 membership_note_lowered_votes(members);
         log_warning("the expected votes were set to %s by hand", votes);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/members/address.h"
 #include "modules/members/bootstrap.h"
@@ -55,16 +56,12 @@ static int create(Job *j, json_object *args, json_object **ret, struct storaged_
         const Core *c = job_get_core(j);
         uint8_t key[KEY_SIZE];
         LinkSet links;
-        int r;
 
         (void) ret;
         if (membership_is_cluster(c->members))
                 return error_set(err, -EBUSY, "node '%s' is already in a cluster: see pvecm status", c->node);
-        r = job_bootstrap_check(j, err);
-        if (r >= 0)
-                r = job_link_set_resolve(j, args, &links, err);
-        if (r < 0)
-                return r;
+        TRY(job_bootstrap_check(j, err));
+        TRY(job_link_set_resolve(j, args, &links, err));
         if (getentropy(key, sizeof(key)) < 0)
                 return error_set(err, -EIO, "can't make a key: %m");
         conf = make_conf(c->node, args, &links);

@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <sys/stat.h>
 
+#include "base/try.h"
 #include "core/job/thread.h"
 #include "wire/config/coroconf.h"
 
@@ -76,9 +77,9 @@ int job_member_read_optional(Job *j, const char *file, char **ret, struct storag
 int job_member_read_conf(Job *j, const char *file, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
-        int r = job_member_read(j, file, &text, NULL, err);
 
-        return r < 0 ? r : coroconf_parse(text, ret, err);
+        TRY(job_member_read(j, file, &text, NULL, err));
+        return coroconf_parse(text, ret, err);
 }
 
 static int list_dir(Core *c, void *data, struct storaged_error *err)
@@ -117,9 +118,11 @@ int job_member_write(Job *j, const char *file, const void *data, size_t len, mod
         AUTO(freep) char *path = member_path(job_get_core(j), file);
         AUTO(fence_deinit) Fence fence = { 0 };
         FileAccess a = { .path = path, .data = data, .len = &len, .mode = mode, .fence = lock ? &fence : FENCE_NONE };
-        int r = path ? cluster_lock_prove(lock, &fence, err) : error_oom(err);
 
-        return r < 0 ? r : job_in_io_thread(j, write_file, &a, err);
+        if (!path)
+                return error_oom(err);
+        TRY(cluster_lock_prove(lock, &fence, err));
+        return job_in_io_thread(j, write_file, &a, err);
 }
 
 int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err)

@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "cluster/pinned-call.h"
 #include "core/job/thread.h"
@@ -13,6 +15,7 @@
 #include "modules/members/command.h"
 #include "modules/members/files.h"
 #include "modules/members/storages.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/join.h"
 
@@ -41,7 +44,9 @@ static int check_params(json_object *args, struct storaged_error *err)
                         return error_set_param(err, -EINVAL, needed[i], "required without a token");
         if (r >= 0)
                 r = check_host(args, err);
-        return r < 0 ? r : link_set_parse(args, &links, err);
+        if (r < 0)
+                return r;
+        return link_set_parse(args, &links, err);
 }
 
 /* Reports all reasons together. */
@@ -54,12 +59,9 @@ static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
         AUTO(freep) char *guest = NULL, *lease = NULL;
         const Core *c = job_get_core(j);
         size_t n_members;
-        int r = job_member_find(j, guests, &guest, err);
 
-        if (r >= 0)
-                r = job_member_find(j, leases, &lease, err);
-        if (r < 0)
-                return r;
+        TRY(job_member_find(j, guests, &guest, err));
+        TRY(job_member_find(j, leases, &lease, err));
         (void) membership_get_members(c->members, &n_members);
         if (n_members > 1 && membership_is_quorate(c->members))
                 return error_set(err, -EBUSY,
@@ -121,13 +123,10 @@ static int log_in(Job *j, const PinnedCall *member, const char *password, char *
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         AUTO_JSON *login = NULL;
         const char *ticket, *csrf;
-        int r;
 
         everywhere_add_param(&form, "username", "root@pam");
         everywhere_add_param(&form, "password", password);
-        r = post(j, member, "/access/ticket", "", &form, &login, err);
-        if (r < 0)
-                return r;
+        TRY(post(j, member, "/access/ticket", "", &form, &login, err));
         if (json_get(login, "NeedTFA"))
                 return error_set(err, -EPERM, "root@pam needs a second factor on %s: join with a token instead",
                                  member->host);
@@ -135,9 +134,8 @@ static int log_in(Job *j, const PinnedCall *member, const char *password, char *
         csrf = json_get_string(login, "CSRFPreventionToken");
         if (!ticket || !csrf || str_has_control(ticket) || str_has_control(csrf))
                 return error_set(err, -EPROTO, "%s sent no valid login ticket", member->host);
-        return str_printf(ret_headers, "Cookie: PVEAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", ticket, csrf) < 0
-                       ? error_oom(err)
-                       : 0;
+        *ret_headers = xasprintf("Cookie: PVEAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", ticket, csrf);
+        return 0;
 }
 
 /* Proxmox VE refuses `staged`, as it must: its cluster file system does not work with ours. */
@@ -167,9 +165,7 @@ static int ask_member(Job *j, json_object *args, json_object **ret, struct stora
         AUTO(freep) char *headers = NULL, *path = NULL;
         AUTO_JSON *token = NULL;
         int r = json_get(args, "token") ? join_parse_token(json_get_string(args, "token"), &token, err) : 0;
-        const PinnedCall member = { .host = json_get_string(args, "hostname") ?: json_get_string(token, "address"),
-                                    .port = json_get_string(args, "port") ?: json_get_string(token, "port") ?: DEFAULT_PORT,
-                                    .fingerprint = json_get_string(args, "fingerprint") ?: json_get_string(token, "fingerprint") };
+        const PinnedCall member = { .host = json_get_string(args, "hostname") ?: json_get_string(token, "address"), .port = json_get_string(args, "port") ?: json_get_string(token, "port") ?: DEFAULT_PORT, .fingerprint = json_get_string(args, "fingerprint") ?: json_get_string(token, "fingerprint") };
 
         if (r >= 0)
                 r = describe_node(j, args, &form, err);
@@ -179,8 +175,7 @@ static int ask_member(Job *j, json_object *args, json_object **ret, struct stora
                 return r;
         if (token)
                 everywhere_add_param(&form, "secret", json_get_string(token, "secret"));
-        if (str_printf(&path, "/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node) < 0)
-                return error_oom(err);
+        path = xasprintf("/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node);
         job_log(j, "asking %s to add this node without a vote", member.host);
         return post(j, &member, path, headers ?: "", &form, ret, err);
 }
@@ -195,26 +190,21 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
         AUTO_JSON *answer = NULL, *conf = NULL, *plan = json_object_new_object();
         AUTO(freep) char *backup = NULL;
         json_object *warnings;
-        int r = job_bootstrap_check(j, err);
 
         (void) ret;
-        if (r >= 0)
-                r = check_fresh(j, member_get_flag(args, "force"), err);
-        if (r >= 0)
-                r = ask_member(j, args, &answer, err);
-        if (r >= 0)
-                r = coroconf_parse(json_get_string(answer, "corosync_conf") ?: "", &conf, err);
-        if (r < 0)
-                return r;
+        TRY(job_bootstrap_check(j, err));
+        TRY(check_fresh(j, member_get_flag(args, "force"), err));
+        TRY(ask_member(j, args, &answer, err));
+        TRY(coroconf_parse(json_get_string(answer, "corosync_conf") ?: "", &conf, err));
         (void) fault_point("join.admitted");
         warnings = json_get(answer, "warnings");
         for (size_t i = 0; json_object_is_type(warnings, json_type_array) && i < json_object_array_length(warnings);
              i++)
                 job_log(j, "warning: %s", json_object_get_string(json_object_array_get_idx(warnings, i)) ?: "");
-        if (str_printf(&backup, BOOTSTRAP_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME)) < 0 ||
-            json_add_string(plan, "backup", backup) < 0 || copy(plan, answer, "corosync_conf") < 0 ||
-            copy(plan, answer, "corosync_authkey") < 0 || copy(plan, args, "votes") < 0 ||
-            copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
+        backup = xasprintf(BOOTSTRAP_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME));
+        JSON_SET(plan, J_STRING("backup", backup));
+        if (copy(plan, answer, "corosync_conf") < 0 || copy(plan, answer, "corosync_authkey") < 0 ||
+            copy(plan, args, "votes") < 0 || copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
                 return error_oom(err);
         return job_bootstrap_run(j, plan, err);
 }

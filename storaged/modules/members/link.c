@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/job/steps.h"
 #include "modules/members/address.h"
 #include "modules/members/command.h"
@@ -14,6 +15,7 @@
 #include "modules/members/files.h"
 #include "modules/members/lockspaces.h"
 #include "modules/members/runtime.h"
+#include "wire/json-literal.h"
 
 #define CONNECT_TIMEOUT_S 30
 
@@ -96,9 +98,9 @@ static int bring_up(Job *j, void *data, struct storaged_error *err)
 {
         const Change *c = data;
         char name[] = { (char) ('0' + c->link), '\0' };
-        int r = put(j, c->link, c->wanted, err);
 
-        return r < 0 ? r : job_retry(j, CONNECT_TIMEOUT_S, check_connected, name, err);
+        TRY(put(j, c->link, c->wanted, err));
+        return job_retry(j, CONNECT_TIMEOUT_S, check_connected, name, err);
 }
 
 static const Step steps[] = {
@@ -128,8 +130,9 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
         why = *err;
         job_log(j, "%s; undoing the change", why.text);
         r = job_steps_undo(j, &run, err);
-        return r < 0 ? r
-                     : error_set(err, -EIO, "link %u does not work, so the change was undone: %s", c->link, why.text);
+        if (r < 0)
+                return r;
+        return error_set(err, -EIO, "link %u does not work, so the change was undone: %s", c->link, why.text);
 }
 
 /* --- the commands */
@@ -138,9 +141,10 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
 static int set_addresses(Job *j, json_object *conf, unsigned link, const char *list, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
-        int r = strlist_split(&words, list, ", ") < 0 ? error_oom(err) : 0;
 
-        for (size_t i = 0; r >= 0 && i < words.n; i++) {
+        if (strlist_split(&words, list, ", ") < 0)
+                return error_oom(err);
+        for (size_t i = 0; i < words.n; i++) {
                 char *address = words.items[i];
                 const char *name = strsep(&address, "=");
                 json_object *node = coroconf_find_node(conf, name);
@@ -149,11 +153,11 @@ static int set_addresses(Job *j, json_object *conf, unsigned link, const char *l
                         return error_set_param(err, -EINVAL, "addresses",
                                                "invalid entry for '%s': use NODE=ADDRESS with a node of the cluster",
                                                name);
-                r = coroconf_set_address(node, link, address) < 0
-                            ? error_oom(err)
-                            : ask(j, coroconf_get_name(node), "address", address, err);
+                if (coroconf_set_address(node, link, address) < 0)
+                        return error_oom(err);
+                TRY(ask(j, coroconf_get_name(node), "address", address, err));
         }
-        return r;
+        return 0;
 }
 
 static int prepare(Job *j, json_object *args, unsigned link, json_object *before, json_object **ret,
@@ -162,17 +166,14 @@ static int prepare(Job *j, json_object *args, unsigned link, json_object *before
         uint64_t priority = coroconf_get_number(coroconf_find_interface(before, link), "knet_link_priority", 0);
         AUTO(freep) char *text = NULL;
         AUTO_JSON *wanted = NULL;
-        int r;
 
         if (json_object_deep_copy(before, &wanted, NULL) < 0 ||
             link_set_priority(wanted, link, coroconf_get_number(args, "priority", priority)) < 0)
                 return error_oom(err);
-        r = set_addresses(j, wanted, link, json_get_string(args, "addresses") ?: "", err);
-        if (r >= 0)
-                r = job_conf_verify(j, wanted, &text, err);
-        if (r >= 0)
-                *ret = TAKE(wanted);
-        return r;
+        TRY(set_addresses(j, wanted, link, json_get_string(args, "addresses") ?: "", err));
+        TRY(job_conf_verify(j, wanted, &text, err));
+        *ret = TAKE(wanted);
+        return 0;
 }
 
 /* Whether it is, or would become, the link with the lowest number. */
@@ -250,11 +251,10 @@ static int check_reached(Job *j, const char *links, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL, *stats = NULL;
         json_object *node;
-        int r = job_conf_read(j, &conf, err);
 
-        if (r >= 0)
-                r = job_runtime_read(j, "stats", "stats.knet.", &stats, err);
-        for (size_t i = 0; r >= 0 && (node = coroconf_get_node(conf, i)); i++) {
+        TRY(job_conf_read(j, &conf, err));
+        TRY(job_runtime_read(j, "stats", "stats.knet.", &stats, err));
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
                 bool is_reached = false;
 
                 for (unsigned link = 0; link < COROCONF_LINKS; link++)
@@ -264,7 +264,7 @@ static int check_reached(Job *j, const char *links, struct storaged_error *err)
                         return error_set(err, -EAGAIN, "no connection to node '%s' on link %s", coroconf_get_name(node),
                                          links);
         }
-        return r;
+        return 0;
 }
 
 static int check(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -298,14 +298,12 @@ static int list(Job *j, json_object *args, json_object **ret, struct storaged_er
                         AUTO_JSON *row = json_object_new_object();
                         json_object *node = coroconf_get_node(conf, i);
 
-                        if (json_add_uint(row, "link", link) < 0 ||
-                            json_add_string(row, "node", coroconf_get_name(node)) < 0 ||
-                            json_add_string(row, "address", coroconf_get_address(node, link) ?: "") < 0 ||
-                            json_add_uint(row, "priority",
-                                          coroconf_get_number(coroconf_find_interface(conf, link), "knet_link_priority",
-                                                              0)) < 0 ||
-                            json_add_bool01(row, "connected", is_connected(job_get_core(j), stats, node, link)) < 0 ||
-                            json_push(rows, TAKE(row)) < 0)
+                        JSON_SET(row, J_UINT("link", link), J_STRING("node", coroconf_get_name(node)),
+                                 J_STRING("address", coroconf_get_address(node, link) ?: ""),
+                                 J_UINT("priority", coroconf_get_number(coroconf_find_interface(conf, link),
+                                                                        "knet_link_priority", 0)),
+                                 J_BOOL01("connected", is_connected(job_get_core(j), stats, node, link)));
+                        if (json_push(rows, TAKE(row)) < 0)
                                 return error_oom(err);
                 }
         *ret = TAKE(rows);

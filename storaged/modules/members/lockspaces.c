@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/members/files.h"
 
@@ -25,8 +27,7 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
         for (size_t i = 0; r >= 0 && i < spaces.n; i++) {
                 AUTO(freep) char *entry = NULL;
 
-                if (str_printf(&entry, DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0) < 0)
-                        return error_oom(err);
+                entry = xasprintf(DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0);
                 if (str_eq(node, c->node) || member_file_exists(c, entry))
                         return error_set(err, -EBUSY,
                                          "node '%s' is in the DLM lockspace '%s', which needs Corosync: stop its locks "
@@ -39,11 +40,11 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
 int job_lockspaces_check_stopped(Job *j, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        int r = job_member_list(j, DIR_ADDRESSES, &nodes, err);
 
-        if (r >= 0 && nodes.n > 0)
+        TRY(job_member_list(j, DIR_ADDRESSES, &nodes, err));
+        if (nodes.n > 0)
                 return error_set(err, -EBUSY,
                                  "DLM uses the link with the lowest number, and can't change its addresses: stop it on "
                                  "all nodes first (vgchange --lock-stop; systemctl stop lvmlockd dlm)");
-        return r;
+        return 0;
 }

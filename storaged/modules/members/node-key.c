@@ -7,8 +7,10 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "cluster/certs.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -41,21 +43,24 @@ static int change_locked(Job *j, certs_fn fn, const ClusterLock *lock, struct st
 {
         const Core *c = job_get_core(j);
         AUTO(freep)
-        char *dir = member_path(c, "/etc/pve/priv/storaged"), *key = member_path(c, "/var/lib/storaged/node.key");
+        char *dir = member_path(c, "/etc/pve/priv/storaged"),
+             *key = member_path(c, "/var/lib/storaged/node.key");
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(fence_deinit) Fence fence = { 0 };
         CertsCall call = { fn, { dir, key, c->node, membership_is_settled(c->members) ? &names : NULL }, &fence };
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = dir && key ? cluster_lock_prove(lock, &fence, err) : error_oom(err);
 
-        for (size_t i = 0; r >= 0 && i < n; i++) {
-                if (strlist_adds(&names, members[i].name) < 0)
-                        return error_oom(err);
+        if (dir && key)
+                TRY(cluster_lock_prove(lock, &fence, err));
+        else
+                return error_oom(err);
+        for (size_t i = 0; i < n; i++) {
+                strlist_append(&names, members[i].name);
                 if (members[i].is_local)
                         call.place.node = names.items[i];
         }
-        return r < 0 ? r : job_in_io_thread(j, call_certs, &call, err);
+        return job_in_io_thread(j, call_certs, &call, err);
 }
 
 static int change(Job *j, certs_fn fn, struct storaged_error *err)
@@ -96,21 +101,14 @@ static int check_in_use(Job *j, void *unused, struct storaged_error *err)
 
 static int replace_key(Job *j, struct storaged_error *err)
 {
-        int r = change(j, certs_announce_key, err);
-
-        if (r < 0)
-                return r;
+        TRY(change(j, certs_announce_key, err));
         (void) fault_point("rotate.node-key.announced");
-        r = job_sleep(j, OVERLAP_USEC, err);
-        if (r >= 0)
-                r = change(j, certs_switch_key, err);
-        if (r < 0)
-                return r;
+        TRY(job_sleep(j, OVERLAP_USEC, err));
+        TRY(change(j, certs_switch_key, err));
         (void) fault_point("rotate.node-key.switched");
-        r = job_retry(j, IN_USE_S, check_in_use, NULL, err);
-        if (r >= 0)
-                r = job_sleep(j, OVERLAP_USEC, err);
-        return r < 0 ? r : change(j, certs_retire_key, err);
+        TRY(job_retry(j, IN_USE_S, check_in_use, NULL, err));
+        TRY(job_sleep(j, OVERLAP_USEC, err));
+        return change(j, certs_retire_key, err);
 }
 
 int job_node_key_renew(Job *j, struct storaged_error *err)

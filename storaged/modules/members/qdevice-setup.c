@@ -7,12 +7,15 @@
 #include <errno.h>
 #include <sys/random.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/members/command.h"
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
 #include "modules/members/qdevice.h"
 #include "modules/members/runtime.h"
+#include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
 #define WORK "/var/lib/storaged/qdevice"
@@ -33,10 +36,8 @@ static int get_base64(Job *j, json_object *to, const char *key, const char *file
 {
         AUTO(freep) char *bytes = NULL, *text = NULL;
         size_t len = 0;
-        int r = job_member_read(j, file, &bytes, &len, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_member_read(j, file, &bytes, &len, err));
         text = join_encode_base64(bytes, len);
         return !text || json_add_string(to, key, text) < 0 ? error_oom(err) : 0;
 }
@@ -56,10 +57,8 @@ static int check_cluster(Job *j, json_object *args, json_object **ret_conf, stru
 {
         bool is_forced = member_get_flag(args, "force");
         json_object *node;
-        int r = job_conf_read(j, ret_conf, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, ret_conf, err));
         if (coroconf_get_device(*ret_conf) && !is_forced)
                 return error_set(err, -EBUSY, "the cluster already has a quorum device: use --force to replace it");
         if (coroconf_count_nodes(*ret_conf) % 2 == 1 && !is_forced)
@@ -72,8 +71,8 @@ static int check_cluster(Job *j, json_object *args, json_object **ret_conf, stru
                                 err, -EPERM,
                                 "a quorum device needs one vote for each node: run pvesm cluster node set %s 1",
                                 coroconf_get_name(node));
-        r = conf_check_online(job_get_core(j), *ret_conf, err);
-        return r < 0 ? r : job_qdevice_control(j, "installed", err);
+        TRY(conf_check_online(job_get_core(j), *ret_conf, err));
+        return job_qdevice_control(j, "installed", err);
 }
 
 static int request(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -88,8 +87,8 @@ static int request(Job *j, json_object *args, json_object **ret, struct storaged
                 return r;
         if (getentropy(noise, sizeof(noise)) < 0)
                 return error_set(err, -EIO, "can't make a key: %m");
-        if (str_printf(&subject, "CN=%s", name) < 0 || json_add_string(answer, "cluster", name) < 0)
-                return error_oom(err);
+        subject = xasprintf("CN=%s", name);
+        JSON_SET(answer, J_STRING("cluster", name));
         r = job_member_remove_dir(j, WORK, err);
         if (r >= 0)
                 r = job_member_write(j, INPUT, noise, sizeof(noise), 0600, NULL, err);
@@ -108,31 +107,23 @@ const MemberCommand command_qdevice_request = { "qdevice", .is_change = true, .i
 
 static int store(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        int r = put_base64(j, args, "certificates", QDEVICE_STORE "/cert9.db", err);
-
         (void) ret;
-        return r < 0 ? r : put_base64(j, args, "keys", QDEVICE_STORE "/key4.db", err);
+        TRY(put_base64(j, args, "certificates", QDEVICE_STORE "/cert9.db", err));
+        return put_base64(j, args, "keys", QDEVICE_STORE "/key4.db", err);
 }
 
 const MemberCommand command_qdevice_store = { "qdevice", .is_change = true, .run = store };
 
 static int complete_store(Job *j, json_object *args, json_object *files, struct storaged_error *err)
 {
-        int r;
-
         if (!member_file_exists(job_get_core(j), WORK "/request"))
                 return error_set(err, -ENOENT, "this node has made no certificate request: use pvecm qdevice setup");
-        r = put_base64(j, args, "ca", INPUT, err);
-        if (r >= 0)
-                r = certutil(j, (const char *[]) { "-A", "-t", "CT,c,c", "-n", "QNet CA", "-i", "input", NULL }, err);
-        if (r >= 0)
-                r = put_base64(j, args, "certificate", INPUT, err);
-        if (r >= 0)
-                r = certutil(j, (const char *[]) { "-A", "-t", "u,u,u", "-n", "Cluster Cert", "-i", "input", NULL },
-                             err);
-        if (r >= 0)
-                r = get_base64(j, files, "certificates", WORK "/cert9.db", err);
-        return r < 0 ? r : get_base64(j, files, "keys", WORK "/key4.db", err);
+        TRY(put_base64(j, args, "ca", INPUT, err));
+        TRY(certutil(j, (const char *[]) { "-A", "-t", "CT,c,c", "-n", "QNet CA", "-i", "input", NULL }, err));
+        TRY(put_base64(j, args, "certificate", INPUT, err));
+        TRY(certutil(j, (const char *[]) { "-A", "-t", "u,u,u", "-n", "Cluster Cert", "-i", "input", NULL }, err));
+        TRY(get_base64(j, files, "certificates", WORK "/cert9.db", err));
+        return get_base64(j, files, "keys", WORK "/key4.db", err);
 }
 
 static json_object *make_section(const char *host, bool is_even)
@@ -157,14 +148,13 @@ static int check_connected(Job *j, void *unused, struct storaged_error *err)
 static int enable(Job *j, json_object *device, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r;
 
         if (job_qdevice_enable(j, device, &why) >= 0 &&
             job_retry(j, CONNECT_TIMEOUT_S, check_connected, NULL, &why) >= 0)
                 return 0;
         job_log(j, "%s; removing the device", why.text);
-        r = job_qdevice_disable(j, err);
-        return r < 0 ? r : error_set(err, -EIO, "the quorum device does not work and was removed: %s", why.text);
+        TRY(job_qdevice_disable(j, err));
+        return error_set(err, -EIO, "the quorum device does not work and was removed: %s", why.text);
 }
 
 static int check_params(json_object *args, struct storaged_error *err)
@@ -200,7 +190,9 @@ static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_
                 r = distribute_store(j, files, err);
         if (r >= 0)
                 r = job_member_remove_dir(j, WORK, err);
-        return r < 0 ? r : enable(j, device, err);
+        if (r < 0)
+                return r;
+        return enable(j, device, err);
 }
 
 const MemberCommand command_qdevice_setup = { "qdevicesetup",       .has_task = true,      .is_change = true,

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/members/command.h"
 #include "modules/members/conf.h"
@@ -65,15 +66,14 @@ static int control_here(Job *j, json_object *args, json_object **ret, struct sto
 {
         const char *state = json_get_string(args, "state");
         bool is_on = str_eq(state, "started");
-        int r;
 
         (void) ret;
         if (str_eq(state, "installed") || str_eq(state, "connected"))
                 return check_here(j, str_eq(state, "connected"), err);
         if (str_eq(state, "removed"))
                 return job_member_remove_dir(j, QDEVICE_STORE, err);
-        r = job_service(j, is_on ? "enable" : "disable", SERVICE_QDEVICE, err);
-        return r < 0 ? r : job_service(j, is_on ? "start" : "stop", SERVICE_QDEVICE, err);
+        TRY(job_service(j, is_on ? "enable" : "disable", SERVICE_QDEVICE, err));
+        return job_service(j, is_on ? "start" : "stop", SERVICE_QDEVICE, err);
 }
 
 const MemberCommand command_qdevice_service = { "qdevice", .is_change = true, .run = control_here };
@@ -103,37 +103,33 @@ static int edit_device(Job *j, json_object *conf, void *device, struct storaged_
 
 int job_qdevice_enable(Job *j, json_object *device, struct storaged_error *err)
 {
-        int r = job_conf_change(j, edit_device, device, err);
-
-        return r < 0 ? r : job_qdevice_control(j, "started", err);
+        TRY(job_conf_change(j, edit_device, device, err));
+        return job_qdevice_control(j, "started", err);
 }
 
 int job_qdevice_disable(Job *j, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r = job_conf_read(j, &conf, err);
 
-        if (r >= 0 && coroconf_get_device(conf)) {
-                r = conf_check_online(job_get_core(j), conf, err);
-                if (r >= 0)
-                        r = job_qdevice_control(j, "stopped", err);
+        TRY(job_conf_read(j, &conf, err));
+        if (coroconf_get_device(conf)) {
+                TRY(conf_check_online(job_get_core(j), conf, err));
+                TRY(job_qdevice_control(j, "stopped", err));
         }
-        return r < 0 ? r : job_conf_change(j, edit_device, NULL, err);
+        return job_conf_change(j, edit_device, NULL, err);
 }
 
 static int remove_device(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r = job_conf_read(j, &conf, err);
 
         (void) args, (void) ret;
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, &conf, err));
         if (!coroconf_get_device(conf))
                 return error_set(err, -ENOENT, "the cluster has no quorum device");
         job_undo(j);
-        r = job_qdevice_disable(j, err);
-        return r < 0 ? r : job_qdevice_control(j, "removed", err);
+        TRY(job_qdevice_disable(j, err));
+        return job_qdevice_control(j, "removed", err);
 }
 
 const MemberCommand command_qdevice_remove = { "qdeviceremove", .has_task = true, .is_change = true,

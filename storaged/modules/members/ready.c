@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/links.h"
 #include "modules/members/command.h"
@@ -21,8 +23,7 @@ static int make_directories(Core *c, void *node, struct storaged_error *err)
                 AUTO(freep) char *path = NULL;
                 int r;
 
-                if (str_printf(&path, "%s/nodes/%s/%s", c->paths.cluster, (const char *) node, names[i]) < 0)
-                        return error_oom(err);
+                path = xasprintf("%s/nodes/%s/%s", c->paths.cluster, (const char *) node, names[i]);
                 r = fs_mkdir_p(path, 0755);
                 if (r < 0)
                         return error_set(err, r, "can't create %s: %s", path, fs_strerror(r));
@@ -33,23 +34,21 @@ static int make_directories(Core *c, void *node, struct storaged_error *err)
 /* clusterfs applies a change only after it has received the tree. */
 int ready_check_tree(Job *j, void *unused, struct storaged_error *err)
 {
-        int r = runtime_check_writable(j, unused, err);
-
-        return r < 0 ? r : job_in_io_thread(j, make_directories, job_get_core(j)->node, err);
+        TRY(runtime_check_writable(j, unused, err));
+        return job_in_io_thread(j, make_directories, job_get_core(j)->node, err);
 }
 
 /* Until then its fingerprint is about to change, which would spoil a token. */
 static int check_https(Job *j, struct storaged_error *err)
 {
         AUTO(freep) char *shared = NULL, *own = NULL;
-        int r = job_member_read(j, "/etc/pve/priv/storaged/ca.crt", &shared, NULL, err);
 
-        if (r >= 0)
-                r = job_member_read(j, "/var/lib/storaged/https/ca.crt", &own, NULL, err);
-        if (r >= 0 && !strstr(shared, own))
+        TRY(job_member_read(j, "/etc/pve/priv/storaged/ca.crt", &shared, NULL, err));
+        TRY(job_member_read(j, "/var/lib/storaged/https/ca.crt", &own, NULL, err));
+        if (!strstr(shared, own))
                 return error_set(err, -EAGAIN,
                                  "the cluster has not signed this node's HTTPS certificate: see storaged's log");
-        return r;
+        return 0;
 }
 
 int ready_check_certificates(Job *j, void *unused, struct storaged_error *err)
@@ -58,10 +57,9 @@ int ready_check_certificates(Job *j, void *unused, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         Core *c = job_get_core(j);
         int64_t end;
-        int r = runtime_check_writable(j, unused, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(runtime_check_writable(j, unused, err));
         links_look(c->links);
         if (links_get_certificate_end(c->links, &end) < 0)
                 return error_set(err, -EAGAIN, "node '%s' has no certificate of the cluster: see storaged's log",

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
 #include "core/nodes/fenced.h"
@@ -47,12 +48,9 @@ static int check_offline(Job *j, void *node, struct storaged_error *err)
 static int expel(Job *j, json_object *node, struct storaged_error *err)
 {
         const char *argv[] = { "corosync-cfgtool", "-k", json_get_string(node, "nodeid"), NULL };
-        int r = job_lockspaces_check_left(j, coroconf_get_name(node), err);
 
-        if (r >= 0)
-                r = job_conf_set_votes(j, coroconf_get_name(node), 0, err);
-        if (r < 0)
-                return r;
+        TRY(job_lockspaces_check_left(j, coroconf_get_name(node), err));
+        TRY(job_conf_set_votes(j, coroconf_get_name(node), 0, err));
         job_log(j, "stopping Corosync on %s. It can still reach the shared storages: switch it off",
                 coroconf_get_name(node));
         (void) job_run(j, argv, RUNTIME_TIMEOUT_S, NULL, err); /* it may have left meanwhile */
@@ -73,18 +71,17 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
         AUTO(removed_deinit) RemovedNodes removed = { 0 };
-        int r;
 
         if (m && node_has_own_name(c, m) > 0)
                 return job_held_volumes(j, name, ret, err);
         for (size_t i = 0; i < n; i++)
                 if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
                         return error_oom(err);
-        r = job_in_io_thread(j, load_removed, &removed, err);
-        for (size_t i = 0; r >= 0 && i < removed.n; i++)
+        TRY(job_in_io_thread(j, load_removed, &removed, err));
+        for (size_t i = 0; i < removed.n; i++)
                 if (!str_eq(removed.items[i].name, name) && strlist_adds(&others, removed.items[i].name) < 0)
                         return error_oom(err);
-        return r < 0 ? r : job_held_by_rest(j, &others, ret, err);
+        return job_held_by_rest(j, &others, ret, err);
 }
 
 static int load_fenced(Core *c, void *ret, struct storaged_error *err)
@@ -97,18 +94,18 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         AUTO_JSON *fenced = NULL;
-        int r = list_held(j, name, &held, err);
 
-        if (r < 0 || held.n == 0)
-                return r;
+        TRY(list_held(j, name, &held, err));
+        if (held.n == 0)
+                return 0;
         if (is_online)
                 return error_set(err, -EBUSY,
                                  "node '%s' is running, and volume '%s' is active there: move its guests away, use "
                                  "pvesm separate, or fence it and add --force",
                                  name, held.items[0]);
-        r = job_in_io_thread(j, load_fenced, &fenced, err);
-        if (r < 0 || str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
-                return r;
+        TRY(job_in_io_thread(j, load_fenced, &fenced, err));
+        if (str_eq(json_get_string(json_get(fenced, name), "state"), "fenced"))
+                return 0;
         return error_set(err, -EBUSY,
                          "node '%s' is offline but not fenced, and may still write to volume '%s': run `pvesm fence "
                          "%s`, or power it off and add --force",
@@ -119,10 +116,10 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
 static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
-        int r = job_ha_store_list_owned(j, name, &owned, err);
 
-        if (r < 0 || owned.n == 0)
-                return r;
+        TRY(job_ha_store_list_owned(j, name, &owned, err));
+        if (owned.n == 0)
+                return 0;
         return error_set(err, -EBUSY,
                          "node '%s' has the HA resource %s: if it runs, move its resources with `ha-manager "
                          "crm-command node-maintenance enable %s`; if it is switched off, run `ha-manager confirm-off "

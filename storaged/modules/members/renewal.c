@@ -10,10 +10,12 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -109,9 +111,9 @@ const Procedure renewal_procedure = { steps, .fault_after = "rotate.*", .save = 
 static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct storaged_error *err)
 {
         Rotation rotation = { lock, steps_find(&renewal_procedure, name) ?: steps };
-        int r = job_steps_run(j, &(StepRun) { &renewal_procedure, &rotation, rotation.first }, err);
 
-        return r < 0 ? r : job_record_remove(j, &renewal_record_kind, NULL, lock, err);
+        TRY(job_steps_run(j, &(StepRun) { &renewal_procedure, &rotation, rotation.first }, err));
+        return job_record_remove(j, &renewal_record_kind, NULL, lock, err);
 }
 
 /* --- removals */
@@ -123,9 +125,7 @@ int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clea
 
         if (getrandom(&token, sizeof(token), 0) < 0)
                 return error_set(err, -errno, "can't get a random number: %m");
-        if (str_printf(&line, "%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node,
-                       is_clean ? " " REMOVED_CLEAN : "") < 0)
-                return error_oom(err);
+        line = xasprintf("%" PRIu32 " %" PRIu32 " %s%s\n", nodeid, token, node, is_clean ? " " REMOVED_CLEAN : "");
         return job_record_write_text(j, &leaving_record_kind, node, line, NULL, err);
 }
 
@@ -138,13 +138,13 @@ static int check_gone(Job *j, void *line, struct storaged_error *err)
 {
         AUTO_JSON *keys = NULL;
         unsigned long nodeid = strtoul(line, NULL, 10);
-        int r = job_runtime_read(j, "icmap", "runtime.members.", &keys, err);
 
-        if (r >= 0 && str_eq(runtime_get(keys, "runtime.members.%lu.status", nodeid), "joined"))
+        TRY(job_runtime_read(j, "icmap", "runtime.members.", &keys, err));
+        if (str_eq(runtime_get(keys, "runtime.members.%lu.status", nodeid), "joined"))
                 return error_set(err, -EBUSY,
                                  "the removed node with id %lu is still in Corosync's ring: stop Corosync there",
                                  nodeid);
-        return r < 0 ? r : runtime_check_writable(j, NULL, err);
+        return runtime_check_writable(j, NULL, err);
 }
 
 static int note_removal(Job *j, const char *node, const ClusterLock *lock, struct storaged_error *err)
@@ -159,13 +159,14 @@ static int note_removal(Job *j, const char *node, const ClusterLock *lock, struc
                 r = job_record_read_text(j, &removed_nodes_record_kind, NULL, &old, err);
         if (r < 0)
                 return r;
-        if (str_printf(&text, "%s%s", old ?: "", old && strstr(old, line) ? "" : line) < 0)
-                return error_oom(err);
+        text = xasprintf("%s%s", old ?: "", old && strstr(old, line) ? "" : line);
         r = job_record_write_text(j, &removed_nodes_record_kind, NULL, text, lock, err);
         if (r >= 0)
                 r = job_record_write_text(j, &renewal_record_kind, NULL, steps[0].name, lock, err);
         (void) fault_point("rotate.recorded");
-        return r < 0 ? r : job_record_remove(j, &leaving_record_kind, node, lock, err);
+        if (r < 0)
+                return r;
+        return job_record_remove(j, &leaving_record_kind, node, lock, err);
 }
 
 static int renew(Job *j, uint64_t wait_usec, struct storaged_error *err)
@@ -270,7 +271,9 @@ static int look(Job *j, void *data, struct storaged_error *err)
                 r = renew(j, PAUSE_USEC, err);
         if (r < 0 && r != -ECANCELED)
                 log_info("the renewal of keys waits: %s", err->text);
-        return r < 0 ? r : BACKGROUND_E_AGAIN;
+        if (r < 0)
+                return r;
+        return BACKGROUND_E_AGAIN;
 }
 
 void renewal_schedule(Core *c)

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/job/thread.h"
@@ -96,9 +97,8 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
 
 int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err)
 {
-        int r = check_pending(j, key, err);
-
-        return r < 0 ? r : job_ring_key_forget(j, err);
+        TRY(check_pending(j, key, err));
+        return job_ring_key_forget(j, err);
 }
 
 int job_ring_key_forget(Job *j, struct storaged_error *err)
@@ -136,12 +136,17 @@ static int spread(Job *j, const char *key, struct storaged_error *err)
         if (missing >= 0)
                 missing = conf_check_online(c, conf, err);
         r = job_run(j, (const char *[]) { "corosync-cfgtool", "-R", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
-        if (r < 0 || missing < 0)
-                return r < 0 ? r : missing;
+        if (r < 0 || missing < 0) {
+                if (r < 0)
+                        return r;
+                return missing;
+        }
         (void) fault_point("rotate.corosync-key.reloaded");
         /* A node that dropped out just now has missed the reload. */
         r = conf_check_online(c, conf, err);
-        return r < 0 ? r : job_key_action(j, "finish", key, NULL, err);
+        if (r < 0)
+                return r;
+        return job_key_action(j, "finish", key, NULL, err);
 }
 
 int job_ring_key_resume(Job *j, struct storaged_error *err)
@@ -163,19 +168,16 @@ int job_ring_key_renew(Job *j, struct storaged_error *err)
         AUTO_JSON *conf = NULL;
         uint8_t random[RING_KEY_LEN / 2];
         char key[RING_KEY_LEN + 1];
-        int r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err);
 
-        if (r < 0 || !ring_key_get_file(job_get_core(j), conf))
-                return r < 0 ? r : RING_KEY_E_NONE;
-        r = conf_check_online(job_get_core(j), conf, err);
-        if (r >= 0)
-                r = job_key_action(j, "check", NULL, NULL, err);
-        if (r < 0)
-                return r;
+        TRY(job_member_read_conf(j, FILE_OWN_CONF, &conf, err));
+        if (!ring_key_get_file(job_get_core(j), conf))
+                return RING_KEY_E_NONE;
+        TRY(conf_check_online(job_get_core(j), conf, err));
+        TRY(job_key_action(j, "check", NULL, NULL, err));
         if (getrandom(random, sizeof(random), 0) < 0)
                 return error_set(err, -errno, "can't create a key for Corosync: %m");
         for (size_t i = 0; i < sizeof(random); i++)
                 (void) snprintf(key + 2 * i, 3, "%02x", random[i]);
-        r = job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err);
-        return r < 0 ? r : job_ring_key_resume(j, err);
+        TRY(job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err));
+        return job_ring_key_resume(j, err);
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
 #include "modules/members/files.h"
@@ -16,11 +17,9 @@ int job_runtime_read(Job *j, const char *map, const char *prefix, json_object **
 {
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO_JSON *keys = json_object_new_object();
-        int r = job_run(j, (const char *[]) { "corosync-cmapctl", "-m", map, prefix, NULL }, RUNTIME_TIMEOUT_S, &result,
-                        err);
 
-        if (r < 0)
-                return r;
+        TRY(job_run(j, (const char *[]) { "corosync-cmapctl", "-m", map, prefix, NULL }, RUNTIME_TIMEOUT_S, &result,
+                    err));
         if (result.status != 0 && result.last_error[0])
                 return error_set(err, -ENOTCONN, "Corosync does not answer on node '%s': %s", job_get_core(j)->node,
                                  result.last_error);
@@ -70,15 +69,11 @@ int runtime_check_writable(Job *j, void *unused, struct storaged_error *err)
         AUTO_JSON *members = NULL;
         Core *c = job_get_core(j);
         size_t len = 0;
-        int r;
 
         (void) unused;
         membership_refresh(c->members);
-        r = membership_check_quorum(c->members, err);
-        if (r >= 0)
-                r = job_member_read(j, "/etc/pve/.members", &text, &len, err);
-        if (r < 0)
-                return r;
+        TRY(membership_check_quorum(c->members, err));
+        TRY(job_member_read(j, "/etc/pve/.members", &text, &len, err));
         if (!membership_is_cluster(c->members) || !membership_is_settled(c->members) ||
             json_parse(text, len, &members) < 0 || json_get_int(json_get(members, "cluster"), "quorate", 0) != 1)
                 return error_set(err, -EAGAIN, "clusterfs on node '%s' is not in sync with the cluster: see its log",

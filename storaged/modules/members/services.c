@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <systemd/sd-daemon.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
 #include "core/job/thread.h"
@@ -28,10 +29,7 @@ int services_check_not_pve(const Core *c, struct storaged_error *err)
 
 int services_check(const Core *c, struct storaged_error *err)
 {
-        int r = services_check_not_pve(c, err);
-
-        if (r < 0)
-                return r;
+        TRY(services_check_not_pve(c, err));
         if (c->is_passive)
                 return error_set(err, -EOPNOTSUPP, "storaged is not running: start it first");
         if (member_file_exists(c, CONTROL) || (!c->paths.root[0] && sd_booted() > 0))
@@ -77,10 +75,9 @@ int job_service(Job *j, const char *verb, const char *service, struct storaged_e
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        int r = services_check(c, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(services_check(c, err));
         r = control(j, verb, service, &why);
         if (r < 0)
                 return error_set(err, r, "can't %s %s on node '%s': %s", verb, service, c->node, why.text);
@@ -110,22 +107,19 @@ int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, cha
         const Core *c = job_get_core(j);
         AUTO(freep) char *own = member_path(c, CONTROL);
         const char *argv[] = { "systemctl", get_option(verb), verb, str_eq(verb, "reboot") ? NULL : unit, NULL };
-        int r;
 
         if (!own)
                 return error_oom(err);
         if (member_file_exists(c, CONTROL)) {
-                r = job_run(j, (const char *[]) { own, verb, unit, NULL }, timeout_s, &result, err);
+                TRY(job_run(j, (const char *[]) { own, verb, unit, NULL }, timeout_s, &result, err));
         } else if (c->paths.root[0] || sd_booted() <= 0) {
                 return error_set(err, -EOPNOTSUPP, "can't %s %s on node '%s' %s: provide %s", verb, unit, c->node,
                                  c->paths.root[0] ? "with --root" : "without systemd", own);
         } else {
                 if (str_eq(verb, "start")) /* as in start_unit() */
                         (void) systemctl(j, "reset-failed", unit, err);
-                r = job_run(j, argv, timeout_s, &result, err);
+                TRY(job_run(j, argv, timeout_s, &result, err));
         }
-        if (r < 0)
-                return r;
         if (result.status != 0)
                 return error_set(err, -EIO, "can't %s %s on node '%s': %s%s%s", verb, unit, c->node,
                                  result.previous_error, result.previous_error[0] ? " " : "", result.last_error);

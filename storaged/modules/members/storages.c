@@ -2,6 +2,7 @@
 #include "modules/members/storages.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/volume/volume.h"
 #include "modules/guest/domain/definitions.h"
@@ -43,10 +44,8 @@ int job_member_list_storages(Job *j, StrBuf *ret, struct storaged_error *err)
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const Core *c = job_get_core(j);
-        int r = job_add_recorded_domains(j, &guests, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_add_recorded_domains(j, &guests, err));
         for (size_t i = 0; i < c->config->n_storages; i++) /* each cluster has `local` */
                 if (!str_eq(c->config->storages[i]->id, "local") && strlist_adds(&ids, c->config->storages[i]->id) < 0)
                         return error_oom(err);

@@ -13,6 +13,7 @@
 #include <time.h>
 
 #include "base/parse.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/https-cert.h"
@@ -43,10 +44,8 @@ static int make_name(Job *j, const char *secret, char ret[static NAME_SIZE], str
         AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
         uint8_t digest[SHA256_DIGEST_SIZE];
         struct hmac_sha256_ctx ctx;
-        int r = job_read_authkey(j, &key, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_read_authkey(j, &key, err));
         hmac_sha256_set_key(&ctx, key.len, (const uint8_t *) key.data);
         hmac_sha256_update(&ctx, strlen(secret), (const uint8_t *) secret);
         hmac_sha256_digest(&ctx, sizeof(digest), digest);
@@ -83,9 +82,9 @@ int job_token_check(Job *j, const char *secret, struct storaged_error *err)
 int job_token_spend(Job *j, const char *secret, struct storaged_error *err)
 {
         char name[NAME_SIZE];
-        int r = find(j, secret, name, err);
 
-        return r < 0 ? r : job_record_remove(j, &join_token_record_kind, name, NULL, err);
+        TRY(find(j, secret, name, err));
+        return job_record_remove(j, &join_token_record_kind, name, NULL, err);
 }
 
 /* What can't be removed now is removed with the next token. */
@@ -133,7 +132,6 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
         AUTO(freep) char *secret = NULL;
         char name[NAME_SIZE], expiry[EXPIRY_SIZE];
         uint8_t bytes[SECRET_SIZE];
-        int r;
 
         if (getentropy(bytes, sizeof(bytes)) < 0)
                 return error_set(err, -EIO, "can't make a secret: %m");
@@ -141,8 +139,8 @@ static int add_secret(Job *j, json_object *token, int64_t end, struct storaged_e
         if (!secret || json_add_string(token, "secret", secret) < 0)
                 return error_oom(err);
         (void) snprintf(expiry, sizeof(expiry), "%lld", (long long) end);
-        r = make_name(j, secret, name, err);
-        return r < 0 ? r : job_record_write_text(j, &join_token_record_kind, name, expiry, NULL, err);
+        TRY(make_name(j, secret, name, err));
+        return job_record_write_text(j, &join_token_record_kind, name, expiry, NULL, err);
 }
 
 static int make(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -151,19 +149,13 @@ static int make(Job *j, json_object *args, json_object **ret, struct storaged_er
         AUTO(freep) char *encoded = NULL;
         int64_t end = time(NULL) + LIFE_S;
         const char *text;
-        int r = job_conf_read(j, &conf, err);
 
         (void) args;
-        if (r >= 0)
-                r = membership_check_quorum(job_get_core(j)->members, err);
-        if (r >= 0)
-                r = job_in_io_thread(j, remove_expired, NULL, err);
-        if (r >= 0)
-                r = add_contact(j, token, err);
-        if (r >= 0)
-                r = add_secret(j, token, end, err);
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, &conf, err));
+        TRY(membership_check_quorum(job_get_core(j)->members, err));
+        TRY(job_in_io_thread(j, remove_expired, NULL, err));
+        TRY(add_contact(j, token, err));
+        TRY(add_secret(j, token, end, err));
         text = json_text(token);
         encoded = text ? join_encode_base64(text, strlen(text)) : NULL;
         if (!encoded || json_add_string(answer, "token", encoded) < 0 || json_add_int(answer, "expire", end) < 0)

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/digest.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
 #include "core/nodes/https-cert.h"
@@ -48,12 +49,11 @@ static json_object *totem_to_json(json_object *conf)
 static int show_totem(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r = job_conf_read_if_any(j, &conf, err);
 
         (void) args;
-        if (r >= 0)
-                *ret = conf ? totem_to_json(conf) : json_object_new_object();
-        return r;
+        TRY(job_conf_read_if_any(j, &conf, err));
+        *ret = conf ? totem_to_json(conf) : json_object_new_object();
+        return 0;
 }
 
 const MemberCommand command_totem = { "totem", .run = show_totem };
@@ -134,13 +134,10 @@ static int show_quorum(Job *j, json_object *args, json_object **ret, struct stor
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO_JSON *conf = NULL, *answer = json_object_new_object();
         bool is_status = str_eq(json_get_string(args, "view"), "status");
-        int r = job_conf_read(j, &conf, err);
 
-        if (r >= 0)
-                r = job_run(j, (const char *[]) { "corosync-quorumtool", is_status ? "-siH" : "-l", NULL },
-                            RUNTIME_TIMEOUT_S, &result, err);
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, &conf, err));
+        TRY(job_run(j, (const char *[]) { "corosync-quorumtool", is_status ? "-siH" : "-l", NULL }, RUNTIME_TIMEOUT_S,
+                    &result, err));
         if (is_status)
                 add_header(&text, json_get(conf, "totem"));
         strbuf_add(&text, result.out, result.out_len);

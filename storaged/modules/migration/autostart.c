@@ -2,7 +2,9 @@
 /* The record is in /run, so it lasts as long as the boot. */
 #include "modules/migration/autostart.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/volume/access.h"
@@ -80,12 +82,11 @@ static bool is_queued(const Core *c, const char *uuid)
 int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err)
 {
         AUTO(autostart_deinit) Autostart a = { 0 };
-        int r = load(c, &a, err);
 
-        if (r < 0 || strlist_has(&a.queued, uuid))
-                return r;
-        if (strlist_adds(&a.queued, uuid) < 0)
-                return error_oom(err);
+        TRY(load(c, &a, err));
+        if (strlist_has(&a.queued, uuid))
+                return 0;
+        strlist_append(&a.queued, uuid);
         background_task_schedule(c, &autostart_background_task, 0);
         return store_all(c, &a, err);
 }
@@ -93,16 +94,16 @@ int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err)
 static int dequeue(const Core *c, const char *uuid, struct storaged_error *err)
 {
         AUTO(autostart_deinit) Autostart a = { 0 };
-        int r = load(c, &a, err);
 
-        for (size_t i = 0; r >= 0 && i < a.queued.n; i++) {
+        TRY(load(c, &a, err));
+        for (size_t i = 0; i < a.queued.n; i++) {
                 if (!str_eq(a.queued.items[i], uuid))
                         continue;
                 free(a.queued.items[i]);
                 VEC_REMOVE(&a.queued, i);
                 return store_all(c, &a, err);
         }
-        return r;
+        return 0;
 }
 
 void autostart_cancel(const Core *c, const char *guest)
@@ -137,16 +138,16 @@ int autostart_check(const Core *c, const char *name, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList links = STRLIST_INIT;
         AUTO(autostart_deinit) Autostart a = { 0 };
-        int r = load(c, &a, err);
 
-        if (r < 0 || a.is_done || str_eq(a.current, name) || strlist_has(&a.tried, name))
-                return r;
-        r = list_links(c, &links, err);
-        if (r >= 0 && has_link(&links, name))
+        TRY(load(c, &a, err));
+        if (a.is_done || str_eq(a.current, name) || strlist_has(&a.tried, name))
+                return 0;
+        TRY(list_links(c, &links, err));
+        if (has_link(&links, name))
                 return error_set(err, -EBUSY,
                                  "it has autostart: storaged starts it in its turn, when there is quorum and its "
                                  "storages are active");
-        return r;
+        return 0;
 }
 
 void autostart_note_refusal(const Core *c, const char *name, int code)
@@ -181,19 +182,17 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
         if (d.is_active || !d.has_autostart || (d.end != DOMAIN_END_UNKNOWN && d.end != DOMAIN_END_SAVED))
                 return 0;
         r = migration_get_manager()->has(j, g->name, err);
-        return r < 0 ? r : !r;
+        if (r < 0)
+                return r;
+        return !r;
 }
 
 /* Notes that the guest needs no further start. */
 static int finish(const Core *c, Autostart *a, const Guest *g, struct storaged_error *err)
 {
-        int r;
-
         if (!strlist_has(&a->tried, g->name) && strlist_adds(&a->tried, g->name) < 0)
                 return error_oom(err);
-        r = store(c, a, err);
-        if (r < 0)
-                return r;
+        TRY(store(c, a, err));
         return dequeue(c, g->uuid, err);
 }
 
@@ -209,10 +208,10 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
 {
         Core *c = job_get_core(j);
         const char *cause = is_queued(c, g->uuid) ? "its start was queued" : "it has autostart";
-        int r = str_set(&a->current, g->name) < 0 ? error_oom(err) : store(c, a, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        str_assign(&a->current, g->name);
+        TRY(store(c, a, err));
         r = job_domain_do(j, g->name, DOMAIN_START, err);
         if (r == -ECONNREFUSED || r == -ECANCELED || (r < 0 && !membership_is_quorate(c->members)))
                 return r;
@@ -222,7 +221,8 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
                 log_error("autostart: %s", err->text);
         else
                 log_info("guest %s: started, because %s", g->name, cause);
-        return finish(c, a, g, err) ?: job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
+        TRY(finish(c, a, g, err));
+        return job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
 }
 
 /* A node is unfenced after its boot, and the guest has only one try. */
@@ -266,9 +266,9 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
                         r = finish(job_get_core(j), a, g, err);
                 if (r <= 0)
                         continue;
-                if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE)
+                if (migration_get_role(job_get_core(j), g->name) != MIGRATION_NONE) {
                         (void) error_set(&why, -EAGAIN, "its migration has not ended yet");
-                else if (job_guest_check_storages(j, g, &why) >= 0 && check_not_fenced(j, g, &why) >= 0) {
+                } else if (job_guest_check_storages(j, g, &why) >= 0 && check_not_fenced(j, g, &why) >= 0) {
                         r = start(j, a, g, policy.delay_s, err);
                         if (r <= 0)
                                 continue;
@@ -277,7 +277,9 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
                 if (waiting.code == 0)
                         (void) error_set(&waiting, -EAGAIN, "guest %s: %s", g->name, why.text);
         }
-        return r < 0 ? r : waiting.code < 0 ? error_set(err, -EAGAIN, "%s", waiting.text) : 0;
+        if (r < 0)
+                return r;
+        return waiting.code < 0 ? error_set(err, -EAGAIN, "%s", waiting.text) : 0;
 }
 
 static int autostart_run(Job *j, void *data, struct storaged_error *err)
@@ -302,7 +304,9 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
                 r = store(c, &a, err) ?: start_all(j, &a, &links, err);
         }
         a.is_done = true;
-        return r < 0 ? r : store(c, &a, err);
+        if (r < 0)
+                return r;
+        return store(c, &a, err);
 }
 
 const BackgroundTask autostart_background_task = {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the source finds out by itself before a migration. It changes nothing. */
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/releases.h"
@@ -124,10 +125,8 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
 int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_ALL, .with_layers = true };
-        int r = job_inventory_here(j, &q, guests, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_inventory_here(j, &q, guests, err));
         *ret = inventory_find_named(guests, name);
         return *ret ? 0
                     : error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
@@ -164,8 +163,8 @@ int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret,
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const Guest *g = NULL;
-        int r = migration_check_target(job_get_core(j), request->target, err)
-                        ?: job_migration_find(j, request->guest, &guests, &g, err);
 
-        return r < 0 ? r : job_migration_check_guest(j, g, request, ret, err);
+        TRY(migration_check_target(job_get_core(j), request->target, err));
+        TRY(job_migration_find(j, request->guest, &guests, &g, err));
+        return job_migration_check_guest(j, g, request, ret, err);
 }

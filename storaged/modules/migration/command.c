@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/migration/command.h"
 
+#include "base/alloc.h"
 #include "core/config/options.h"
 #include "core/job/task.h"
 #include "core/nodes/node-call.h"
@@ -82,8 +83,11 @@ static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_er
         (void) ret;
         if (r >= 0 && g && g->owner == GUEST_LIBVIRT)
                 r = manager->has(j, g->name, err);
-        if (r <= 0)
-                return r < 0 ? r : job_migrate_guest(j, request, &outcome, err);
+        if (r <= 0) {
+                if (r < 0)
+                        return r;
+                return job_migrate_guest(j, request, &outcome, err);
+        }
         if (g->is_running && !request->is_online)
                 return error_set(err, -EBUSY, "can't migrate the running guest %s without --online", g->name);
         if (request->type || request->network || request->has_bwlimit)
@@ -193,8 +197,7 @@ static int run_batch(Job *j, const Command *c, Batch *b, struct storaged_error *
                         json_object *row = json_get_row(b->rows, b->n_started++);
                         MigrationRequest one = c->request;
 
-                        if (VEC_PUSH(&b->running, row) < 0)
-                                return error_oom(err);
+                        VEC_APPEND(&b->running, row);
                         one.guest = json_get_string(row, "guest");
                         job_log(j, "migrating guest %s", one.guest);
                         migration_start(job_get_core(j), &one, on_started, row);

@@ -2,7 +2,9 @@
 /* The journals are on the nodes, so that a guest is handed over even if the cluster directory stalls just then. */
 #include "modules/migration/journal.h"
 
+#include "base/alloc.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
 #include "wire/json-struct.h"
@@ -69,11 +71,10 @@ void migrations_deinit(Migrations *l)
 
 int migration_from_json(json_object *o, Migration *ret, struct storaged_error *err)
 {
-        int r = json_struct_read(fields, o, ret, err);
-
-        if (r >= 0 && strspn(ret->id, "0123456789abcdef") != MIGRATION_ID_SIZE - 1)
+        TRY(json_struct_read(fields, o, ret, err));
+        if (strspn(ret->id, "0123456789abcdef") != MIGRATION_ID_SIZE - 1)
                 return error_set(err, -EBADMSG, "invalid id of a migration");
-        return r;
+        return 0;
 }
 
 json_object *migration_to_json(const Migration *m)
@@ -108,12 +109,13 @@ int migration_load(const Core *c, const char *id, Migration *ret, struct storage
 int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        int r = record_list_names(&c->paths, &migration_record_kind, &ids, err);
 
-        for (size_t i = 0; r >= 0 && i < ids.n; i++)
-                r = VEC_PUSH(ret, (Migration) { 0 }) < 0 ? error_oom(err)
-                                                         : migration_load(c, ids.items[i], &ret->items[i], err);
-        return r;
+        TRY(record_list_names(&c->paths, &migration_record_kind, &ids, err));
+        for (size_t i = 0; i < ids.n; i++) {
+                VEC_APPEND(ret, (Migration) { 0 });
+                TRY(migration_load(c, ids.items[i], &ret->items[i], err));
+        }
+        return 0;
 }
 
 int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err)
@@ -145,9 +147,7 @@ int migration_enter(const Core *c, Migration *m, enum migration_state state, str
         r = fault_point(point);
         if (r < 0)
                 return error_set(err, r, "guest %s: can't write the journal: %s", m->name, strerror(-r));
-        r = record_store(&c->paths, &migration_record_kind, m->id, record, NULL, err);
-        if (r < 0)
-                return r;
+        TRY(record_store(&c->paths, &migration_record_kind, m->id, record, NULL, err));
         m->state = state;
         (void) snprintf(point, sizeof(point), "migration.%s.after", states[state]);
         (void) fault_point(point);

@@ -4,7 +4,9 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
@@ -127,8 +129,7 @@ int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err
                         continue;
                 if (!d->is_unused)
                         return err->code;
-                if (str_set(&d->fingerprint, "unreadable") < 0)
-                        return error_oom(err);
+                str_assign(&d->fingerprint, "unreadable");
         }
         return 0;
 }
@@ -152,8 +153,7 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
                         r = add_disk(j, n, is_volume ? n->volid : n->path, target, m, err);
                 if (r < 0)
                         return r;
-                if (strlist_adds(slots, n->slot) < 0)
-                        return error_oom(err);
+                strlist_append(slots, n->slot);
         }
         return 0;
 }
@@ -166,8 +166,7 @@ int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct stor
 
                 if (path_is_local(d->from))
                         continue;
-                if (VEC_PUSH(ret, NULL) < 0)
-                        return error_oom(err);
+                VEC_APPEND(ret, NULL);
                 if (volid_split(d->from, id, &volname, err) < 0 ||
                     volume_hold_snapshots(c, id, volname, &ret->items[ret->n - 1], err) < 0)
                         return err->code;
@@ -258,15 +257,12 @@ static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *e
 {
         AUTO_JSON *volid = NULL, *path = NULL;
         json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
-        int r = job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
-                                 json_with(args, "size", json_object_new_uint64(d->size)), &volid, err);
+        int r;
 
-        if (r < 0)
-                return r;
-        if (str_set(&d->to, json_object_get_string(volid) ?: "") < 0)
-                return error_oom(err);
-        r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err)
-                    ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_object_new_object(), &path, err);
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
+                             json_with(args, "size", json_object_new_uint64(d->size)), &volid, err));
+        str_assign(&d->to, json_object_get_string(volid) ?: "");
+        r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err) ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_object_new_object(), &path, err);
         return r >= 0 && str_set(&d->to_path, json_get_string(path, "path")) < 0 ? error_oom(err) : r;
 }
 
@@ -278,7 +274,8 @@ int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err)
                 r = r ?: allocate(j, m, d, err);
         if (r < 0 || m->disks.n == 0)
                 return r;
-        return local_disks_rewrite(m, err) ?: migration_enter(job_get_core(j), m, MIGRATION_WAITING, err);
+        TRY(local_disks_rewrite(m, err));
+        return migration_enter(job_get_core(j), m, MIGRATION_WAITING, err);
 }
 
 int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err)

@@ -3,11 +3,13 @@
 #include "modules/migration/migration.h"
 
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/record-kinds.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/relay.h"
+#include "wire/json-literal.h"
 
 #define PAUSE_USEC USEC_PER_SEC
 #define LOCK_USEC (5 * USEC_PER_SEC)
@@ -42,11 +44,9 @@ bool migration_has_volume(Core *c, const char *volid)
 int migration_list(Core *c, json_object **ret, struct storaged_error *err)
 {
         AUTO(migrations_deinit) Migrations all = { 0 };
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? migrations_load(c, &all, err) : error_oom(err);
+        AUTO_JSON *rows = json_array();
 
-        if (r < 0)
-                return r;
+        TRY(migrations_load(c, &all, err));
         VEC_EACH (m, &all) {
                 AUTO_JSON *row = NULL;
 
@@ -87,7 +87,9 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         free(relay_stop(c, &m));
         /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
         r = job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err);
-        return r < 0 ? r : migration_forget(c, &m, err);
+        if (r < 0)
+                return r;
+        return migration_forget(c, &m, err);
 }
 
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
@@ -115,8 +117,11 @@ static int work_on(Job *j, void *id, struct storaged_error *err)
 
         if (r >= 0)
                 r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
-        if (r < 0)
-                return r == -ENOENT ? 0 : r == -EBUSY ? BACKGROUND_E_AGAIN : r;
+        if (r < 0) {
+                if (r == -ENOENT)
+                        return 0;
+                return r == -EBUSY ? BACKGROUND_E_AGAIN : r;
+        }
         if (migration_is_outgoing(&m))
                 return job_send_continue(j, &m, err);
         return is_over && m.state == seen ? job_receive_end(j, &m, err) : job_receive_continue(j, &m, err);

@@ -3,6 +3,7 @@
 #include "modules/migration/parts.h"
 
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/node-call.h"
@@ -80,10 +81,7 @@ static int decide_one(Job *j, const Migration *m, const MigrateCall *what, struc
 {
         AUTO(freep) VolumeRecords *v = NULL;
 
-        int r = job_read_records(j, what->volume, &v, err);
-
-        if (r < 0)
-                return r;
+        TRY(job_read_records(j, what->volume, &v, err));
         /* While this node was down, the guest may have been recovered, and be on its way to that target again. */
         if (what->op != MIGRATE_PREPARE && v->ticket.state != TICKET_NONE && !str_eq(v->ticket.source, m->source))
                 return 0;

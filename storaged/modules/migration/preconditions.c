@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/migration/preconditions.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/migration/parts.h"
 #include "modules/migration/rules.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 typedef struct Question {
@@ -34,10 +36,8 @@ static int add_local_disks(const Core *c, const Guest *g, json_object *answer)
                 if (!disk_ref_is_drive(drive) || (s ? s->is_shared : drive->is_everywhere))
                         continue;
                 row = json_push_object(rows);
-                if (json_add_string(row, "volid", drive->volid ?: drive->path) < 0 ||
-                    json_add_string(row, "drivename", drive->slot) < 0 || json_add_uint(row, "size", drive->size) < 0 ||
-                    json_add_bool01(row, "cdrom", drive->is_cdrom) < 0 || json_add_bool01(row, "is_unused", false) < 0)
-                        return -ENOMEM;
+                JSON_SET(row, J_STRING("volid", drive->volid ?: drive->path), J_STRING("drivename", drive->slot),
+                         J_UINT("size", drive->size), J_BOOL01("cdrom", drive->is_cdrom), J_BOOL01("is_unused", false));
         }
         return rows ? 0 : -ENOMEM;
 }
@@ -83,7 +83,8 @@ static int add_node(Job *j, const Question *q, const Guest *g, const char *node,
         if (job_migration_check_guest(j, g, &request, &m, &why) >= 0)
                 return json_push(json_get(answer, "allowed_nodes"), json_object_new_string(node));
         o = json_ensure(json_get(answer, "not_allowed_nodes"), node, json_object_new_object);
-        return json_add_string(o, "reason", why.text) ?: add_obstacles(job_get_core(j), g, node, o);
+        TRY(json_add_string(o, "reason", why.text));
+        return add_obstacles(job_get_core(j), g, node, o);
 }
 
 static int list_targets(const Core *c, const Question *q, StrList *ret, struct storaged_error *err)
@@ -105,15 +106,14 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         AUTO_JSON *answer = json_object_new_object();
         const Question *q = data;
         const Guest *g = NULL;
-        int r;
 
         if (!q || !q->guest)
                 return error_oom(err);
-        r = list_targets(job_get_core(j), q, &nodes, err)
-                    ?: job_migration_find(j, q->guest, &guests, &g, err) ?: add_local_resources(j, g, answer, err);
-        if (r < 0)
-                return r;
-        if (json_add_bool01(answer, "running", g->is_running) < 0 || add_local_disks(job_get_core(j), g, answer) < 0 ||
+        TRY(list_targets(job_get_core(j), q, &nodes, err));
+        TRY(job_migration_find(j, q->guest, &guests, &g, err));
+        TRY(add_local_resources(j, g, answer, err));
+        JSON_SET(answer, J_BOOL01("running", g->is_running));
+        if (add_local_disks(job_get_core(j), g, answer) < 0 ||
             !json_ensure(answer, "allowed_nodes", json_object_new_array) ||
             !json_ensure(answer, "not_allowed_nodes", json_object_new_object) ||
             !json_ensure(answer, "mapped-resources", json_object_new_array) ||

@@ -10,6 +10,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
@@ -67,7 +68,9 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         r = network ? migration_choose_address(&all, network, &address, err) : 0;
         if (r >= 0 && !address[0])
                 return error_set(err, -EADDRNOTAVAIL, "its address is not known: name a migration network");
-        return r < 0 ? r : json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
+        if (r < 0)
+                return r;
+        return json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
 }
 
 /* *ret: {"uid", "gid", "address"?, "warnings"?, "takes-disks"}. A source of 0.4.0 insists on the last one. */
@@ -90,10 +93,9 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
 static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = check(j, v, ret, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(check(j, v, ret, err));
         r = job_local_disks_compare(j, &v->told, json_ensure(*ret, "warnings", json_object_new_array), &why);
         if (r < 0)
                 return error_set(err, r, "node %s: %s", job_get_core(j)->node, why.text);
@@ -106,11 +108,11 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
         Migration *m = &v->told;
         const char *cert;
         unsigned port;
-        int r = check(j, v, ret, err) ?: migration_check_alone(c, m->name, err)
-                        ?: migration_enter(c, m, MIGRATION_WAITING, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(check(j, v, ret, err));
+        TRY(migration_check_alone(c, m->name, err));
+        TRY(migration_enter(c, m, MIGRATION_WAITING, err));
         migration_watch(c, m->id);
         r = job_local_disks_allocate(j, m, err);
         if (r >= 0 && json_add_new(*ret, "disks", local_disks_describe(m)) < 0)
@@ -123,15 +125,13 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
                 r = job_migration_on_volume(j, m->volumes.items[i], true, err);
         if (r < 0 || !m->is_online)
                 return r;
-        r = job_relay_start(j, m,
+        TRY(job_relay_start(j, m,
                             &(RelaySpec) { .peer = json_get_string(v->args, "cert"),
                                            .address = json_get_string(*ret, "address"),
                                            .uid = (unsigned) json_get_uint(*ret, "uid", 0),
                                            .gid = (unsigned) json_get_uint(*ret, "gid", 0) },
                             &port, err)
-                    ?: relay_get_certificate(c, &cert, err);
-        if (r < 0)
-                return r;
+                    ?: relay_get_certificate(c, &cert, err));
         return json_add_uint(*ret, "port", port) < 0 || json_add_string(*ret, "cert", cert) < 0 ? error_oom(err) : 0;
 }
 
@@ -186,7 +186,8 @@ static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
 /* The guest is paused, and the source's copy is gone. -EPERM: it must never be resumed. Other errors are retried. */
 static int before_resume(Job *j, const Migration *m, struct storaged_error *err)
 {
-        return check_disks(j, m, err) ?: migration_get_manager()->admit(j, m->name, err);
+        TRY(check_disks(j, m, err));
+        return migration_get_manager()->admit(j, m->name, err);
 }
 
 /* The guest runs as well without its checkpoints, so a libvirt that refuses them does not fail the migration. */
@@ -218,7 +219,9 @@ static int update_definition(Job *j, const Migration *m, struct storaged_error *
         if (r > 0)
                 log_warning("guest %s keeps its definition here, whose disks differ from those on node %s", m->name,
                             m->source);
-        return r < 0 ? error_oom(err) : r > 0 ? 0 : job_domain_define(j, m->xml ?: "", err);
+        if (r < 0)
+                return error_oom(err);
+        return r > 0 ? 0 : job_domain_define(j, m->xml ?: "", err);
 }
 
 static int define(Job *j, const Migration *m, struct storaged_error *err)
@@ -282,7 +285,9 @@ static int commit(Job *j, Migration *m, struct storaged_error *err)
 
         if (r >= 0 && defined < 0)
                 return error_set(err, defined, "%s", why.text);
-        return r < 0 ? r : migration_enter(job_get_core(j), m, MIGRATION_SETTLING, err);
+        if (r < 0)
+                return r;
+        return migration_enter(job_get_core(j), m, MIGRATION_SETTLING, err);
 }
 
 static int take_over(Job *j, Migration *m, struct storaged_error *err)
@@ -351,7 +356,9 @@ int job_receive_continue(Job *j, Migration *m, struct storaged_error *err)
 
         if (r == RECEIVE_E_REFUSED)
                 log_error("guest %s: can't take it over from node %s: %s", m->name, m->source, err->text);
-        return r < 0 ? r : r == RECEIVE_E_REFUSED ? 0 : BACKGROUND_E_AGAIN;
+        if (r < 0)
+                return r;
+        return r == RECEIVE_E_REFUSED ? 0 : BACKGROUND_E_AGAIN;
 }
 
 bool job_receive_is_over(Job *j, const Migration *m)
@@ -371,13 +378,20 @@ static int receive_run(Job *j, void *data, json_object **ret, struct storaged_er
         if (v->op == OP_CHECK)
                 return check_with_media(j, v, ret, err);
         r = job_migration_lock(j, v->told.id, LOCK_USEC, &lock, err);
-        if (r < 0 || v->op == OP_PREPARE)
-                return r < 0 ? r : prepare(j, v, ret, err);
+        if (r < 0 || v->op == OP_PREPARE) {
+                if (r < 0)
+                        return r;
+                return prepare(j, v, ret, err);
+        }
         *ret = json_object_new_object();
         if (v->op == OP_RESUME)
                 return take_word(j, v, *ret, err);
         r = migration_load(job_get_core(j), v->told.id, &m, err);
-        return r == -ENOENT ? 0 : r < 0 ? r : job_receive_end(j, &m, err);
+        if (r == -ENOENT)
+                return 0;
+        if (r < 0)
+                return r;
+        return job_receive_end(j, &m, err);
 }
 
 static void receiver_free(void *data)

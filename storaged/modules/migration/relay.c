@@ -4,6 +4,7 @@
 #include <ftw.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
 #include "core/job/helper.h"
@@ -45,9 +46,8 @@ static int add_libvirt_socket(const Core *c, json_object *args)
 {
         AUTO(freep) char *modular = NULL, *whole = NULL;
 
-        if (str_printf(&modular, "%s/run/libvirt/virtqemud-sock", c->paths.root) < 0 ||
-            str_printf(&whole, "%s/run/libvirt/libvirt-sock", c->paths.root) < 0)
-                return -ENOMEM;
+        modular = xasprintf("%s/run/libvirt/virtqemud-sock", c->paths.root);
+        whole = xasprintf("%s/run/libvirt/libvirt-sock", c->paths.root);
         return json_add_string(args, "libvirt", fs_exists(modular) > 0 ? modular : whole);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/migration/rules.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "wire/json.h"
 #include "wire/network.h"
@@ -69,8 +70,7 @@ int migration_choose_address(const StrList *addresses, const char *network, cons
         AUTO(strlist_deinit) StrList networks = STRLIST_INIT;
         const char *found = NULL;
 
-        if (strlist_adds(&networks, network) < 0)
-                return error_oom(err);
+        strlist_append(&networks, network);
         for (size_t i = 0; i < addresses->n; i++) {
                 if (!networks_have(&networks, addresses->items[i]) || str_eq(found, addresses->items[i]))
                         continue;

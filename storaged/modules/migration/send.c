@@ -5,7 +5,9 @@
  */
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/options.h"
 #include "core/storage/limit.h"
 #include "modules/guest/agent.h"
@@ -107,12 +109,10 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
                                  .address = json_get_string(far, "address") ?: "",
                                  .port = (unsigned) json_get_uint(far, "port", 0) };
         AUTO_JSON *args = json_object_new_object();
-        int r = add_uris(s->m, spec.address, is_secure, args) < 0 ? error_oom(err) : 0;
 
-        if (r >= 0)
-                r = job_relay_start(j, s->m, &spec, NULL, err);
-        if (r < 0)
-                return r;
+        if (add_uris(s->m, spec.address, is_secure, args) < 0)
+                return error_oom(err);
+        TRY(job_relay_start(j, s->m, &spec, NULL, err));
         if (s->m->disks.n > 0 && json_copy_members(args, far, (const char *const[]) { "disks", "libvirt", NULL }) < 0)
                 return error_oom(err);
         job_reach(j, "copy");
@@ -127,13 +127,13 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
 static int release_stopped(Job *j, const Migration *m, const StrList *volumes, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = job_domain_get(j, m->name, &d, err);
 
-        if (r >= 0 && d.is_active)
+        TRY(job_domain_get(j, m->name, &d, err));
+        if (d.is_active)
                 return error_set(err, -EBUSY, "it has just been started");
-        for (size_t i = 0; r >= 0 && i < volumes->n; i++)
-                r = job_migration_on_volume(j, volumes->items[i], false, err);
-        return r;
+        for (size_t i = 0; i < volumes->n; i++)
+                TRY(job_migration_on_volume(j, volumes->items[i], false, err));
+        return 0;
 }
 
 static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, struct storaged_error *err)
@@ -151,8 +151,10 @@ static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, st
                 r = job_migration_detach_snapshots(j, m, err);
         if (r < 0)
                 return r;
-        return m->is_online ? send_memory(j, s, far, json_get_bool(args, "secure", true), err)
-                            : job_check_stop(j, err) ?: migration_enter(job_get_core(j), m, MIGRATION_HANDING, err);
+        if (m->is_online)
+                return send_memory(j, s, far, json_get_bool(args, "secure", true), err);
+        TRY(job_check_stop(j, err));
+        return migration_enter(job_get_core(j), m, MIGRATION_HANDING, err);
 }
 
 /* Fills `args` with what the target needs to know, and asks it whether the guest fits. */
@@ -313,17 +315,17 @@ static int watch_libvirt(Job *j, void *sender, struct storaged_error *err)
 static int watch_traces(Job *j, void *sender, struct storaged_error *err)
 {
         Sender *s = sender;
-        int r = 0;
 
         job_undo(j); /* a stopped task waits for libvirt's answer, too */
         s->traces = s->traces ?: traces_watch(job_get_core(j), &s->timer);
-        while (r >= 0 && !traces_show_departure(job_get_core(j), s->m)) {
+        while (!traces_show_departure(job_get_core(j), s->m)) {
                 if (!s->is_looking)
                         return 0;
                 end_stall(j, s);
-                r = job_doze(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err);
+                TRY(job_doze(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err));
         }
-        return r < 0 ? r : enter_handing(j, s, err) ?: hand_over(j, s, err);
+        TRY(enter_handing(j, s, err));
+        return hand_over(j, s, err);
 }
 
 static int watch(Job *j, Sender *s, struct storaged_error *err)
@@ -375,17 +377,14 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
                 m->was_running = false;
                 return migration_enter(c, m, MIGRATION_ABORTING, err);
         }
-        r = job_migration_ask(j, m, "resume", NULL, &answer, err);
-        if (r < 0)
-                return r;
+        TRY(job_migration_ask(j, m, "resume", NULL, &answer, err));
         if (json_get_string(answer, "refused")) {
                 note_failure(s, -EIO, json_get_string(answer, "refused"));
                 return migration_enter(c, m, MIGRATION_ABORTING, err);
         }
         if (!json_get_bool(answer, "taken", false))
                 return error_set(err, -EPROTO, "node %s does not say whether it has the guest", m->target);
-        if (str_set(&s->unfinished, json_get_string(answer, "unfinished")) < 0)
-                return error_oom(err);
+        str_assign(&s->unfinished, json_get_string(answer, "unfinished"));
         if (s->request && s->request->on_taken)
                 s->request->on_taken(s->request->userdata);
         job_reach(j, "commit");
@@ -418,7 +417,9 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
         r = d.is_active && !d.is_running ? job_migration_resume(j, m, err) : 0;
         if (r >= 0)
                 r = job_migration_decide(j, m, MIGRATE_ABORT, err);
-        return r < 0 ? r : migration_enter(job_get_core(j), m, MIGRATION_RESTORING, err);
+        if (r < 0)
+                return r;
+        return migration_enter(job_get_core(j), m, MIGRATION_RESTORING, err);
 }
 
 static int restore(Job *j, Sender *s, struct storaged_error *err)

@@ -3,6 +3,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/portable.h"
 #include "wire/json-rows.h"
@@ -14,10 +15,10 @@
 static int read_snapshots(Job *j, const char *name, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *domain = NULL, *snapshots = json_object_new_object();
-        int r = job_domain_call(j, "domain-read-all", name, NULL, &domain, err);
 
-        if (r < 0 || !json_get(domain, "snapshots"))
-                return r;
+        TRY(job_domain_call(j, "domain-read-all", name, NULL, &domain, err));
+        if (!json_get(domain, "snapshots"))
+                return 0;
         if (json_copy_members(snapshots, domain, (const char *const[]) { "snapshots", "current", NULL }) < 0 ||
             json_add_string(snapshots, "snapshots", json_get_string(domain, "packed")) < 0)
                 return error_oom(err);
@@ -38,10 +39,10 @@ bool migration_can_send_snapshots(const Migration *m)
 int job_migration_read_snapshots(Job *j, const MigrationRequest *request, Migration *m, struct storaged_error *err)
 {
         const size_t limit = request->restores_snapshots ? STORED_SIZE_MAX : SENT_SIZE_MAX;
-        int r = read_snapshots(j, m->name, &m->snapshots, err);
 
-        if (r < 0 || !m->snapshots)
-                return r;
+        TRY(read_snapshots(j, m->name, &m->snapshots, err));
+        if (!m->snapshots)
+                return 0;
         if (m->disks.n > 0)
                 return error_set(err, -EXDEV,
                                  "libvirt's snapshots refer to its local disks: delete the snapshots first");
@@ -56,19 +57,16 @@ int job_migration_read_snapshots(Job *j, const MigrationRequest *request, Migrat
 int job_migration_detach_snapshots(Job *j, Migration *m, struct storaged_error *err)
 {
         AUTO_JSON *current = NULL;
-        int r = read_snapshots(j, m->name, &current, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(read_snapshots(j, m->name, &current, err));
         if (!json_object_equal(current, m->snapshots)) {
                 json_object_put(TAKE(m->snapshots)); /* otherwise the undo would bring a deleted snapshot back */
                 return error_set(err, -EAGAIN, "its snapshots have just changed: try again");
         }
         if (!m->snapshots)
                 return 0;
-        r = job_definition_set_aside(j, m->uuid, m->name, err);
-        if (r < 0)
-                return r;
+        TRY(job_definition_set_aside(j, m->uuid, m->name, err));
         r = job_domain_call(j, "domain-drop-snapshots", m->name, NULL, NULL, err);
         (void) fault_point("migration-snapshots.detached");
         return r;

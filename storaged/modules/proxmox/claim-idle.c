@@ -8,6 +8,7 @@
 
 #include "base/guard.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/storage/storage.h"
@@ -85,16 +86,15 @@ static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory configs = { 0 };
         Core *c = job_get_core(j);
-        int r = job_in_io_thread(j, read_managed, &s->managed, err);
+        int r;
 
+        r = job_in_io_thread(j, read_managed, &s->managed, err);
         if (r < 0 || s->managed.n == 0)
                 return r;
         r = job_held_volumes(j, c->node, &held, err);
         if (r < 0 || held.n == 0)
                 return r;
-        r = job_inventory_of_configs(j, NULL, &configs, err);
-        if (r < 0)
-                return r;
+        TRY(job_inventory_of_configs(j, NULL, &configs, err));
         VEC_EACH (volid, &held)
                 if (is_on_active_managed_storage(c, s, *volid) && is_candidate(j, s, &configs, *volid) &&
                     strlist_adds(&s->candidates, *volid) < 0)

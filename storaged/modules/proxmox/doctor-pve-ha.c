@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Proxmox VE's HA chooses a node without looking at the disks. Each node checks its own guests. */
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "core/config/config.h"
@@ -34,10 +35,8 @@ static int read_ha_file(Job *j, enum ha_file file, HaConfig *config, struct stor
 {
         AUTO(freep) char *text = NULL;
         size_t len = 0;
-        int r = job_read_file(j, &(ClusterFileType) { ha_file_names[file] }, &text, &len, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_read_file(j, &(ClusterFileType) { ha_file_names[file] }, &text, &len, err));
         for (char *s = text; (s = strstr(s, "ct:")); s++)
                 if (s == text || strchr("\n\t ,;", s[-1]))
                         s[0] = 'v', s[1] = 'm';

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/try.h"
 #include "core/job/thread.h"
 #include "modules/proxmox/doctor-pve.h"
 #include "core/storage/sharing.h"
@@ -116,10 +117,8 @@ static int check_rule(Doctor *d, const char *systemctl, const UnitRule *rule, st
         const char *const argv[] = { systemctl, "show", "--value", "--property", rule->property, rule->unit, NULL };
         AUTO(strlist_deinit) StrList found = STRLIST_INIT, wanted = STRLIST_INIT;
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        int r = job_run(d->job, argv, SYSTEMCTL_TIMEOUT_S, &result, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_run(d->job, argv, SYSTEMCTL_TIMEOUT_S, &result, err));
         if (result.status != 0)
                 return error_set(err, -EIO, "systemctl can't show %s: %s", rule->unit, result.last_error);
         if (strlist_split(&found, result.out, " \n") < 0 || strlist_split(&wanted, rule->words, " ") < 0)

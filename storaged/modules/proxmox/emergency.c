@@ -10,8 +10,10 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/volume/managed.h"
 #include "modules/proxmox/manage.h"
 #include "wire/json-rows.h"
@@ -22,10 +24,9 @@
 static int list_folder(const Core *c, const char *name, StrList *ret)
 {
         AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, FOLDER "/%s", c->paths.root, name);
+        int r;
 
-        if (r < 0)
-                return r;
+        path = xasprintf(FOLDER "/%s", c->paths.root, name);
         r = fs_list_dir(path, ret);
         return r == -ENOENT ? 0 : r;
 }
@@ -56,17 +57,16 @@ static int job_take_leases(Job *j, const char *storage, struct storaged_error *e
         AUTO_JSON *result = NULL;
         const char *failure;
         JobCall *call;
-        int r = job_managed_get(j, storage, err);
+        int r;
 
+        r = job_managed_get(j, storage, err);
         if (r <= 0)
                 return r;
         call = job_call_new(j, err, "taking the leases on '%s'", storage);
         if (!call)
                 return err->code;
         manage_reconcile_here(job_get_core(j), storage, true, job_call_on_reply, call);
-        r = job_call_wait(call, job_stop_at_end, NULL, &result, err);
-        if (r < 0)
-                return r;
+        TRY(job_call_wait(call, job_stop_at_end, NULL, &result, err));
         JSON_EACH (line, json_get(result, "done"))
                 log_info("after an emergency start: %s", json_object_get_string(line));
         failure = json_object_get_string(json_get_row(json_get(result, "failed"), 0));
@@ -81,8 +81,7 @@ static int job_settle_storage(Job *j, const char *storage, struct storaged_error
 
         if (r < 0 || is_start_under_way(c))
                 return r;
-        if (str_printf(&path, FOLDER "/unleased/%s", c->paths.root, storage) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        path = xasprintf(FOLDER "/unleased/%s", c->paths.root, storage);
         r = fs_unlink(path);
         return r < 0 ? error_set(err, r, "can't remove %s: %s", path, strerror(-r)) : 0;
 }

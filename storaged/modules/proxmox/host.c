@@ -10,7 +10,9 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/thread.h"
@@ -60,13 +62,9 @@ static int run_check(Job *j, json_object *state, struct storaged_error *err)
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO(freep) char *program = NULL;
         AUTO_JSON *said = NULL;
-        int r;
 
-        if (str_printf(&program, "%s" PVE_CHECK, job_get_core(j)->paths.root) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = job_run(j, (const char *const[]) { program, NULL }, CHECK_TIMEOUT_S, &result, err);
-        if (r < 0)
-                return r;
+        program = xasprintf("%s" PVE_CHECK, job_get_core(j)->paths.root);
+        TRY(job_run(j, (const char *const[]) { program, NULL }, CHECK_TIMEOUT_S, &result, err));
         if (result.status != 0 || json_parse(result.out, result.out_len, &said) < 0 || !json_get(said, "types"))
                 return error_set(err, -EPROTO, PVE_CHECK " gave no valid answer (exit status %d): %s", result.status,
                                  result.last_error);
@@ -163,8 +161,7 @@ int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offl
                                          "node '%s' is offline, so storaged's plugin for Proxmox VE can't be checked "
                                          "there: start that node",
                                          m->name);
-                if (strlist_adds(m->is_online ? &online : offline, m->name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                strlist_append(m->is_online ? &online : offline, m->name);
         }
         call.nodes = (const char *const *) online.items;
         r = job_ask(j, &call, &answers, err);

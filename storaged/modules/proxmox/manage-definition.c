@@ -92,8 +92,11 @@ int manage_on_defining(Job *j, Defining *d, struct storaged_error *err)
                 r = job_ask_sharing(j, d->storage, d->sharing, err);
         if (r >= 0)
                 r = check_plugin(j, d, err);
-        if (r < 0 || !d->is_new || d->is_dry_run)
-                return r < 0 ? r : 0;
+        if (r < 0 || !d->is_new || d->is_dry_run) {
+                if (r < 0)
+                        return r;
+                return 0;
+        }
         /* Also clears the switch that an earlier storage of this name has left. */
         return job_managed_set(j, d->id, r > 0, err);
 }

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/volume/held.h"
@@ -16,6 +17,7 @@
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/inventory.h"
 #include "modules/proxmox/manage.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -61,9 +63,9 @@ static const char *name_of(const Settle *s, const char *volid)
 /* `flag`: a boolean argument, or NULL. */
 static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
 
-        if (!args || (flag && json_add_bool01(args, flag, true) < 0))
+        if ((flag && json_add_bool01(args, flag, true) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         c.storage = s->storage;
         c.args = args;
@@ -125,12 +127,10 @@ static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
 /* As the plugin does when a guest starts. */
 static int activate(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         VolumeCall c = { .op = VOLUME_ACTIVATE, .storage = s->storage, .volname = volname, .args = args };
         JobCall *wait;
 
-        if (!args)
-                return error_set(err, -ENOMEM, "out of memory");
         wait = job_call_new(j, err, "activating %s", volname);
         if (!wait)
                 return err->code;
@@ -170,7 +170,11 @@ static int is_left_active(Job *j, const Settle *s, const char *volname, struct s
                         return 0;
                 is_active = true;
         }
-        return r == -ENOENT ? 0 : r < 0 ? r : is_active;
+        if (r == -ENOENT)
+                return 0;
+        if (r < 0)
+                return r;
+        return is_active;
 }
 
 /* 1 if it was deactivated. It is checked again under the lock, since a guest may be starting. */
@@ -197,9 +201,9 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
 {
         AUTO_JSON *volumes = NULL;
         json_object *row;
-        int r = call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &volumes, err);
 
-        for (size_t i = 0; r >= 0 && (row = json_get_row(volumes, i)); i++) {
+        TRY(call(j, s, (VolumeCall) { .op = VOLUME_LIST }, NULL, &volumes, err));
+        for (size_t i = 0; (row = json_get_row(volumes, i)); i++) {
                 const char *volid = json_get_string(row, "volid");
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 int n;
@@ -212,9 +216,9 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
                 else if (n < 0)
                         note(s, n == -EBUSY ? "kept" : "failed", "%s stays active without a lease: %s", volid,
                              why.text);
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
-        return r;
+        return 0;
 }
 
 /* --- unmanage */

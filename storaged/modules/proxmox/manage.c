@@ -13,12 +13,14 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/module.h"
 #include "core/storage/sharing.h"
 #include "core/volume/managed.h"
 #include "modules/proxmox/host.h"
 #include "modules/proxmox/thin-nodes.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -88,8 +90,11 @@ static int check_guests(Job *j, Manage *m, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         int r = job_managed_get(j, m->storage, err);
 
-        if (r != 0)
-                return r < 0 ? r : 0;
+        if (r != 0) {
+                if (r < 0)
+                        return r;
+                return 0;
+        }
         r = ask_nodes(j, m->storage, "managed=1&check=1", &answers, err);
         for (size_t i = answers.n; i-- > 0;) {
                 const NodeAnswer *a = &answers.items[i];
@@ -155,10 +160,13 @@ static int prepare(Job *j, const Manage *m, struct storaged_error *err)
 {
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
         Sharing sharing;
-        int r = s ? job_ask_sharing(j, s, &sharing, err) : err->code;
 
-        if (r < 0 || !sharing.locking[0])
-                return r;
+        if (s)
+                TRY(job_ask_sharing(j, s, &sharing, err));
+        else
+                TRY(err->code);
+        if (!sharing.locking[0])
+                return 0;
         s = find(job_get_core(j), m->storage, err);
         if (!s)
                 return err->code;
@@ -173,12 +181,15 @@ static int warn_of_locks(Job *j, const Manage *m, struct storaged_error *err)
 {
         const StorageConfig *s = find(job_get_core(j), m->storage, err);
         Sharing sharing;
-        int r = s ? job_ask_sharing(j, s, &sharing, err) : err->code;
 
-        if (r >= 0 && sharing.locking[0])
+        if (s)
+                TRY(job_ask_sharing(j, s, &sharing, err));
+        else
+                TRY(err->code);
+        if (sharing.locking[0])
                 job_log(j, "warning: storage '%s' has %s locks: its guests can no longer migrate", m->storage,
                         sharing.locking);
-        return r;
+        return 0;
 }
 
 static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
@@ -193,7 +204,9 @@ static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
                                  m->storage);
         if (r > 0)
                 job_log(j, "warning: guests with thin disks on storage '%s' can no longer start", m->storage);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 static int manage_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -264,7 +277,8 @@ static int query_run(Job *j, void *storage, json_object **ret, struct storaged_e
         if (r < 0)
                 return r;
         *ret = json_object_new_object();
-        return json_add_bool01(*ret, "managed", r > 0) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        JSON_SET(*ret, J_BOOL01("managed", r > 0));
+        return 0;
 }
 
 void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata)

@@ -8,6 +8,8 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/job/thread.h"
 #include "core/volume/managed.h"
@@ -35,15 +37,15 @@ int job_pve_find_dependent(Job *j, char **ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList managed = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = job_in_io_thread(j, list_managed, &managed, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_in_io_thread(j, list_managed, &managed, err));
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (strlist_has(&managed, s->id) || has_added_setting(s))
-                        return str_printf(ret, "%s", s->id) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+                if (strlist_has(&managed, s->id) || has_added_setting(s)) {
+                        *ret = xasprintf("%s", s->id);
+                        return 0;
+                }
         }
         *ret = NULL;
         return 0;

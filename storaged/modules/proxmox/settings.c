@@ -10,11 +10,13 @@
 #include <errno.h>
 
 #include "base/shell.h"
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/job/record.h"
 #include "modules/proxmox/module-state.h"
 #include "modules/proxmox/record-kinds.h"
 #include "modules/proxmox/settings-rules.h"
+#include "wire/json-literal.h"
 
 #define CONFIG_LOCK "file-storage_cfg"
 #define LOCK_WAIT_USEC (60 * USEC_PER_SEC)
@@ -56,8 +58,8 @@ static int compare_config(const Config *config, const RecordList *copies, Compar
         for (size_t i = 0; i < copies->n; i++) {
                 const RecordEntry *copy = &copies->items[i];
 
-                if (json_add_bool01(seen, copy->name, true) < 0 ||
-                    compare_storage(copy->name, config_find(config, copy->name), copy->data, comparison) < 0)
+                JSON_SET(seen, J_BOOL01(copy->name, true));
+                if (compare_storage(copy->name, config_find(config, copy->name), copy->data, comparison) < 0)
                         return -ENOMEM;
         }
         for (size_t i = 0; i < config->n_storages; i++) {
@@ -73,13 +75,9 @@ static int job_compare(Job *j, Comparison *comparison, struct storaged_error *er
 {
         AUTO(record_list_deinit) RecordList copies = { 0 };
         const Config *config;
-        int r = job_record_list(j, &pve_settings_record_kind, &copies, err);
 
-        if (r < 0)
-                return r;
-        r = job_read_config(j, err);
-        if (r < 0)
-                return r;
+        TRY(job_record_list(j, &pve_settings_record_kind, &copies, err));
+        TRY(job_read_config(j, err));
 
         /* A file that is no storage.cfg says nothing about the storages. */
         config = job_get_core(j)->config;
@@ -95,20 +93,14 @@ static int job_compare(Job *j, Comparison *comparison, struct storaged_error *er
 static int job_write_copies(Job *j, Comparison *comparison, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        int r = job_lock(j, CONFIG_LOCK, false, LOCK_WAIT_USEC, &lock, err);
 
-        if (r < 0)
-                return r;
-        r = job_compare(j, comparison, err); /* the holder of the lock may have changed both */
-        if (r < 0)
-                return r;
+        TRY(job_lock(j, CONFIG_LOCK, false, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_compare(j, comparison, err)); /* the holder of the lock may have changed both */
         json_object_object_foreach (comparison->outdated, id, copy) {
                 if (copy)
-                        r = job_record_write(j, &pve_settings_record_kind, id, copy, lock, err);
+                        TRY(job_record_write(j, &pve_settings_record_kind, id, copy, lock, err));
                 else
-                        r = job_record_remove(j, &pve_settings_record_kind, id, lock, err);
-                if (r < 0)
-                        return r;
+                        TRY(job_record_remove(j, &pve_settings_record_kind, id, lock, err));
         }
         return 0;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
@@ -77,8 +78,7 @@ static int warn_of_votes(const Core *c, Defining *d)
 
         if (!risk)
                 return 0;
-        if (str_printf(&text, "storage '%s': %s: %s", d->id, risk, THIN_VOTE_REMEDY) < 0)
-                return -ENOMEM;
+        text = xasprintf("storage '%s': %s: %s", d->id, risk, THIN_VOTE_REMEDY);
         return strlist_adds(&d->warnings, text);
 }
 
@@ -100,8 +100,10 @@ int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
                                           "disks: run `pvesm manage %s` first",
                                           d->id, d->id);
         r = job_thin_check_nodes(j, d->storage, &why);
-        if (r < 0 && d->is_forced)
-                return strlist_adds(&d->warnings, why.text) < 0 ? error_oom(err) : 0;
+        if (r < 0 && d->is_forced) {
+                strlist_append(&d->warnings, why.text);
+                return 0;
+        }
         if (r < 0)
                 return error_set_param(err, r, "thin",
                                        "storage '%s': %.600s: %s, leave it out with --nodes, or use --force", d->id,

@@ -2,6 +2,7 @@
 /* A node without active volumes would log out at once, and the next migration or failover to it would fail. */
 #include "modules/san/lun-dependents.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
@@ -46,12 +47,13 @@ static int list_leaving(const Core *c, const Defining *d, StrList *ret)
 {
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = logs_out(c->config, d, c->node) ? strlist_adds(ret, c->node) : 0;
 
-        for (size_t i = 0; r >= 0 && i < n; i++)
+        if (logs_out(c->config, d, c->node))
+                strlist_append(ret, c->node);
+        for (size_t i = 0; i < n; i++)
                 if (logs_out(c->config, d, members[i].name))
-                        r = strlist_adds(ret, members[i].name);
-        return r;
+                        strlist_append(ret, members[i].name);
+        return 0;
 }
 
 int job_lun_check_dependents(Job *j, const Defining *d, struct storaged_error *err)

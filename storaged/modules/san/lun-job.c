@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun.h"
 #include "wire/json.h"
@@ -87,10 +88,8 @@ int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, st
 {
         AUTO_JSON *matrix = NULL;
         const char *wwid;
-        int r = job_luns(j, l->wwid, LUNS_FRESH, &matrix, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_luns(j, l->wwid, LUNS_FRESH, &matrix, err));
         *ret_lun = luns_find_in(matrix, l->wwid);
         wwid = json_get_string(*ret_lun, "wwid");
         if (wwid && !str_eq(wwid, l->wwid)) { /* the request had another of its names, which only other nodes know */

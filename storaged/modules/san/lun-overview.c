@@ -2,6 +2,7 @@
 /* The SAN at a glance. Each node summarizes its own inventory. */
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/job/job.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun-journal.h"
@@ -104,10 +105,10 @@ int job_list_luns(Job *j, unsigned flags, const char *transport, bool is_summary
 static int ports_run(Job *j, void *glance, json_object **ret, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = glance ? gather(j, glance, &answers, err) : error_set(err, -ENOMEM, "out of memory");
 
-        if (r < 0)
-                return r;
+        if (!glance)
+                return error_set(err, -ENOMEM, "out of memory");
+        TRY(gather(j, glance, &answers, err));
         *ret = ports_to_json(&answers);
         return *ret ? 0 : error_set(err, -ENOMEM, "out of memory");
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "core/storage/action.h"
 #include "wire/parked-paths.h"
 
@@ -18,11 +19,8 @@ static bool has_parked_paths(const Core *c)
 
 static int run(Job *j, void *data, struct storaged_error *err)
 {
-        int r = job_act_here(j, &(ActionCall) { .type = "multipath", .action = "restore-paths" }, NULL, err);
-
         (void) data;
-        if (r < 0)
-                return r;
+        TRY(job_act_here(j, &(ActionCall) { .type = "multipath", .action = "restore-paths" }, NULL, err));
         return has_parked_paths(job_get_core(j)) ? BACKGROUND_E_AGAIN : 0;
 }
 

@@ -2,6 +2,7 @@
 #include "modules/san/lun-pve-list.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "modules/san/lun-storages.h"
 #include "modules/san/lun.h"
@@ -138,17 +139,13 @@ static int list_run(Job *j, void *data, json_object **ret, struct storaged_error
         AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
         AUTO_JSON *inventory = NULL, *rows = json_object_new_array();
         JobCall *call = job_call_new(j, err, "listing the LUNs");
-        int r;
 
         (void) data;
         if (!call)
                 return err->code;
         luns_query(job_get_core(j), 0, job_call_on_reply, call);
-        r = job_call_wait(call, NULL, NULL, &inventory, err);
-        if (r >= 0)
-                r = job_multipath_read_entries(j, MULTIPATH_FILE, NULL, &entries, err);
-        if (r < 0)
-                return r;
+        TRY(job_call_wait(call, NULL, NULL, &inventory, err));
+        TRY(job_multipath_read_entries(j, MULTIPATH_FILE, NULL, &entries, err));
         JSON_EACH (lun, json_get(inventory, "luns"))
                 if (is_on_san(lun) && add_row(rows, job_get_core(j), &entries, lun) < 0)
                         return error_oom(err);

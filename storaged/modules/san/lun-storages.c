@@ -7,9 +7,11 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/storage/group.h"
 #include "modules/san/lun.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 /* The physical volume with that index, on the whole LUN or on a partition; NULL after the last. */
@@ -84,13 +86,15 @@ static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record
 
         if (kin == VG_MATCH_OWN || is_base(storage_config_get(s, "base"), json_get_string(lun, "wwid")))
                 return push(lun, "storages", s->id);
-        if (!vg_record_exists(record) && storage_get_volume_group(s) && has_group(lun, storage_get_volume_group(s)))
-                return push(lun, "storages", s->id) ?: push(lun, "by_name", s->id);
+        if (!vg_record_exists(record) && storage_get_volume_group(s) && has_group(lun, storage_get_volume_group(s))) {
+                TRY(push(lun, "storages", s->id));
+                return push(lun, "by_name", s->id);
+        }
         if (kin == VG_MATCH_NONE)
                 return 0;
         row = json_push_object(json_ensure(lun, "lookalike_of", json_object_new_array));
-        return json_add_string(row, "storage", s->id) ?: json_add_string(row, "vg", record->name) ?:
-               json_add_string(row, "kind", kin == VG_MATCH_COPY ? "copy" : "namesake");
+        JSON_SET(row, J_STRING("storage", s->id), J_STRING("vg", record->name));
+        return json_add_string(row, "kind", kin == VG_MATCH_COPY ? "copy" : "namesake");
 }
 
 const char *lun_get_target_of(const StorageConfig *s)
@@ -115,12 +119,11 @@ bool lun_is_on_target_of(json_object *lun, const StorageConfig *s)
 static int mark_disks(json_object *luns, const StorageConfig *s)
 {
         json_object *lun;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && (lun = json_get_row(luns, i)); i++)
+        for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
                 if (lun_is_on_target_of(lun, s))
-                        r = push(lun, "storages", s->id);
-        return r;
+                        TRY(push(lun, "storages", s->id));
+        return 0;
 }
 
 int luns_mark_storages(const Core *c, json_object *luns)
@@ -207,5 +210,7 @@ int lun_merge_storages(json_object *row)
         json_object_object_del(row, "lookalike_of");
         if (r >= 0 && json_count_rows(lookalikes) > 0)
                 r = json_add(row, "lookalike_of", TAKE(lookalikes));
-        return r < 0 ? r : json_add(row, "storages", TAKE(storages));
+        if (r < 0)
+                return r;
+        return json_add(row, "storages", TAKE(storages));
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/message-codes.h"
 
@@ -57,10 +58,10 @@ static int count_path(json_object *links, json_object *path)
 
 static int add_links(json_object *rows, json_object *luns)
 {
-        AUTO_JSON *links = json_object_new_object();
+        AUTO_JSON *links = json_empty_object();
         json_object *lun, *path;
 
-        if (!rows || !links)
+        if (!rows)
                 return -ENOMEM;
         for (size_t i = 0; (lun = json_get_row(luns, i)); i++)
                 for (size_t k = 0; (path = json_get_row(json_get(lun, "paths"), k)); k++)

@@ -12,6 +12,7 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/nodes/everywhere.h"
 #include "core/storage/action.h"
 #include "modules/san/lun-cluster.h"
@@ -116,10 +117,9 @@ static int check(Job *j, const Allow *a, struct storaged_error *err)
         AUTO(freep) char *text = NULL;
         struct storaged_pair arg = { .key = "config" };
         const ActionCall call = { .type = "multipath", .action = "config-check", .args = &arg, .n_args = 1 };
-        int r = multipath_text_read_cfg("multipath.cfg", a->text.data, a->text.len, &text, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(multipath_text_read_cfg("multipath.cfg", a->text.data, a->text.len, &text, err));
         arg.value = text;
         r = job_act_here(j, &call, NULL, &why);
         return r < 0 ? error_set(err, r, "%.800s; correct %s first, nothing was changed", why.text, a->path) : 0;
@@ -130,10 +130,8 @@ static int describe_entry(Job *j, const Allow *a, char **ret, struct storaged_er
 {
         AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
-        int r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err));
         multipath_entries_write_missing(&(MultipathEntries) { 0 }, &extras, &b);
         strbuf_addf(&b, "wwid: %s\n", a->wwid);
         if (a->alias)
@@ -177,10 +175,10 @@ static int mark_as_ours(Job *j, const Allow *a, const ClusterLock *lock, struct 
 {
         AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
         AUTO(freep) char *text = NULL;
-        int r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err);
 
-        if (r < 0 || multipath_entries_find(&extras, a->wwid))
-                return r;
+        TRY(job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &extras, err));
+        if (multipath_entries_find(&extras, a->wwid))
+                return 0;
         if (!multipath_entries_ensure(&extras, a->wwid))
                 return error_oom(err);
         text = multipath_entries_to_text(&extras);
@@ -295,12 +293,9 @@ static json_object *find_seers(Job *j, Allow *a)
 static int allow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Allow *a = data;
-        int r = check_alias(j, a, err);
 
-        if (r >= 0)
-                r = change(j, a, err);
-        if (r < 0)
-                return r;
+        TRY(check_alias(j, a, err));
+        TRY(change(j, a, err));
         check_applied(j, a);
         if (a->allow) {
                 *ret = json_object_new_object();

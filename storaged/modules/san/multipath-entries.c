@@ -6,7 +6,9 @@
  */
 #include "modules/san/multipath-entries.h"
 
+#include "base/alloc.h"
 #include "base/textfile.h"
+#include "base/try.h"
 #include "wire/wwid.h"
 
 #define BLANKS " \t\r"
@@ -110,8 +112,10 @@ static int set_line(MultipathEntry *entry, const char *line)
 {
         char **old = find_line(entry, line), *copy;
 
-        if (!old)
-                return strlist_adds(&entry->lines, line) < 0 ? -ENOMEM : 1;
+        if (!old) {
+                strlist_append(&entry->lines, line);
+                return 1;
+        }
         if (str_eq(get_value(*old), get_value(line)))
                 return 0;
         copy = strdup(line);
@@ -126,8 +130,7 @@ int multipath_entry_set(MultipathEntry *entry, const char *key, const char *valu
 {
         AUTO(freep) char *line = NULL;
 
-        if (str_printf(&line, "%s %s", key, value) < 0)
-                return -ENOMEM;
+        line = xasprintf("%s %s", key, value);
         return set_line(entry, line);
 }
 
@@ -185,8 +188,7 @@ static int parse_key(Parser *p, const char *line)
         if (!p->is_open || find_line(entry, line))
                 e->is_misread = true;
         for (size_t i = 0; i < e->comments.n; i++)
-                if (strlist_adds(&entry->lines, e->comments.items[i]) < 0)
-                        return -ENOMEM;
+                strlist_append(&entry->lines, e->comments.items[i]);
         strlist_deinit(&e->comments);
         e->comments = STRLIST_INIT;
         return set_line(entry, line);
@@ -214,17 +216,15 @@ int multipath_entries_parse(MultipathEntries *e, const char *bytes, size_t len, 
 {
         AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
         Parser p = { .entries = e, .old_luns = old_luns, .current = NO_ENTRY };
-        int r = textfile_read(bytes, len, TEXTFILE_TRIM, &t);
 
-        if (r < 0)
-                return r;
+        TRY(textfile_read(bytes, len, TEXTFILE_TRIM, &t));
         if (t.nul_line)
                 return -EINVAL;
         e->is_misread =
                 !str_eq(t.encoding, "UTF-8") || memchr(bytes, '\r', len) || (t.n_lines > 0 && t.lines[0].offset > 0);
-        for (size_t i = 0; r >= 0 && i < t.n_lines; i++)
-                r = parse_line(&p, &t.lines[i]);
-        return r < 0 ? r : 0;
+        for (size_t i = 0; i < t.n_lines; i++)
+                TRY(parse_line(&p, &t.lines[i]));
+        return 0;
 }
 
 static void write_lines(const StrList *lines, const char *indent, StrBuf *to)

@@ -10,6 +10,7 @@
  */
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/everywhere.h"
 #include "core/storage/action.h"
@@ -128,10 +129,8 @@ static int check_extras(Job *j, const char *text, struct storaged_error *err)
         AUTO(freep) char *config = NULL;
         struct storaged_pair arg = { .key = "config" };
         const ActionCall call = { .type = "multipath", .action = "config-check", .args = &arg, .n_args = 1 };
-        int r = multipath_text_read_cfg(MULTIPATH_EXTRAS_FILE, text, strlen(text), &config, err);
 
-        if (r < 0)
-                return r;
+        TRY(multipath_text_read_cfg(MULTIPATH_EXTRAS_FILE, text, strlen(text), &config, err));
         arg.value = config;
         return job_act_here(j, &call, NULL, err);
 }
@@ -139,22 +138,16 @@ static int check_extras(Job *j, const char *text, struct storaged_error *err)
 static int write_plan(Job *j, const Plan *p, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(freep) char *file = multipath_entries_to_text(&p->file), *extras = multipath_entries_to_text(&p->extras);
-        int r;
 
         if (!file || !extras)
                 return error_oom(err);
         if (p->changes_extras) {
-                r = check_extras(j, extras, err);
-                if (r >= 0)
-                        r = job_multipath_write(j, MULTIPATH_EXTRAS_FILE, extras, strlen(extras), lock, err);
-                if (r < 0)
-                        return r;
+                TRY(check_extras(j, extras, err));
+                TRY(job_multipath_write(j, MULTIPATH_EXTRAS_FILE, extras, strlen(extras), lock, err));
                 log_info("multipath: the keys that Proxmox VE does not know were saved in " MULTIPATH_EXTRAS_FILE);
         }
         if (p->changes_file) {
-                r = job_multipath_write(j, MULTIPATH_FILE, file, strlen(file), lock, err);
-                if (r < 0)
-                        return r;
+                TRY(job_multipath_write(j, MULTIPATH_FILE, file, strlen(file), lock, err));
                 log_info("multipath: " MULTIPATH_FILE " was converted for Proxmox VE");
         }
         return 0;
@@ -164,15 +157,12 @@ static int change_files(Job *j, const Migration *m, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(plan_deinit) Plan plan = { 0 };
-        int r = job_lock(j, MULTIPATH_LOCK_NAME, false, LOCK_WAIT_BRIEF_USEC, &lock, err);
 
-        if (r >= 0)
-                r = make_plan(j, m, &plan, err);
-        if (r >= 0)
-                r = write_plan(j, &plan, lock, err);
-        if (r >= 0)
-                multipath_config_freshen(job_get_core(j));
-        return r;
+        TRY(job_lock(j, MULTIPATH_LOCK_NAME, false, LOCK_WAIT_BRIEF_USEC, &lock, err));
+        TRY(make_plan(j, m, &plan, err));
+        TRY(write_plan(j, &plan, lock, err));
+        multipath_config_freshen(job_get_core(j));
+        return 0;
 }
 
 /* --- the background task */

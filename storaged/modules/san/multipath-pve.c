@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/san/multipath-pve.h"
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/config/pve-features.h"
@@ -51,8 +53,7 @@ static int read_file(Core *c, void *data, struct storaged_error *err)
         FileCall *call = data;
         int r;
 
-        if (str_printf(&path, "%s/%s", c->paths.cluster, call->name) < 0)
-                return error_oom(err);
+        path = xasprintf("%s/%s", c->paths.cluster, call->name);
         r = fs_read_file(path, MULTIPATH_CONFIG_MAX, &call->bytes, &call->len);
         if (r == -ENOENT) {
                 call->bytes = strdup("");
@@ -80,10 +81,9 @@ int job_multipath_read_entries(Job *j, const char *name, const StrList *old_luns
 {
         AUTO(freep) char *bytes = NULL;
         size_t len = 0;
-        int r = job_multipath_read(j, name, &bytes, &len, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_multipath_read(j, name, &bytes, &len, err));
         r = multipath_entries_parse(ret, bytes, len, old_luns);
         return r < 0 ? error_set(err, r, "can't read %s: %s", name, r == -EINVAL ? "not a text file" : strerror(-r))
                      : 0;
@@ -95,8 +95,7 @@ static int write_file(Core *c, void *data, struct storaged_error *err)
         const FileCall *call = data;
         int r;
 
-        if (str_printf(&path, "%s/%s", c->paths.cluster, call->name) < 0)
-                return error_oom(err);
+        path = xasprintf("%s/%s", c->paths.cluster, call->name);
         r = fs_write_fenced(path, call->text, call->len, 0640, &call->fence);
         return r < 0 ? error_set(err, r, "can't change %s: %s", path, fs_strerror(r)) : 0;
 }
@@ -122,8 +121,7 @@ int job_lock_lun_with_pve(Job *j, const char *wwid, ClusterLock **ret, struct st
 
         if (!pve_is_host(job_get_core(j)) && !pve_manages_multipath(job_get_core(j)))
                 return 0;
-        if (str_printf(&name, "domain-san-%s", wwid) < 0)
-                return error_oom(err);
+        name = xasprintf("domain-san-%s", wwid);
         cluster_lock_fit_name(name);
         return job_lock(j, name, false, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
@@ -157,7 +155,6 @@ int job_multipath_check_removal(Job *j, json_object *lun, bool is_unmapped, stru
         AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
         const char *wwid = json_get_string(lun, "wwid");
         const StorageConfig *s = is_unmapped ? NULL : find_mapping_storage(job_get_core(j)->config, lun);
-        int r;
 
         if (s)
                 return error_set(
@@ -168,9 +165,9 @@ int job_multipath_check_removal(Job *j, json_object *lun, bool is_unmapped, stru
         if (!multipath_pve_is_anywhere(job_get_core(j)))
                 return 0;
 
-        r = job_multipath_read_entries(j, MULTIPATH_FILE, NULL, &entries, err);
-        if (r < 0 || !multipath_entries_find(&entries, wwid))
-                return r;
+        TRY(job_multipath_read_entries(j, MULTIPATH_FILE, NULL, &entries, err));
+        if (!multipath_entries_find(&entries, wwid))
+                return 0;
         return error_set(err, -EBUSY,
                          "LUN %s would get a new map from Proxmox VE, because it is in multipath.cfg: run `pvesm lun "
                          "disallow %s` first",

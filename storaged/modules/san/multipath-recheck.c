@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/storage/action.h"
@@ -56,10 +57,8 @@ static int has_storage_on_map(Job *j, struct storaged_error *err)
 {
         AUTO_JSON *inventory = NULL;
         const Core *c = job_get_core(j);
-        int r = job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "inventory" }, &inventory, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "inventory" }, &inventory, err));
         if (luns_mark_storages(c, json_get(inventory, "luns")) < 0)
                 return error_oom(err);
         JSON_EACH (lun, json_get(inventory, "luns"))

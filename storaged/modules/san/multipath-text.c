@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdbool.h>
 
+#include "base/try.h"
 #include "wire/config/section-edit.h"
 #include "wire/wwid.h"
 
@@ -88,11 +89,10 @@ static int open_text(const char *name, const char *bytes, size_t len, TextFile *
 int multipath_text_read(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err)
 {
         AUTO(textfile_deinit) TextFile t = TEXTFILE_INIT;
-        int r = open_text(name, bytes, len, &t, err);
 
-        if (r >= 0)
-                *ret = TAKE(t.text);
-        return r;
+        TRY(open_text(name, bytes, len, &t, err));
+        *ret = TAKE(t.text);
+        return 0;
 }
 
 /* A second section of a LUN, with the WWID in another spelling, becomes `again: WWID`. */
@@ -219,17 +219,17 @@ int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const 
         if (head == n)
                 strbuf_addc(to, '\n');
         r = section_edit_finish(&e, ret);
-        return r < 0 ? r : head == n || alias;
+        if (r < 0)
+                return r;
+        return head == n || alias;
 }
 
 int multipath_text_disallow(const char *bytes, size_t len, const char *wwid, StrBuf *ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         bool is_in = false, is_there = false, was_blank = true;
-        int r = section_edit_begin(&e, bytes, len, SECTION_EDIT_KEEP_NEWLINES);
 
-        if (r < 0)
-                return r;
+        TRY(section_edit_begin(&e, bytes, len, SECTION_EDIT_KEEP_NEWLINES));
         for (unsigned i = 0; i < e.text.n_lines; i++) {
                 const TextLine *l = &e.text.lines[i];
 
@@ -242,6 +242,6 @@ int multipath_text_disallow(const char *bytes, size_t len, const char *wwid, Str
                 else
                         was_blank = is_blank(l);
         }
-        r = section_edit_finish(&e, ret);
-        return r < 0 ? r : is_there ? 1 : -ENOENT;
+        TRY(section_edit_finish(&e, ret));
+        return is_there ? 1 : -ENOENT;
 }

@@ -21,7 +21,9 @@ int setup_get_pairs(json_object *plan, Pairs *ret)
         json_object_object_foreach (json_get(plan, "properties"), key, value)
                 if (r >= 0 && value)
                         r = pairs_add(ret, key, json_object_get_string(value));
-        return r < 0 ? r : pairs_add(ret, "shared", "1"); /* also on a single node, which others may join */
+        if (r < 0)
+                return r;
+        return pairs_add(ret, "shared", "1"); /* also on a single node, which others may join */
 }
 
 const char *setup_get_nodes(json_object *plan)

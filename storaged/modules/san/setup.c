@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
@@ -112,13 +113,12 @@ void setup_list(Core *c, reply_fn fn, void *userdata)
 static int list_users(const Core *c, json_object *plan, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
-        int r = vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err);
 
-        if (r >= 0)
-                r = vg_list_other_members(c, &bystanders, ret, err);
-        if (r >= 0 && ret->n == 0 && strlist_adds(ret, c->node) < 0) /* they have left the cluster */
+        TRY(vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err));
+        TRY(vg_list_other_members(c, &bystanders, ret, err));
+        if (ret->n == 0 && strlist_adds(ret, c->node) < 0) /* they have left the cluster */
                 return error_oom(err);
-        return r;
+        return 0;
 }
 
 static int read_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
@@ -128,15 +128,12 @@ static int read_group(Job *j, json_object *plan, json_object **ret, struct stora
         };
         AUTO(strlist_deinit) StrList users = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = list_users(job_get_core(j), plan, &users, err);
 
-        if (r < 0)
-                return r;
+        TRY(list_users(job_get_core(j), plan, &users, err));
         a.node = users.items[0];
-        r = job_act(j, &a, &answers, err);
-        if (r >= 0)
-                *ret = json_object_get(answers.items[0].data);
-        return r;
+        TRY(job_act(j, &a, &answers, err));
+        *ret = json_object_get(answers.items[0].data);
+        return 0;
 }
 
 /* *ret: the group of that name if it is on the LUN; else it stays NULL. Fails if the first node can't tell. */
@@ -146,12 +143,9 @@ static int find_group(Job *j, json_object *plan, json_object **ret, struct stora
         AUTO(strlist_deinit) StrList users = STRLIST_INIT;
         AUTO_JSON *matrix = NULL;
         json_object *lun;
-        int r = list_users(job_get_core(j), plan, &users, err);
 
-        if (r >= 0)
-                r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
-        if (r < 0)
-                return r;
+        TRY(list_users(job_get_core(j), plan, &users, err));
+        TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         node = users.items[0];
         lun = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
         if (!lun || str_eq(json_get_string(lun, "content"), "unknown"))
@@ -202,13 +196,12 @@ static int create_group(Job *j, void *data, struct storaged_error *err)
 {
         AUTO_JSON *group = NULL;
         Setup *s = data;
-        int r = job_vg_create(j, s->vg, err);
 
-        if (r >= 0)
-                r = read_group(j, s->plan, &group, err);
-        if (r >= 0 && json_add_string(s->plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
-                r = error_oom(err);
-        return r;
+        TRY(job_vg_create(j, s->vg, err));
+        TRY(read_group(j, s->plan, &group, err));
+        if (json_add_string(s->plan, "vg_uuid", json_get_string(group, "uuid")) < 0)
+                return error_oom(err);
+        return 0;
 }
 
 static void end_creation(Job *j, Setup *s)
@@ -358,22 +351,17 @@ static int finish(Job *j, json_object *plan, int r, json_object **ret, struct st
 
 static int begin_run(Job *j, void *plan, json_object **ret, struct storaged_error *err)
 {
-        int r;
-
         job_plan(j, outline);
-        r = job_check_no_setup(j, storage_of(plan), err);
-        return r < 0 ? r : finish(j, plan, run_all(j, plan, err), ret, err);
+        TRY(job_check_no_setup(j, storage_of(plan), err));
+        return finish(j, plan, run_all(j, plan, err), ret, err);
 }
 
 static int resume_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *plan = NULL;
-        int r;
 
         job_plan(j, outline);
-        r = read_journal(j, storage_of(request), &plan, err);
-        if (r < 0)
-                return r;
+        TRY(read_journal(j, storage_of(request), &plan, err));
         (void) json_add_string(plan, "user", json_get_string(request, "user"));
         return finish(j, plan, run_rest(j, plan, err), ret, err);
 }

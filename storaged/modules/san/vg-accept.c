@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
 #include "core/storage/sharing.h"
@@ -63,12 +64,13 @@ static int record(Job *j, const Accept *a, struct storaged_error *err)
                                        { "wwid", a->call->wwid },
                                        { "in-use", in_use } } };
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = in_use ? job_act(j, &action, &answers, err) : error_set(err, -ENOMEM, "out of memory");
 
-        if (r >= 0)
-                job_log(j, "storage '%s' uses the volume group with UUID %s on %s", a->storage,
-                        json_get_string(answers.items[0].data, "uuid"), json_get_string(answers.items[0].data, "luns"));
-        return r;
+        if (!in_use)
+                return error_set(err, -ENOMEM, "out of memory");
+        TRY(job_act(j, &action, &answers, err));
+        job_log(j, "storage '%s' uses the volume group with UUID %s on %s", a->storage,
+                json_get_string(answers.items[0].data, "uuid"), json_get_string(answers.items[0].data, "luns"));
+        return 0;
 }
 
 /* A node that misses this reads the record before it activates a volume. */

@@ -7,6 +7,7 @@
 #include "modules/san/vg-majority.h"
 
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
@@ -28,10 +29,8 @@ bool vg_majority_excludes(const MissingNode *node, const LoneSide *side)
 static int has_stop_record(const Core *c, const char *node)
 {
         AUTO(freep) char *path = NULL;
-        int r = record_path(&c->paths, &stopped_node_record_kind, node, &path);
 
-        if (r < 0)
-                return r;
+        TRY(record_path(&c->paths, &stopped_node_record_kind, node, &path));
         return fs_glance_exists(path);
 }
 
@@ -110,10 +109,8 @@ static int check_missing_nodes(const Core *c, const char *group, struct storaged
 int vg_majority_check(void *core, const char *group, struct storaged_error *err)
 {
         const Core *c = core;
-        int r = membership_check_quorum(c->members, err);
 
-        if (r < 0)
-                return r;
+        TRY(membership_check_quorum(c->members, err));
         if (!membership_is_settled(c->members))
                 return error_set(err, -EROFS, "Corosync does not know the members yet: try again");
         if (membership_is_majority(c->members))

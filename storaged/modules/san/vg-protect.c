@@ -6,6 +6,7 @@
 #include "modules/san/vg-protect.h"
 
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
 #include "core/nodes/releases.h"
@@ -127,12 +128,9 @@ int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList
         AUTO(strlist_deinit) StrList of_hosts = STRLIST_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO(freep) char *record = NULL;
-        int r = job_record_read_text(j, &activation_skip_record_kind, storage, &record, err);
 
-        if (r >= 0)
-                r = job_act(j, &a, &answers, err);
-        if (r < 0)
-                return r;
+        TRY(job_record_read_text(j, &activation_skip_record_kind, storage, &record, err));
+        TRY(job_act(j, &a, &answers, err));
         if (record && strlist_split(&of_hosts, record, ",") < 0)
                 return error_oom(err);
         JSON_EACH (row, answers.items[0].data) {
@@ -205,15 +203,12 @@ static int change_flags(Job *j, const char *vg, const StrList *nodes, const char
 {
         JobAction a = { VOLUME_GROUP_PLUGIN, except ? "skip-set" : "skip-clear", nodes->items[0],
                         .args = { { "vgname", vg }, { "except", except && *except ? except : NULL } } };
-        int r;
 
         /* Each call changes only some disks, so that it ends in time. */
         for (size_t n = 1; n > 0;) {
                 AUTO(answers_deinit) Answers answers = { 0 };
 
-                r = job_act(j, &a, &answers, err);
-                if (r < 0)
-                        return r;
+                TRY(job_act(j, &a, &answers, err));
                 n = json_count_rows(answers.items[0].data);
                 JSON_EACH (name, answers.items[0].data)
                         job_log(j, "changed the activation-skip flag of %s", json_object_get_string(name));
@@ -225,23 +220,17 @@ int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, of_hosts = STRLIST_INIT;
         AUTO(freep) char *except = NULL;
-        int r = job_vg_check_protectable(j, vg, err);
 
-        if (r >= 0)
-                r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = job_check_guests_activate(j, storages.items[i], err);
-        if (r >= 0)
-                r = list_host_volumes(j, vg, &of_hosts, err);
-        if (r < 0)
-                return r;
+        TRY(job_vg_check_protectable(j, vg, err));
+        TRY(vg_list_storages(job_get_core(j)->config, vg, &storages, err));
+        for (size_t i = 0; i < storages.n; i++)
+                TRY(job_check_guests_activate(j, storages.items[i], err));
+        TRY(list_host_volumes(j, vg, &of_hosts, err));
         except = strlist_join(&of_hosts, ",");
         if (!except)
                 return error_oom(err);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = job_record_write_text(j, &activation_skip_record_kind, storages.items[i], except, NULL, err);
-        if (r < 0)
-                return r;
+        for (size_t i = 0; i < storages.n; i++)
+                TRY(job_record_write_text(j, &activation_skip_record_kind, storages.items[i], except, NULL, err));
         return change_flags(j, vg, nodes, except, err);
 }
 

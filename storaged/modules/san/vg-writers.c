@@ -10,7 +10,9 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
@@ -114,15 +116,15 @@ static int find_storages(const Config *config, Writer *m, struct storaged_error 
 static int settle_own(Job *j, Writer *m, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        int r = job_in_io_thread(j, remove_own, m, err);
 
-        if (r < 0 || !m->was_left)
-                return r;
+        TRY(job_in_io_thread(j, remove_own, m, err));
+        if (!m->was_left)
+                return 0;
         m->was_left = false;
-        r = find_storages(c->config, m, err);
-        for (size_t i = 0; r >= 0 && i < m->storages.n; i++)
+        TRY(find_storages(c->config, m, err));
+        for (size_t i = 0; i < m->storages.n; i++)
                 storage_clean_up(c, m->storages.items[i]);
-        return r;
+        return 0;
 }
 
 static int remember_held(Job *j, Writer *m, struct storaged_error *err)
@@ -153,12 +155,11 @@ static int settle_other(Job *j, Writer *m, struct storaged_error *err)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
         const Member *member;
-        int r;
 
         m->facts = (WriterFacts) { .was_reset = pve_is_host(c) && job_claim_judge_ha(j, m->node) == HA_FENCED };
-        r = find_storages(c->config, m, err) ?: remember_held(j, m, err) ?: job_in_io_thread(j, read_proofs, m, err);
-        if (r < 0)
-                return r;
+        TRY(find_storages(c->config, m, err));
+        TRY(remember_held(j, m, err));
+        TRY(job_in_io_thread(j, read_proofs, m, err));
         member = membership_find(c->members, m->node);
         m->facts.is_online = member && member->is_online;
         m->facts.is_removed =
@@ -180,7 +181,9 @@ static int follow(Job *j, void *data, struct storaged_error *err)
         if (r < 0 || !strlist_has(&names, m->name))
                 return r;
         r = str_eq(m->node, c->node) ? settle_own(j, m, err) : settle_other(j, m, err);
-        return r < 0 ? r : BACKGROUND_E_AGAIN;
+        if (r < 0)
+                return r;
+        return BACKGROUND_E_AGAIN;
 }
 
 static const BackgroundTask writer_background_task = {
@@ -194,10 +197,8 @@ static const BackgroundTask writer_background_task = {
 
 static int add_writer(Core *c, const char *name, struct storaged_error *err)
 {
-        Writer *m = calloc(1, sizeof(*m));
+        Writer *m = xcalloc(1, sizeof(*m));
 
-        if (!m)
-                return error_oom(err);
         (void) snprintf(m->name, sizeof(m->name), "%s", name);
         m->node = strchrnul(m->name, '@') + 1;
         return background_task_add(c, &writer_background_task, name, m) == -ENOMEM ? error_oom(err) : 0;

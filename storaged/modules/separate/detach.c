@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* First the node releases each shared storage, then the storage is told to refuse the node. */
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/nodes/everywhere.h"
 #include "core/storage/identity.h"
@@ -66,7 +68,8 @@ static int release(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         if (r < 0)
                 return r;
         separation_log(j, s, "  %s: %s", row->id, text);
-        return str_set(&row->released, text) < 0 ? error_oom(err) : separation_save(j, s, err);
+        str_assign(&row->released, text);
+        return separation_save(j, s, err);
 }
 
 static int attach(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
@@ -95,12 +98,10 @@ static int release_early(Job *j, Separation *s, SeparateStorage *row, struct sto
 
 static int log_out(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
 {
-        int r;
-
         if (!side_has_sessions(j, row))
                 return 0;
-        r = side_set_listed(j, s, row->id, false, err);
-        return r < 0 ? r : release(j, s, row, err);
+        TRY(side_set_listed(j, s, row->id, false, err));
+        return release(j, s, row, err);
 }
 
 static int log_in(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
@@ -111,7 +112,6 @@ static int log_in(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
         EverywhereCall call = { .nodes = (const char *const[]) { s->node, NULL },
                                 .method = "POST",
                                 .path = "/identity" };
-        int r;
 
         if (!side_has_sessions(j, row) || !row->is_listed)
                 return 0;
@@ -119,25 +119,25 @@ static int log_in(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
         everywhere_add_param(&form, "config", section ?: "");
         everywhere_add_param(&form, "use", "1");
         call.form = form.data;
-        r = !section || strbuf_error(&form) < 0 ? error_oom(err) : side_set_listed(j, s, row->id, true, err);
-        return r < 0 ? r : job_ask(j, &call, &answers, err);
+        if (!section || strbuf_error(&form) < 0)
+                return error_oom(err);
+        TRY(side_set_listed(j, s, row->id, true, err));
+        return job_ask(j, &call, &answers, err);
 }
 
 int detach_release(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = each_storage(j, s, release_early, err);
 
-        if (r >= 0)
-                r = each_storage(j, s, log_out, err);
-        return r < 0 ? r : separation_found(s, "node %s has released all shared storages", s->node);
+        TRY(each_storage(j, s, release_early, err));
+        TRY(each_storage(j, s, log_out, err));
+        return separation_found(s, "node %s has released all shared storages", s->node);
 }
 
 int detach_attach(Job *j, void *s, struct storaged_error *err)
 {
-        int r = each_storage(j, s, log_in, err);
-
-        return r < 0 ? r : each_storage(j, s, attach, err);
+        TRY(each_storage(j, s, log_in, err));
+        return each_storage(j, s, attach, err);
 }
 
 static bool is_own_in_cluster(const StorageConfig *s, const char *node)
@@ -180,9 +180,7 @@ static int cut_off(Job *j, Separation *s, SeparateStorage *row, struct storaged_
         if (r < 0)
                 (void) separation_found(s, "some storages need the node's access revoked by hand");
         free(TAKE(row->cut_off));
-        if (str_printf(&row->cut_off, "%s: %s", r < 0 ? "to do by hand" : proof.method,
-                       r < 0 ? err->text : proof.text) < 0)
-                return error_oom(err);
+        row->cut_off = xasprintf("%s: %s", r < 0 ? "to do by hand" : proof.method, r < 0 ? err->text : proof.text);
         separation_log(j, s, "  %s: %s", row->id, row->cut_off);
         return separation_save(j, s, err);
 }

@@ -2,6 +2,7 @@
 /* Where the journal is kept: see separation_record_kind and separation_copy_record_kind. */
 #include <time.h>
 
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "modules/separate/parts.h"
@@ -41,28 +42,30 @@ static int parse(const Core *c, const RecordKind *kind, const char *name, json_o
 {
         int r = separation_from_json(journal, ret);
 
-        return r == -EBADMSG ? record_damaged(&c->paths, kind, name, err) : r < 0 ? error_oom(err) : 0;
+        if (r == -EBADMSG)
+                return record_damaged(&c->paths, kind, name, err);
+        return r < 0 ? error_oom(err) : 0;
 }
 
 int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
-        int r = job_record_read(j, &separation_record_kind, node, &journal, err);
 
-        if (r >= 0 && !journal)
+        TRY(job_record_read(j, &separation_record_kind, node, &journal, err));
+        if (!journal)
                 return error_set(err, -ENOENT,
                                  "node '%s' is not being separated: begin with pvesm separate plan and prepare", node);
-        return r < 0 ? r : parse(job_get_core(j), &separation_record_kind, node, journal, ret, err);
+        return parse(job_get_core(j), &separation_record_kind, node, journal, ret, err);
 }
 
 int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         AUTO_JSON *journal = NULL;
-        int r = record_load(&c->paths, &separation_copy_record_kind, NULL, &journal, err);
 
-        if (r < 0 || journal)
-                return r < 0 ? r : parse(c, &separation_copy_record_kind, NULL, journal, ret, err);
+        TRY(record_load(&c->paths, &separation_copy_record_kind, NULL, &journal, err));
+        if (journal)
+                return parse(c, &separation_copy_record_kind, NULL, journal, ret, err);
         if (record_path(&c->paths, &separation_copy_record_kind, NULL, &path) < 0)
                 return error_oom(err);
         return error_set(err, -ENOENT, "can't read %s: %s", path, fs_strerror(-ENOENT));

@@ -6,6 +6,7 @@
  */
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/members/services.h"
 #include "modules/separate/isolate/isolate.h"
@@ -26,7 +27,9 @@ static int hand_over(Job *j, Separation *s, struct storaged_error *err)
         int r = membership_find(job_get_core(j)->members, s->node) ? journal_send(j, s, WORK_LEAVE, err) : 0;
 
         s->awaits_administrator = true;
-        return r < 0 ? r : separation_found(s, "node %s is ready for Proxmox VE's steps", s->node);
+        if (r < 0)
+                return r;
+        return separation_found(s, "node %s is ready for Proxmox VE's steps", s->node);
 }
 
 int leave_order(Job *j, void *separation, struct storaged_error *err)
@@ -72,11 +75,10 @@ static int leave_run(Job *j, void *data, json_object **ret, struct storaged_erro
         AUTO(separation_deinit) Separation s = { 0 };
         const Core *c = job_get_core(j);
         ClusterLock *lock = NULL;
-        int r = job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err);
+        int r;
 
         (void) data, (void) ret;
-        if (r < 0)
-                return r;
+        TRY(job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err));
         r = journal_load_copy(c, &s, err);
         if (r == -ENOENT || (r >= 0 && !separation_is_committed(&s) && !has_missed_order(c, &s)))
                 r = error_set(err, -EINVAL, "node '%s' can't isolate itself: run this command on a node that stays",
@@ -157,19 +159,14 @@ bool rejoin_is_possible(const Core *c)
 static int rejoin(Job *j, struct storaged_error *err)
 {
         AUTO(separation_deinit) Separation s = { 0 };
-        int r = journal_load_copy(job_get_core(j), &s, err);
 
-        if (r < 0)
-                return r;
+        TRY(journal_load_copy(job_get_core(j), &s, err));
         /* After a crash from here on, that step has to run again. */
         if (rejoin_is_possible(job_get_core(j))) {
                 s.steps[STEP_LOCAL].state = STEP_FAILED;
-                r = journal_store_copy(j, &s, err);
+                TRY(journal_store_copy(j, &s, err));
         }
-        if (r >= 0)
-                r = job_isolate_rejoin(j, s.node, err);
-        if (r < 0)
-                return r;
+        TRY(job_isolate_rejoin(j, s.node, err));
         separation_withdraw_commit(&s);
         job_log(j, "Node %s is back%s. To undo the rest: pvesm separate abort %s", s.node,
                 services_belong_to_pve(job_get_core(j)) ? "" : ", without a vote", s.node);
@@ -198,12 +195,12 @@ void rejoin_begin(Core *c, reply_fn fn, void *userdata)
 int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(separation_deinit) Separation s = { 0 };
-        int r = journal_load_copy(job_get_core(j), &s, err);
 
         (void) args, (void) ret;
-        if (r >= 0 && (separation_is_committed(&s) || !s.has_rejoined))
+        TRY(journal_load_copy(job_get_core(j), &s, err));
+        if ((separation_is_committed(&s) || !s.has_rejoined))
                 return error_set(err, -EBUSY, "node '%s' has not rejoined", s.node);
-        return r;
+        return 0;
 }
 
 void rejoin_notice(Job *j, Separation *s)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Takes the LUNs of a volume group off one node, in the order of san/lun-remove.c, and brings them back. */
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/storage/action.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun.h"
@@ -12,11 +13,11 @@
 static int ask_action(Job *j, const JobAction *action, json_object **ret, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = job_act(j, action, &answers, err);
 
-        if (r >= 0 && ret && answers.n > 0)
+        TRY(job_act(j, action, &answers, err));
+        if (ret && answers.n > 0)
                 *ret = TAKE(answers.items[0].data);
-        return r;
+        return 0;
 }
 
 /* `view` is a LUN as one node sees it. */
@@ -38,13 +39,10 @@ int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struc
 {
         AUTO(strlist_deinit) StrList wwids = STRLIST_INIT;
         AUTO_JSON *matrix = NULL;
-        int r;
 
         if (!row->vg)
                 return 0;
-        r = job_luns(j, NULL, LUNS_FRESH, &matrix, err);
-        if (r < 0)
-                return r;
+        TRY(job_luns(j, NULL, LUNS_FRESH, &matrix, err));
         JSON_EACH (asked, json_get(matrix, "nodes"))
                 if (json_get(asked, "error") && (json_get(asked, "doubt") || !json_get(asked, "no_multipathd")))
                         return error_set(err, -EAGAIN, "can't list the LUNs of node '%s': %s",
@@ -63,13 +61,11 @@ int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struc
 static int act_on_each(Job *j, const char *node, const SeparateStorage *row, const char *action,
                        struct storaged_error *err)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < row->wwids.n; i++)
-                r = ask_action(j,
+        for (size_t i = 0; i < row->wwids.n; i++)
+                TRY(ask_action(j,
                                &(JobAction) { LUN_PLUGIN, action, node, .args = { { "wwid", row->wwids.items[i] } } },
-                               NULL, err);
-        return r;
+                               NULL, err));
+        return 0;
 }
 
 int luns_release(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err)
@@ -79,7 +75,9 @@ int luns_release(Job *j, const char *node, const SeparateStorage *row, struct st
         /* udev and LVM open a map for a moment. */
         for (unsigned n = 1; r >= 0 && (r = act_on_each(j, node, row, "lun-flush", err)) < 0 && n < FLUSH_TRIES; n++)
                 r = job_sleep(j, USEC_PER_SEC, err);
-        return r < 0 ? r : act_on_each(j, node, row, "lun-delete", err);
+        if (r < 0)
+                return r;
+        return act_on_each(j, node, row, "lun-delete", err);
 }
 
 /* How many of the LUNs the node sees; with is_usable, only those that have a device with the group on it. */
@@ -111,7 +109,9 @@ int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct sto
         if (failed)
                 return error_set(err, -EAGAIN, "node '%s' can't scan the SAN: %s", node,
                                  json_object_get_string(failed));
-        return r < 0 ? r : count(j, node, row, false, err);
+        if (r < 0)
+                return r;
+        return count(j, node, row, false, err);
 }
 
 int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err)
@@ -147,7 +147,9 @@ int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool
         a.action = is_on ? "lock-start" : "lock-stop";
         a.is_question = false;
         r = str_eq(json_get_string(group, "locking"), "none") ? 0 : ask_action(j, &a, NULL, err);
-        return r < 0 ? r : 1;
+        if (r < 0)
+                return r;
+        return 1;
 }
 
 int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, bool is_wanted,
@@ -157,10 +159,8 @@ int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, b
                         .args = { { VOLUME_GROUP_PROPERTY, vg } } };
         AUTO_JSON *matrix = NULL;
         json_object *view;
-        int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         view = json_get(json_get(luns_find_in(matrix, wwid), "nodes"), node);
         if (is_in_group(view, vg) == is_wanted)
                 return 0;

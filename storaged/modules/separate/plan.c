@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The plan: what a separation would do, and all that stands in its way. It changes nothing. */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "core/nodes/nodes.h"
@@ -12,6 +14,7 @@
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/parts.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
@@ -98,17 +101,16 @@ static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error 
         AUTO_JSON *status = NULL;
         json_object *services;
         size_t len = 0;
-        int r = job_read_file(j, &(ClusterFileType) { "ha/manager_status" }, &text, &len, err);
 
-        if (r < 0 || json_parse(text, len, &status) < 0)
-                return r;
+        TRY(job_read_file(j, &(ClusterFileType) { "ha/manager_status" }, &text, &len, err));
+        if (json_parse(text, len, &status) < 0)
+                return 0;
         services = json_get(status, "service_status");
         if (!json_object_is_type(services, json_type_object) || json_object_object_length(services) == 0 ||
             json_get(status, "disarm") ||
             !str_eq(json_get_string(json_get(status, "node_status"), plan->node), "online"))
                 return 0;
-        if (str_printf(&remedy, "run ha-manager crm-command node-maintenance enable %s", plan->node) < 0)
-                return error_oom(err);
+        remedy = xasprintf("run ha-manager crm-command node-maintenance enable %s", plan->node);
         finding_add(plan, FINDING_HA, "HA may move guests to node '%s', which is about to lose their storages",
                     plan->node);
         finding_set_remedy(plan, remedy);
@@ -143,8 +145,7 @@ int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err
 {
         (void) args;
         *ret = json_object_new_object();
-        if (json_add_uint(*ret, "revision", REVISION) < 0)
-                return error_oom(err);
+        JSON_SET(*ret, J_UINT("revision", REVISION));
         return services_belong_to_pve(job_get_core(j)) ? 0 : services_check(job_get_core(j), err);
 }
 
@@ -174,10 +175,8 @@ static int check_others(Job *j, const char *node, enum finding_code fencing, Sep
                         struct storaged_error *err)
 {
         AUTO(separations_deinit) Separations all = { 0 };
-        int r = journal_list(j, &all, err);
 
-        if (r < 0)
-                return r;
+        TRY(journal_list(j, &all, err));
         VEC_EACH (s, &all)
                 if (!str_eq(s->node, node) && s->state != SEPARATION_DONE)
                         finding_add(plan, FINDING_OTHER_SEPARATION, "node '%s' is being separated", s->node);
@@ -287,11 +286,11 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
 static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
-        int r = side_collect(j, is_kept_by_both, plan->node, &rows, err);
 
-        for (size_t i = 0; r >= 0 && i < rows.n; i++)
-                r = try_unshared(j, rows.items[i].id, plan, err);
-        return r;
+        TRY(side_collect(j, is_kept_by_both, plan->node, &rows, err));
+        for (size_t i = 0; i < rows.n; i++)
+                TRY(try_unshared(j, rows.items[i].id, plan, err));
+        return 0;
 }
 
 /* --- the whole plan */
@@ -301,10 +300,9 @@ static int ask_survey(Job *j, const char *node, json_object *target, SeparatePla
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *answer = NULL;
-        int r = ask_work(j, node, WORK_SURVEY, target, &answer, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(ask_work(j, node, WORK_SURVEY, target, &answer, err));
         separate_plan_deinit(plan);
         r = json_struct_read(separate_plan_fields, answer, plan, &why);
         return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
@@ -364,10 +362,8 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
 static int plan_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
-        int r = plan_separation(j, request, &plan, err);
 
-        if (r < 0)
-                return r;
+        TRY(plan_separation(j, request, &plan, err));
         *ret = json_struct_new(separate_plan_fields, &plan);
         return json_add_new(*ret, "steps", separation_steps_to_json(NULL)) < 0 ? error_oom(err) : 0;
 }

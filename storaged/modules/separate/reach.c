@@ -3,6 +3,8 @@
  * What the node's guests would lose with the cluster's storages, even if they know it by another name: a storage of
  * the node may lie inside a shared export, and Ceph's blocklist closes all pools.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/ceph-path.h"
 #include "modules/guest/places.h"
 #include "modules/separate/parts.h"
@@ -95,8 +97,7 @@ static int list_names(Job *j, const Inventory *guests, StrList *ret, struct stor
                         if (!is_plain && n->volid && !n->path &&
                             volumes_find_path(j, n->volid, &path, err) == -ETIMEDOUT)
                                 return err->code;
-                        if (strlist_adds(ret, is_plain ? "" : n->path ?: path ?: "") < 0)
-                                return error_oom(err);
+                        strlist_append(ret, is_plain ? "" : n->path ?: path ?: "");
                 }
         return job_check_stop(j, err);
 }
@@ -163,12 +164,11 @@ int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct stor
         AUTO(places_deinit) Places places = { 0 };
         const Core *c = job_get_core(j);
         size_t i = 0;
-        int r = collect_shared_places(c, &places) < 0 ? error_oom(err) : list_names(j, guests, &names, err);
 
-        if (r >= 0)
-                r = job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err);
-        if (r < 0)
-                return r;
+        if (collect_shared_places(c, &places) < 0)
+                return error_oom(err);
+        TRY(list_names(j, guests, &names, err));
+        TRY(job_guest_locate_all(j, &(LocateQuery) { &places, &names }, &found, err));
         INVENTORY_EACH (g, guests)
                 GUEST_EACH_DISK_REF (n, g) {
                         check_need(c, g, n, names.items[i], &found.items[i], plan);

@@ -3,6 +3,7 @@
  * While the LUNs are reserved against the node that has left, a path without a key fails the writes of the others. So
  * the reservations end once the LUNs are unmapped from that node. It stays cut off from the other storages.
  */
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/fenced.h"
 #include "modules/fencing/cutoff.h"
@@ -16,11 +17,11 @@ static int load(Core *c, void *ret, struct storaged_error *err)
 int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         AUTO_JSON *fenced = NULL;
-        int r = job_in_io_thread(j, load, &fenced, err);
 
-        if (r >= 0 && cutoff_list_reserved(job_get_core(j), fenced, node, ret) < 0)
+        TRY(job_in_io_thread(j, load, &fenced, err));
+        if (cutoff_list_reserved(job_get_core(j), fenced, node, ret) < 0)
                 return error_oom(err);
-        return r;
+        return 0;
 }
 
 void reservations_release_unmapped(Job *j, Separation *s)

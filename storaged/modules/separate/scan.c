@@ -5,6 +5,8 @@
  */
 #include <sys/param.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/volume/held.h"
 #include "core/volume/ticket.h"
@@ -121,8 +123,7 @@ static int add_relatives(Survey *v, SeparateVolume *row)
                         return -ENOMEM;
                 if (!is_clone_of(row, other))
                         continue;
-                if (str_set(&row->base, other->volid) < 0)
-                        return -ENOMEM;
+                str_assign(&row->base, other->volid);
                 if (row->action == ACTION_MOVE && (row->is_live || !find_user(v, other)))
                         finding_add(&v->plan, FINDING_FULL_CLONE,
                                     "linked clone '%s' takes a copy of its base's data along", row->volid);
@@ -195,16 +196,15 @@ static bool check_users(Survey *v, const SeparateVolume *volume)
 /* g NULL: no guest of the node has it. */
 static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
 {
-        AUTO(separate_volume_deinit)
-        SeparateVolume row = { .size = listed->size };
+        AUTO(separate_volume_deinit) SeparateVolume row = { .size = listed->size };
 
         if (v->target && job_move_scan(j, v->storage, &v->moves, err) < 0) {
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
                 v->target = NULL;
         }
-        if (str_set(&row.volid, listed->volid) < 0 || str_set(&row.content, listed->content) < 0 ||
-            str_set(&row.format, listed->format) < 0)
-                return error_oom(err);
+        str_assign(&row.volid, listed->volid);
+        str_assign(&row.content, listed->content);
+        str_assign(&row.format, listed->format);
         row.vmid = g && g->vmid > 0 ? g->vmid : listed->vmid;
         row.has_vmid = listed->has_vmid || row.vmid > 0;
         row.action = !g ? ACTION_STAY : is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
@@ -251,13 +251,13 @@ static int check_leases(Core *c, void *survey, struct storaged_error *err)
 static int list_content(Job *j, Survey *v, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
-        int r = job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = v->storage }, &rows, err);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
-                r = VEC_PUSH(&v->content, (SeparateVolume) { 0 }) < 0
-                            ? error_oom(err)
-                            : json_struct_read(listed_volume_fields, json_get_row(rows, i), &v->content.items[i], err);
-        return r;
+        TRY(job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = v->storage }, &rows, err));
+        for (size_t i = 0; i < json_count_rows(rows); i++) {
+                VEC_APPEND(&v->content, (SeparateVolume) { 0 });
+                TRY(json_struct_read(listed_volume_fields, json_get_row(rows, i), &v->content.items[i], err));
+        }
+        return 0;
 }
 
 static int add_storage(Job *j, Survey *v, struct storaged_error *err)
@@ -286,7 +286,9 @@ static int add_storage(Job *j, Survey *v, struct storaged_error *err)
         if (n_left > 0)
                 finding_add(&v->plan, FINDING_LEFT_BEHIND,
                             "backups, bases and unused disks that stay on storage '%s': %zu", v->storage, n_left);
-        return r < 0 ? r : job_in_io_thread(j, check_leases, v, err);
+        if (r < 0)
+                return r;
+        return job_in_io_thread(j, check_leases, v, err);
 }
 
 /* --- the node */
@@ -315,12 +317,11 @@ static int add_guest(SeparatePlan *plan, const Guest *g)
 {
         SeparateGuest *row;
 
-        if (VEC_PUSH(&plan->guests, ((SeparateGuest) { .vmid = g->vmid, .is_running = g->is_running })) < 0)
-                return -ENOMEM;
+        VEC_APPEND(&plan->guests, ((SeparateGuest) { .vmid = g->vmid, .is_running = g->is_running }));
         row = &plan->guests.items[plan->guests.n - 1];
-        if (str_set(&row->id, g->id) < 0 || str_set(&row->name, g->name) < 0 ||
-            str_set(&row->type, g->is_container ? "lxc" : "qemu") < 0)
-                return -ENOMEM;
+        str_assign(&row->id, g->id);
+        str_assign(&row->name, g->name);
+        str_assign(&row->type, g->is_container ? "lxc" : "qemu");
         if (g->lock)
                 finding_add(plan, FINDING_GUEST_LOCKED, "guest %s is locked (%s)", g->id, g->lock);
         if (g->problem)

@@ -4,6 +4,8 @@
 
 #include <time.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/nodes.h"
 #include "modules/separate/isolate/isolate.h"
@@ -42,12 +44,9 @@ static int create(Job *j, Separation *s, struct storaged_error *err)
 {
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
         const SeparateRequest *request = s->request;
-        int r = plan_separation(j, request, &plan, err);
 
-        if (r >= 0)
-                r = findings_check(&plan, err);
-        if (r < 0)
-                return r;
+        TRY(plan_separation(j, request, &plan, err));
+        TRY(findings_check(&plan, err));
         separation_deinit(s);
         s->version = SEPARATION_VERSION;
         s->target.properties = json_object_get(request->target.properties);
@@ -59,9 +58,10 @@ static int create(Job *j, Separation *s, struct storaged_error *err)
         s->started = time(NULL);
         s->volumes = plan.volumes;
         plan.volumes = (SeparateVolumes) { 0 };
-        if (str_set(&s->node, request->node) < 0 || str_set(&s->target.storage, request->target.storage) < 0 ||
-            str_set(&s->target.type, request->target.type) < 0 || str_set(&s->target.wwid, request->target.wwid) < 0)
-                return error_oom(err);
+        str_assign(&s->node, request->node);
+        str_assign(&s->target.storage, request->target.storage);
+        str_assign(&s->target.type, request->target.type);
+        str_assign(&s->target.wwid, request->target.wwid);
         return 0;
 }
 

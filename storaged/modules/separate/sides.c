@@ -3,6 +3,7 @@
  * Which side a storage ends up on. One that is restricted to the node leaves with it; any other shared one stays with
  * the cluster; both sides keep those that are not shared.
  */
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/storage/definition.h"
@@ -67,16 +68,16 @@ int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *n
                  SeparateStorages *rows, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = job_read_config(j, err);
 
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        TRY(job_read_config(j, err));
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
                 if ((!is_wanted || is_wanted(s, node)) && !separate_storages_find(rows, s->id) &&
                     add_row(s, node, rows) < 0)
-                        r = error_oom(err);
+                        return error_oom(err);
         }
-        return r;
+        return 0;
 }
 
 /* --- changes of storage.cfg */
@@ -189,16 +190,15 @@ int side_wait_listed(Job *j, const char *node, const char *id, struct storaged_e
 int sides_split(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = side_collect(j, side_is_cluster, s->node, &s->storages, err);
 
-        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
-                r = luns_note(j, s->node, false, &s->storages.items[i], err);
-        if (r >= 0)
-                r = separation_save(j, s, err);
-        for (size_t i = 0; r >= 0 && i < s->storages.n; i++)
+        TRY(side_collect(j, side_is_cluster, s->node, &s->storages, err));
+        for (size_t i = 0; i < s->storages.n; i++)
+                TRY(luns_note(j, s->node, false, &s->storages.items[i], err));
+        TRY(separation_save(j, s, err));
+        for (size_t i = 0; i < s->storages.n; i++)
                 if (!side_has_sessions(j, &s->storages.items[i])) /* detach_release() still needs their LUNs */
-                        r = side_set_listed(j, s, s->storages.items[i].id, false, err);
-        return r < 0 ? r : separation_found(s, "no shared storage lists node %s any more", s->node);
+                        TRY(side_set_listed(j, s, s->storages.items[i].id, false, err));
+        return separation_found(s, "no shared storage lists node %s any more", s->node);
 }
 
 int sides_join(Job *j, void *separation, struct storaged_error *err)
@@ -259,5 +259,7 @@ int sides_clean(Job *j, void *separation, struct storaged_error *err)
                 if (r > 0)
                         strbuf_addf(&removed, " %s", row->id);
         }
-        return r < 0 ? r : separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
+        if (r < 0)
+                return r;
+        return separation_found(s, "removed from storage.cfg:%s", removed.data ? removed.data : " none");
 }

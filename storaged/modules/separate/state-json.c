@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The JSON of the structs in state.h: the stored journal, the answers of the API, and the messages between nodes. */
 #include "modules/separate/state.h"
+#include "wire/json-literal.h"
 
 const char *const separate_phases[] = { "prepare", "move", "detach", "verify", "isolate", "abort" };
 
@@ -192,17 +193,14 @@ static const JsonField journal_fields[] = {
 
 static int copy_object(json_object *from, json_object **ret)
 {
-        AUTO_JSON *copy = json_object_new_object();
+        AUTO_JSON *copy = json_empty_object();
 
-        if (!copy)
-                return -ENOMEM;
         if (from && !json_object_is_type(from, json_type_object))
                 return -EBADMSG;
-        if (from) {
+        if (from)
                 json_object_object_foreach (from, key, value)
                         if (json_add(copy, key, json_object_get(value)) < 0)
                                 return -ENOMEM;
-        }
         *ret = TAKE(copy);
         return 0;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The decisions of a separation that follow from its journal alone. */
+#include "base/alloc.h"
 #include "modules/separate/state.h"
 
 #include <assert.h>
@@ -157,8 +158,7 @@ int separation_update_volumes(Separation *s, SeparateVolumes *planned)
         VEC_EACH (v, planned) {
                 if (v->action == ACTION_STAY || has_volume(s, v->volid))
                         continue;
-                if (VEC_PUSH(&s->volumes, *v) < 0)
-                        return -ENOMEM;
+                VEC_APPEND(&s->volumes, *v);
                 *v = (SeparateVolume) { 0 };
         }
         s->bytes = separation_count_bytes(s);

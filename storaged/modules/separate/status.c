@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The journal as the API shows it. */
+#include "base/try.h"
 #include "modules/separate/parts.h"
 
 /* Once the node has left, its own copy counts, until it is a member of a cluster again. */
@@ -26,12 +27,12 @@ static bool is_interrupted(Job *j, const Separation *s)
 static int add_reserved(Job *j, const char *node, json_object *o, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
-        int r = reservations_list(j, node, &storages, err);
 
-        for (size_t i = 0; r >= 0 && i < storages.n; i++)
+        TRY(reservations_list(j, node, &storages, err));
+        for (size_t i = 0; i < storages.n; i++)
                 if (json_push_unique(json_ensure(o, "reserved", json_object_new_array), storages.items[i]) < 0)
                         return error_oom(err);
-        return r;
+        return 0;
 }
 
 static int describe(Job *j, const Separation *s, json_object *o, struct storaged_error *err)
@@ -61,7 +62,9 @@ static int one_run(Job *j, void *node, json_object **ret, struct storaged_error 
                 return error_oom(err);
         r = str_eq(node, c->node) && load_own(c, &s) ? 0 : journal_load(j, node, &s, err);
         *ret = json_object_new_object();
-        return r < 0 ? r : describe(j, &s, *ret, err);
+        if (r < 0)
+                return r;
+        return describe(j, &s, *ret, err);
 }
 
 static int all_run(Job *j, void *data, json_object **ret, struct storaged_error *err)

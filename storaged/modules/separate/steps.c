@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <time.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/parts.h"
 
@@ -19,21 +21,18 @@ static int note_plan(Job *j, void *separation, struct storaged_error *err)
 /* The release is no step of its own: journals that are done must stay done. */
 static int forget_storages(Job *j, void *s, struct storaged_error *err)
 {
-        int r = sides_clean(j, s, err);
-
-        if (r >= 0)
-                reservations_release_unmapped(j, s);
-        return r;
+        TRY(sides_clean(j, s, err));
+        reservations_release_unmapped(j, s);
+        return 0;
 }
 
 static int clean_node(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = job_isolate_clean_node(j, s->node, err);
 
-        return r < 0 ? r
-                     : separation_found(s, "change this node's passwords, tokens, storage keys and fence device "
-                                           "password; remove the cluster's keys from /etc/ceph and libvirt");
+        TRY(job_isolate_clean_node(j, s->node, err));
+        return separation_found(s, "change this node's passwords, tokens, storage keys and fence device "
+                                   "password; remove the cluster's keys from /etc/ceph and libvirt");
 }
 
 /* clang-format off */
@@ -136,10 +135,9 @@ static int note_end(Job *j, StepRun *run, int r, struct storaged_error *err)
 static int note_begin(Job *j, StepRun *run, struct storaged_error *err)
 {
         Separation *s = run->data;
-        int r = job_check_stop(j, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_check_stop(j, err));
         assert(get_step(run) <= STEP_LEAVE || separation_is_committed(s));
         s->found[0] = '\0';
         separation_log(j, s, "%s", run->step->title);
@@ -152,13 +150,12 @@ static int note_begin(Job *j, StepRun *run, struct storaged_error *err)
 static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)
 {
         Separation *s = run->data;
-        int r = 0;
 
         if (run->is_undoing) {
                 separation_log(j, s, "Undo: %s", run->step->title);
-                r = separation_save(j, s, err);
+                TRY(separation_save(j, s, err));
         }
-        return r < 0 ? r : fn(j, s, err);
+        return fn(j, s, err);
 }
 
 const Procedure separate_procedure = {
@@ -177,11 +174,10 @@ const Procedure separate_procedure = {
 static int undo_all(Job *j, StepRun *run, struct storaged_error *err)
 {
         const Separation *s = run->data;
-        int r = job_steps_undo(j, run, err);
 
-        if (r >= 0)
-                r = ask_work(j, s->node, WORK_KEEP, NULL, NULL, err);
-        return r < 0 ? r : journal_remove(j, s->node, err);
+        TRY(job_steps_undo(j, run, err));
+        TRY(ask_work(j, s->node, WORK_KEEP, NULL, NULL, err));
+        return journal_remove(j, s->node, err);
 }
 
 int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err)
@@ -194,8 +190,8 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
         s->phase = phase;
         s->state = SEPARATION_RUNNING;
         free(TAKE(s->error));
-        if (str_set(&s->runner, job_get_core(j)->node) < 0 || str_set(&s->upid, job_get_upid(j)) < 0)
-                return error_oom(err);
+        str_assign(&s->runner, job_get_core(j)->node);
+        str_assign(&s->upid, job_get_upid(j));
         r = phase == SEPARATE_ABORT ? undo_all(j, &run, err) : job_steps_run(j, &run, err);
         if (r >= 0 && phase == SEPARATE_ABORT)
                 return 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The node's dedicated storage: a new one if the request has a type, else an existing one. */
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
 #include "core/config/traits.h"
@@ -117,10 +118,8 @@ static int try_lun(Job *j, const SeparateRequest *request, SeparatePlan *plan, s
         AUTO_JSON *matrix = NULL;
         json_object *views, *nodes;
         bool is_open;
-        int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         views = json_get(luns_find_in(matrix, wwid), "nodes");
         nodes = json_get(matrix, "nodes");
         if (!json_get(views, node)) {
@@ -151,14 +150,11 @@ static int try_new(Job *j, const SeparateRequest *request, SeparatePlan *plan, S
 {
         AUTO_JSON *answer = NULL;
         json_object *row;
-        int r = define(j, dry_run_start, &request->target, request, &answer, err);
 
-        if (r < 0)
-                return r;
-        if (json_get(answer, "errors")) {
+        TRY(define(j, dry_run_start, &request->target, request, &answer, err));
+        if (json_get(answer, "errors"))
                 json_object_object_foreach (json_get(answer, "errors"), field, text)
                         finding_add(plan, FINDING_TARGET_INVALID, "%s: %s", field, json_object_get_string(text));
-        }
         row = json_find_row(json_get(answer, "nodes"), "node", request->node);
         return row ? json_struct_read(separate_probe_fields, row, ret, err) : 0;
 }
@@ -167,11 +163,11 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
 {
         const char *node = request->node, *id = request->target.storage;
         AUTO(separate_probe_deinit) SeparateProbe probe = { 0 };
-        int r = request->target.type ? try_new(j, request, plan, &probe, err)
-                                     : probe_storage(j, node, id, "none", NULL, &probe, err);
 
-        if (r < 0)
-                return r;
+        if (request->target.type)
+                TRY(try_new(j, request, plan, &probe, err));
+        else
+                TRY(probe_storage(j, node, id, "none", NULL, &probe, err));
         if (!probe.reason && plan->has_domains && str_skip(probe.warning ?: "", TRIAL_QEMU_DENIED))
                 probe.reason = TAKE(probe.warning);
         if (probe.reason)
@@ -240,23 +236,21 @@ static int list_content(Job *j, const Separation *s, json_object **ret, struct s
 int target_define(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = job_read_config(j, err);
 
-        if (r >= 0 && s->target.type && !config_find(job_get_core(j)->config, s->target.storage)) {
+        TRY(job_read_config(j, err));
+        if (s->target.type && !config_find(job_get_core(j)->config, s->target.storage)) {
                 if (s->has_secrets && json_object_object_length(s->request->secrets) == 0)
                         return error_set(err, -EINVAL,
                                          "the journal does not keep the secret of storage '%s': repeat prepare with "
                                          "all its options",
                                          s->target.storage);
-                r = set_group(j, s, true, err);
-                if (r >= 0)
-                        r = define(j, definition_add, &s->target, s->request, NULL, err);
+                TRY(set_group(j, s, true, err));
+                TRY(define(j, definition_add, &s->target, s->request, NULL, err));
         }
-        if (r >= 0)
-                r = side_wait_listed(j, s->node, s->target.storage, err);
-        if (r >= 0) /* activates it */
-                r = list_content(j, s, NULL, err);
-        return r < 0 ? r : separation_found(s, "storage '%s' is active on node %s", s->target.storage, s->node);
+        TRY(side_wait_listed(j, s->node, s->target.storage, err));
+        /* activates it */
+        TRY(list_content(j, s, NULL, err));
+        return separation_found(s, "storage '%s' is active on node %s", s->target.storage, s->node);
 }
 
 int target_undefine(Job *j, void *separation, struct storaged_error *err)
@@ -277,5 +271,7 @@ int target_undefine(Job *j, void *separation, struct storaged_error *err)
                 }
                 r = side_remove_storage(j, s->target.storage, err);
         }
-        return r < 0 ? r : set_group(j, s, false, err);
+        if (r < 0)
+                return r;
+        return set_group(j, s, false, err);
 }

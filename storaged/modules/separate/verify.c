@@ -3,13 +3,16 @@
  * Proves by trying that each storage belongs to one side only. Its owners must reach it, and the other side must be
  * refused: without the first, a dead server would pass. A timeout is not a refusal.
  */
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/nodes/stream.h"
 #include "core/storage/storage.h"
 #include "modules/fencing/cutoff.h"
 #include "modules/fencing/rules.h"
 #include "modules/separate/parts.h"
+#include "wire/json-literal.h"
 
 #define PROBE_TIMEOUT_USEC (60 * USEC_PER_SEC)
 #define ONLY_ROOT "only root was refused, and QEMU's user may still write"
@@ -112,10 +115,11 @@ static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_er
         AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
         int r = luns_rescan(j, node, t->storage, err);
 
-        if (r <= 0 || t->is_own)
-                return r < 0 ? r
-                             : note(t, node, "scan the SAN", r > 0 ? "the LUN is mapped" : PROOF_UNMAPPED, r == 0, NULL,
-                                    err);
+        if (r <= 0 || t->is_own) {
+                if (r < 0)
+                        return r;
+                return note(t, node, "scan the SAN", r > 0 ? "the LUN is mapped" : PROOF_UNMAPPED, r == 0, NULL, err);
+        }
         r = luns_restore(j, node, t->storage, err);
         if (r >= 0)
                 r = probe_storage(j, node, t->storage->id, "look", NULL, &seen, err);
@@ -148,9 +152,9 @@ static int try_definitions(Job *j, const Trial *t, const char *node, struct stor
 {
         AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
         const Core *c = job_get_core(j);
-        int r = side_collect(j, NULL, node, &rows, err);
 
-        for (size_t i = 0; r >= 0 && i < rows.n; i++) {
+        TRY(side_collect(j, NULL, node, &rows, err));
+        for (size_t i = 0; i < rows.n; i++) {
                 const StorageConfig *own = config_find(c->config, t->storage->id),
                                     *other = config_find(c->config, rows.items[i].id);
                 char tried[STORAGED_ERROR_TEXT];
@@ -160,12 +164,12 @@ static int try_definitions(Job *j, const Trial *t, const char *node, struct stor
                     own->type->naming != other->type->naming)
                         continue;
                 (void) snprintf(tried, sizeof(tried), "reach it as storage '%s'", other->id);
-                r = probe_storage(j, node, rows.items[i].id, "look", t->mark, &seen, err);
-                if (r >= 0 && probe_is_same(&t->written, &seen))
-                        r = note(t, node, tried, "found", false,
-                                 "remove that definition, or abort and use another storage", err);
+                TRY(probe_storage(j, node, rows.items[i].id, "look", t->mark, &seen, err));
+                if (probe_is_same(&t->written, &seen))
+                        TRY(note(t, node, tried, "found", false,
+                                 "remove that definition, or abort and use another storage", err));
         }
-        return r;
+        return 0;
 }
 
 /* `nodes`: those that stay, then the one that leaves. */
@@ -199,7 +203,6 @@ static int try_storage(Job *j, Separation *s, SeparateStorage *row, bool with_sh
         const StorageConfig *storage = config_find(job_get_core(j)->config, row->id);
         AUTO(trial_deinit) Trial t = { .s = s, .storage = row, .traits = storage_get_traits(storage) };
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
-        int r;
 
         if (!storage)
                 return 0;
@@ -216,31 +219,28 @@ static int try_storage(Job *j, Separation *s, SeparateStorage *row, bool with_sh
                 return 0;
         }
         stream_make_token(t.mark);
-        r = side_get_others(job_get_core(j), t.is_own ? NULL : storage, s->node, &nodes, err);
-        if (r < 0 || nodes.n == 0)
-                return r;
-        r = strlist_adds(&nodes, s->node) < 0 ? error_oom(err) : luns_note(j, s->node, t.is_own, row, err);
-        return r < 0 ? r : try_nodes(j, &t, &nodes, err);
+        TRY(side_get_others(job_get_core(j), t.is_own ? NULL : storage, s->node, &nodes, err));
+        if (nodes.n == 0)
+                return 0;
+        strlist_append(&nodes, s->node);
+        TRY(luns_note(j, s->node, t.is_own, row, err));
+        return try_nodes(j, &t, &nodes, err);
 }
 
 static int verify(Job *j, Separation *s, bool with_shared, struct storaged_error *err)
 {
         AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };
         const SeparateProof *failed;
-        int r = side_collect(j, NULL, s->node, &storages, err);
 
-        if (r < 0)
-                return r;
+        TRY(side_collect(j, NULL, s->node, &storages, err));
         if (!side_is_provable(config_find(job_get_core(j)->config, s->target.storage)))
                 return error_set(err, -ENOENT, "storage '%s' was removed or disabled: restore it, or abort",
                                  s->target.storage);
         VEC_EACH (p, &s->proof)
                 separate_proof_deinit(p);
         VEC_DEINIT(&s->proof);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = try_storage(j, s, &storages.items[i], with_shared, err);
-        if (r < 0)
-                return r;
+        for (size_t i = 0; i < storages.n; i++)
+                TRY(try_storage(j, s, &storages.items[i], with_shared, err));
         failed = separation_find_failed_proof(s);
         if (!failed)
                 return 0;
@@ -251,21 +251,17 @@ static int verify(Job *j, Separation *s, bool with_shared, struct storaged_error
 int verify_own(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
-        int r = verify(j, s, false, err);
 
-        if (r < 0)
-                return r;
+        TRY(verify(j, s, false, err));
         s->notes.is_exclusive = true;
         return separation_found(s, "no other node and no other definition reaches storage '%s'", s->target.storage);
 }
 
 int verify_all(Job *j, void *s, struct storaged_error *err)
 {
-        int r = volumes_check_moved(j, s, err);
-
-        if (r >= 0)
-                r = verify(j, s, true, err);
-        return r < 0 ? r : separation_found(s, "neither side can write to the other's enabled storages");
+        TRY(volumes_check_moved(j, s, err));
+        TRY(verify(j, s, true, err));
+        return separation_found(s, "neither side can write to the other's enabled storages");
 }
 
 /* --- which data a node reaches under the definition of a storage, even one that is not meant for it */
@@ -277,10 +273,9 @@ int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *er
         Core *c = job_get_core(j);
         AUTO_JSON *args = NULL;
         const StorageConfig *s;
-        int r = job_read_config(j, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_read_config(j, err));
         s = config_find(c->config, id);
         if (!side_is_provable(s))
                 return error_set(err, -EINVAL, "node '%s' can't try storage '%s': it is missing, disabled or invalid",
@@ -303,12 +298,9 @@ int probe_storage(Job *j, const char *node, const char *storage, const char *mar
 {
         AUTO_JSON *args = json_object_new_object(), *answer = NULL;
         char token[STREAM_TOKEN_SIZE];
-        int r;
 
         stream_make_token(token);
-        if (json_add_string(args, "storage", storage) < 0 || json_add_string(args, "mark", mark) < 0 ||
-            json_add_string(args, "name", name ? name : token) < 0)
-                return error_oom(err);
-        r = ask_work(j, node, WORK_PROBE, args, &answer, err);
-        return r < 0 ? r : json_struct_read(separate_probe_fields, answer, ret, err);
+        JSON_SET(args, J_STRING("storage", storage), J_STRING("mark", mark), J_STRING("name", name ? name : token));
+        TRY(ask_work(j, node, WORK_PROBE, args, &answer, err));
+        return json_struct_read(separate_probe_fields, answer, ret, err);
 }

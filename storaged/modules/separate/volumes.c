@@ -8,7 +8,9 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "core/job/task.h"
 #include "core/storage/storage.h"
 #include "core/volume/volume.h"
@@ -19,6 +21,7 @@
 #include "modules/move/plan.h"
 #include "modules/separate/parts.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 typedef int (*volume_fn)(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err);
@@ -54,21 +57,20 @@ static int ask_pair(Job *j, const char *node, enum separate_work work, const cha
 {
         AUTO_JSON *args = json_object_new_object();
 
-        return json_add_string(args, "from", from) < 0 || json_add_string(args, "to", to) < 0
-                       ? error_oom(err)
-                       : ask_work(j, node, work, args, NULL, err);
+        JSON_SET(args, J_STRING("from", from), J_STRING("to", to));
+        return ask_work(j, node, work, args, NULL, err);
 }
 
 static int follow(Job *j, const Separation *s, const char *upid, const TaskShare *share, json_object **ret,
                   struct storaged_error *err)
 {
         AUTO(task_status_deinit) TaskStatus status = { 0 };
-        int r = job_task_follow(j, &(NodeTask) { s->node, upid }, &(TaskFollow) { share, .copies_log = true }, &status,
-                                err);
 
-        if (r >= 0 && ret)
+        TRY(job_task_follow(j, &(NodeTask) { s->node, upid }, &(TaskFollow) { share, .copies_log = true }, &status,
+                            err));
+        if (ret)
                 *ret = TAKE(status.result);
-        return r;
+        return 0;
 }
 
 /* Starts a task on the node that moves or copies `volid`, and waits for it. */
@@ -111,17 +113,15 @@ static int move_disk(Job *j, Separation *s, SeparateVolume *v, struct storaged_e
                                                 { "format", is_back && has_format ? v->format : NULL } };
         AUTO_JSON *result = NULL;
         const char *to;
-        int r;
 
         assert(v->action == ACTION_MOVE && is_back == (s->phase == SEPARATE_ABORT));
         get_storage(v->volid, home);
-        r = transfer(j, s, v, v->target ?: v->volid, params, &result, err);
-        if (r < 0)
-                return r;
+        TRY(transfer(j, s, v, v->target ?: v->volid, params, &result, err));
         to = json_get_string(json_get_row(result, 0), "to");
         if (!to)
                 return error_set(err, -EPROTO, "node '%s' did not say where volume '%s' has moved", s->node, v->volid);
-        return str_set(is_back ? &v->returned : &v->target, to) < 0 ? error_oom(err) : separation_save(j, s, err);
+        str_assign(is_back ? &v->returned : &v->target, to);
+        return separation_save(j, s, err);
 }
 
 /* Notes the moves that have ended without us. *ret_busy: a volume whose move has not ended. */
@@ -162,8 +162,11 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
                                 busy = json_get_string(task, "id") ?: "";
                 if (r >= 0 && note_moves(s, moves, &busy) < 0)
                         r = error_oom(err);
-                if (r < 0 || !busy)
-                        return r < 0 ? r : separation_save(j, s, err);
+                if (r < 0 || !busy) {
+                        if (r < 0)
+                                return r;
+                        return separation_save(j, s, err);
+                }
                 if (n == 0)
                         job_log(j, "  waiting for the move of %s on node %s; see pvesm move list there", busy, s->node);
                 r = job_sleep(j, 300 * USEC_PER_MSEC, err);
@@ -205,9 +208,7 @@ int attributes_work(Job *j, void *given, json_object **ret, struct storaged_erro
         s = r < 0 ? NULL : core_find_usable(job_get_core(j), id, err);
         if (!s)
                 return err->code;
-        if (json_add_string(args, "volume", volname) < 0 || json_add_string(args, "from", from) < 0 ||
-            json_add_string(args, "to", to) < 0)
-                return error_oom(err);
+        JSON_SET(args, J_STRING("volume", volname), J_STRING("from", from), J_STRING("to", to));
         return job_worker(j, s->type, s,
                           &(StorageCall) { .op = "copy_attributes",
                                            .args = args,
@@ -260,7 +261,9 @@ static int copy_media(Job *j, Separation *s, SeparateVolume *v, struct storaged_
         }
         if (r >= 0 && str_eq(v->content, "snippets"))
                 r = ask_pair(j, s->node, WORK_ATTRIBUTES, v->volid, target, err);
-        return r < 0 ? r : ask_pair(j, s->node, WORK_MEDIA, v->volid, target, err);
+        if (r < 0)
+                return r;
+        return ask_pair(j, s->node, WORK_MEDIA, v->volid, target, err);
 }
 
 static int return_media(Job *j, const Separation *s, const SeparateVolume *v, struct storaged_error *err)
@@ -337,9 +340,9 @@ static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct stora
 static int survey(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
 {
         const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
-        int r = plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err);
 
-        return r < 0 ? r : findings_check(ret, err);
+        TRY(plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err));
+        return findings_check(ret, err);
 }
 
 static int move_one(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
@@ -353,26 +356,23 @@ int volumes_move(Job *j, void *separation, struct storaged_error *err)
 {
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
         Separation *s = separation;
-        int r = settle(j, s, err);
 
+        TRY(settle(j, s, err));
         /* Guests and disks may have come and gone since the plan was made. */
-        if (r >= 0)
-                r = survey(j, s, &plan, err);
-        if (r >= 0)
-                r = separation_update_volumes(s, &plan.volumes) < 0 ? error_oom(err) : separation_save(j, s, err);
-        if (r >= 0)
-                r = each_volume(j, s, BASES_FIRST, move_one, err);
-        return r < 0 ? r : separation_found(s, "volumes moved: %zu; the old ones are kept until the end", s->volumes.n);
+        TRY(survey(j, s, &plan, err));
+        if (separation_update_volumes(s, &plan.volumes) < 0)
+                return error_oom(err);
+        TRY(separation_save(j, s, err));
+        TRY(each_volume(j, s, BASES_FIRST, move_one, err));
+        return separation_found(s, "volumes moved: %zu; the old ones are kept until the end", s->volumes.n);
 }
 
 int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
 {
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
         Separation *s = separation;
-        int r = survey(j, s, &plan, err);
 
-        if (r < 0)
-                return r;
+        TRY(survey(j, s, &plan, err));
         VEC_EACH (v, &plan.volumes)
                 if (v->action != ACTION_STAY) {
                         separation_repeat_step(s, STEP_MOVE);
@@ -380,8 +380,8 @@ int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
                                          "a guest of node '%s' uses '%s': run pvesm separate move %s again", s->node,
                                          v->volid, s->node);
                 }
-        r = each_volume(j, s, BASES_FIRST, note_lost_copy, err);
-        return r < 0 ? r : separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
+        TRY(each_volume(j, s, BASES_FIRST, note_lost_copy, err));
+        return separation_found(s, "node %s has no disk, lease or migration on a shared storage", s->node);
 }
 
 int delete_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
@@ -447,8 +447,11 @@ static int make_room(Job *j, Separation *s, SeparateVolume *v, struct storaged_e
         if (!v->target || v->returned)
                 return 0;
         r = ask_volume(j, s, "GET", v->target, NULL, err);
-        if (r != -ENOENT)
-                return r < 0 ? r : delete_old(j, s, s->node, v, v->volid, err);
+        if (r != -ENOENT) {
+                if (r < 0)
+                        return r;
+                return delete_old(j, s, s->node, v, v->volid, err);
+        }
         separation_log(j, s, "  %s no longer exists; %s is kept", v->target, v->volid);
         free(TAKE(v->target));
         return 0;
@@ -469,13 +472,10 @@ static int delete_target(Job *j, Separation *s, SeparateVolume *v, struct storag
 
 int volumes_return(Job *j, void *s, struct storaged_error *err)
 {
-        int r = settle(j, s, err);
-
-        if (r >= 0)
-                r = each_volume(j, s, CLONES_FIRST, make_room, err);
-        if (r >= 0)
-                r = each_volume(j, s, BASES_FIRST, return_one, err);
-        return r < 0 ? r : each_volume(j, s, CLONES_FIRST, delete_target, err);
+        TRY(settle(j, s, err));
+        TRY(each_volume(j, s, CLONES_FIRST, make_room, err));
+        TRY(each_volume(j, s, BASES_FIRST, return_one, err));
+        return each_volume(j, s, CLONES_FIRST, delete_target, err);
 }
 
 static int delete_source(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
@@ -490,9 +490,10 @@ static int delete_source(Job *j, Separation *s, SeparateVolume *v, struct storag
                 return 0;
         if (r >= 0)
                 r = side_get_others(c, config_find(c->config, id), s->node, &nodes, err);
-        return r < 0 ? r
-                     : delete_old(j, s, nodes.n == 0 || strlist_has(&nodes, c->node) ? c->node : nodes.items[0], v,
-                                  v->volid, err);
+        if (r < 0)
+                return r;
+        return delete_old(j, s, nodes.n == 0 || strlist_has(&nodes, c->node) ? c->node : nodes.items[0], v, v->volid,
+                          err);
 }
 
 int volumes_delete_old(Job *j, void *separation, struct storaged_error *err)
@@ -507,5 +508,7 @@ int volumes_delete_old(Job *j, void *separation, struct storaged_error *err)
                 n += v->action == ACTION_MOVE;
                 n_kept += v->is_kept;
         }
-        return r < 0 ? r : separation_found(s, "%zu of %zu deleted", n - n_kept, n);
+        if (r < 0)
+                return r;
+        return separation_found(s, "%zu of %zu deleted", n - n_kept, n);
 }

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
@@ -165,13 +166,12 @@ static int extend_on(Job *j, Extension *e, const char *node, struct storaged_err
                                                e->call->is_for_guest ? "1" : NULL },
                                              { "shared", e->is_shared ? "1" : NULL },
                                              { "outgrown", e->call->is_outgrown ? "1" : NULL } } };
-        int r;
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, e->bytes);
-        r = str_eq(node, c->node) ? job_thin_act(j, e->call, &action, e->lock, &own, err)
-                                  : job_act(j, &action, &answers, err);
-        if (r < 0)
-                return r;
+        if (str_eq(node, c->node))
+                TRY(job_thin_act(j, e->call, &action, e->lock, &own, err));
+        else
+                TRY(job_act(j, &action, &answers, err));
         e->bytes = json_get_uint(answers.n > 0 ? answers.items[0].data : own, "size", 0);
         return e->bytes > 0 ? 0 : error_set(err, -EPROTO, "node %s did not report the new size", node);
 }

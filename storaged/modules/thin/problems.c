@@ -93,7 +93,9 @@ static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
                 if (r > 0 && strlist_adds(ret, names.items[i]) < 0)
                         return error_oom(err);
         }
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 /* It does not wait until a disk needs room, because only the administrator may be able to end this. */

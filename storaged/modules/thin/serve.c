@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "core/config/config.h"
@@ -26,8 +27,7 @@ static int insert_disk(ThinWatch *w, uint64_t device)
 {
         size_t at = w->disks.n;
 
-        if (VEC_PUSH(&w->disks, (ThinDisk) { 0 }) < 0)
-                return -ENOMEM;
+        VEC_APPEND(&w->disks, (ThinDisk) { 0 });
         for (; at > 0 && w->disks.items[at - 1].device > device; at--)
                 w->disks.items[at] = w->disks.items[at - 1];
         w->disks.items[at] = (ThinDisk) { .device = device };

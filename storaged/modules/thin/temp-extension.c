@@ -12,6 +12,7 @@
 
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "core/storage/call-lock.h"
@@ -27,6 +28,7 @@
 #include "modules/thin/extend.h"
 #include "modules/thin/record-kinds.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -73,11 +75,9 @@ static int save(TempExtension *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
 
-        if (json_add_string(record, "volume", l->volid) < 0 || json_add_bool01(record, "short", l->is_short) < 0 ||
-            json_add_bool01(record, "daemon", l->is_of_daemon) < 0 ||
-            json_add_bool01(record, "surplus", l->is_surplus) < 0 ||
-            json_add_string(record, "paused", paused ? paused->started : NULL) < 0)
-                return error_oom(l->err);
+        JSON_SET(record, J_STRING("volume", l->volid), J_BOOL01("short", l->is_short),
+                 J_BOOL01("daemon", l->is_of_daemon), J_BOOL01("surplus", l->is_surplus),
+                 J_STRING("paused", paused ? paused->started : NULL));
         return job_record_write(l->job, &temp_extension_record_kind, l->volid, record, NULL, l->err);
 }
 
@@ -85,12 +85,9 @@ static int save(TempExtension *l, const Guest *paused)
 static int check_lease(TempExtension *l)
 {
         const char *here = job_get_core(l->job)->node;
-        int r;
 
         free(TAKE(l->records));
-        r = job_read_records(l->job, l->volid, &l->records, l->err);
-        if (r < 0)
-                return r;
+        TRY(job_read_records(l->job, l->volid, &l->records, l->err));
         if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
                 return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
         if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
@@ -112,11 +109,9 @@ static int lock_storage(TempExtension *l, uint64_t wait_usec)
 
 static int lock(TempExtension *l)
 {
-        int r = await_luns(l);
-
-        if (r >= 0)
-                r = lock_storage(l, LOCK_WAIT_USEC);
-        return r < 0 ? r : check_lease(l);
+        TRY(await_luns(l));
+        TRY(lock_storage(l, LOCK_WAIT_USEC));
+        return check_lease(l);
 }
 
 static int act(TempExtension *l, const char *name, const char *key, const char *value, json_object **ret)
@@ -168,7 +163,9 @@ static int check_only_guest_writes(TempExtension *l, const DiskRef *drive)
         int r = is_libvirt(l) ? ask_libvirt(l, drive, "stack-check", NULL) : ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports);
 
         r = r ?: job_guest_get_state(l->job, &l->control, l->err);
-        return r < 0 ? r : r == RUN_RUNNING && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
+        if (r < 0)
+                return r;
+        return r == RUN_RUNNING && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
 }
 
 /* -EAGAIN: it does not know, or a backup script has just added an overlay. */
@@ -229,10 +226,11 @@ static int trim_running(TempExtension *l, const DiskRef *drive)
 {
         uint64_t begun = now_usec();
         bool has_failed;
-        int r = job_guest_await_turn(l->job, &l->control, l->err) ?: check_only_guest_writes(l, drive) ?: save(l, l->guest);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_guest_await_turn(l->job, &l->control, l->err));
+        TRY(check_only_guest_writes(l, drive));
+        TRY(save(l, l->guest));
         r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err) ?: trim_paused(l, drive);
         has_failed = r < 0;
         r = resume(l);
@@ -274,7 +272,9 @@ static int lock_with_guest(TempExtension *l, const Guest *owner, int *ret_fd)
         r = lock_storage(l, WAIT_UNDER_GUEST_LOCK_USEC);
         if (r == -ETIMEDOUT)
                 return -EAGAIN;
-        return r < 0 ? r : check_lease(l);
+        if (r < 0)
+                return r;
+        return check_lease(l);
 }
 
 static int trim(TempExtension *l)
@@ -286,9 +286,10 @@ static int trim(TempExtension *l)
 
         if (l->guest && (!drive || !drive->node_name || l->guest->lock || is_libvirt(l)))
                 return -EAGAIN;
-        r = owner ? lock_with_guest(l, owner, &config_lock) : lock(l);
-        if (r < 0)
-                return r;
+        if (owner)
+                TRY(lock_with_guest(l, owner, &config_lock));
+        else
+                TRY(lock(l));
         r = act(l, "thin-trim", NULL, NULL, NULL);
         return r == -EBUSY && drive ? trim_running(l, drive) : r;
 }
@@ -509,7 +510,11 @@ static int find_unlocked_guest(TempExtension *l)
         l->guest = inventory_find_configured(&l->guests, l->volid, NULL);
         if (r >= 0 && (!l->guest || l->guest->owner != GUEST_PVE))
                 return -ENOENT;
-        return r < 0 ? r : l->guest->lock ? -EAGAIN : l->guest->is_running ? 0 : -ENOENT;
+        if (r < 0)
+                return r;
+        if (l->guest->lock)
+                return -EAGAIN;
+        return l->guest->is_running ? 0 : -ENOENT;
 }
 
 /* `id`: VOLUME@SNAPSHOT. What this leaves, the guest's next start returns. */
@@ -592,9 +597,8 @@ static int describe(const TempExtension *l, json_object *answer, json_object **r
                        l->storage, l->volname, size >> 20) < 0)
                 return error_oom(l->err);
         *ret = json_object_new_object();
-        return json_add_uint(*ret, "size", size) < 0 || json_add_string(*ret, "warning", warning) < 0
-                       ? error_oom(l->err)
-                       : 0;
+        JSON_SET(*ret, J_UINT("size", size), J_STRING("warning", warning));
+        return 0;
 }
 
 static int open_request(TempExtension *l, Job *j, const char *volid, struct storaged_error *err)
@@ -621,7 +625,9 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
         r = r ?: save(&l, NULL) ?: lend(&l, &answer);
         background_task_reset_pause(c, &temp_extension_background_task);
         background_task_schedule(c, &temp_extension_background_task, temp_extension_background_task.retry_first_usec);
-        return r < 0 ? r : describe(&l, answer, ret);
+        if (r < 0)
+                return r;
+        return describe(&l, answer, ret);
 }
 
 static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error *err)
@@ -629,8 +635,9 @@ static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error
         AUTO(temp_extension_deinit) TempExtension l;
 
         (void) ret;
-        return open_request(&l, j, volid, err) ?: act(&l, "thin-trim", NULL, NULL, NULL)
-                ?: job_record_remove(j, &temp_extension_record_kind, volid, NULL, err);
+        TRY(open_request(&l, j, volid, err));
+        TRY(act(&l, "thin-trim", NULL, NULL, NULL));
+        return job_record_remove(j, &temp_extension_record_kind, volid, NULL, err);
 }
 
 static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)

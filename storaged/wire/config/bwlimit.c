@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/str.h"
+#include "base/try.h"
 
 #define KIB_MAX 1e15
 
@@ -23,10 +24,8 @@ int bwlimit_find(const char *text, const char *operation, uint64_t *ret)
 {
         AUTO(strlist_deinit) StrList pairs = STRLIST_INIT;
         const char *own = NULL, *fallback = NULL;
-        int r = strlist_split(&pairs, text ? text : "", ", ");
 
-        if (r < 0)
-                return r;
+        TRY(strlist_split(&pairs, text ? text : "", ", "));
         for (size_t i = 0; i < pairs.n; i++) {
                 char *value = pairs.items[i];
                 const char *key = strsep(&value, "=");

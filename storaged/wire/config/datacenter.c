@@ -6,6 +6,7 @@
 
 #include "base/parse.h"
 #include "base/textfile.h"
+#include "base/try.h"
 #include "wire/config/bwlimit.h"
 #include "wire/config/ha-config.h"
 #include "wire/network.h"
@@ -27,11 +28,12 @@ static bool is_object(const char *key)
 static int add_list(json_object *to, const char *key, char *text)
 {
         AUTO_JSON *list = json_object_new_array();
-        int r = list ? 0 : -ENOMEM;
 
-        while (r >= 0 && text)
-                r = json_push(list, json_object_new_string(strsep(&text, ";")));
-        return r < 0 ? r : json_add(to, key, TAKE(list));
+        if (!list)
+                return -ENOMEM;
+        while (text)
+                TRY(json_push(list, json_object_new_string(strsep(&text, ";"))));
+        return json_add(to, key, TAKE(list));
 }
 
 static int add_value(json_object *to, const char *key, char *text)
@@ -49,14 +51,16 @@ static int add_value(json_object *to, const char *key, char *text)
 static int add_object(json_object *to, const char *key, char *text)
 {
         AUTO_JSON *o = json_object_new_object();
-        int r = 0;
 
-        while (r >= 0 && text) {
+        while (text) {
                 char *value = strsep(&text, ","), *name = strsep(&value, "=");
 
-                r = value ? add_value(o, name, value) : json_add_text(o, "type", name); /* "migration: secure" */
+                if (value)
+                        TRY(add_value(o, name, value));
+                else
+                        TRY(json_add_text(o, "type", name)); /* "migration: secure" */
         }
-        return r < 0 ? r : json_add_new(to, key, TAKE(o));
+        return json_add_new(to, key, TAKE(o));
 }
 
 typedef struct Reader {
@@ -70,9 +74,10 @@ static int note_option(const Reader *p, unsigned number, const char *key, const 
         const char *reason = p->format->check(key, value);
         unsigned earlier = (unsigned) json_get_uint(p->lines, key, 0);
 
-        if (reason)
-                return ignored_add(p->ignored, number, "'%.64s' is ignored: %s", key, reason)
-                               ?: json_add_uint(p->lines, key, number);
+        if (reason) {
+                TRY(ignored_add(p->ignored, number, "'%.64s' is ignored: %s", key, reason));
+                return json_add_uint(p->lines, key, number);
+        }
         if (earlier > 0 && ignored_add(p->ignored, earlier, "'%.64s' is ignored: line %u replaces it", key, number) < 0)
                 return -ENOMEM;
         return json_add_uint(p->lines, key, number);
@@ -83,7 +88,6 @@ static int add_line(const Reader *p, const TextLine *line, unsigned number)
 {
         AUTO(freep) char *copy = strndup(line->s, line->len);
         char *key, *value;
-        int r;
 
         if (!copy)
                 return -ENOMEM;
@@ -99,8 +103,8 @@ static int add_line(const Reader *p, const TextLine *line, unsigned number)
         value += strspn(value, " \t");
         if (key != copy && !p->format->allows_indent)
                 return ignored_add(p->ignored, number, "'%.64s' is ignored: remove the blanks before it", key);
-        r = note_option(p, number, key, value);
-        return r < 0 ? r : is_object(key) ? add_object(p->options, key, value) : add_value(p->options, key, value);
+        TRY(note_option(p, number, key, value));
+        return is_object(key) ? add_object(p->options, key, value) : add_value(p->options, key, value);
 }
 
 int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, json_object **ret,
@@ -109,13 +113,15 @@ int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, 
         AUTO(textfile_deinit) TextFile file = TEXTFILE_INIT;
         AUTO_JSON *options = json_object_new_object(), *lines = json_object_new_object();
         const Reader reader = { format, options, lines, ignored };
-        int r = options && lines ? textfile_read(text, len, TEXTFILE_TRIM, &file) : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < file.n_lines; i++)
-                r = add_line(&reader, &file.lines[i], (unsigned) i + 1);
-        if (r >= 0)
-                *ret = TAKE(options);
-        return r;
+        if (options && lines)
+                TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
+        else
+                return -ENOMEM;
+        for (size_t i = 0; i < file.n_lines; i++)
+                TRY(add_line(&reader, &file.lines[i], (unsigned) i + 1));
+        *ret = TAKE(options);
+        return 0;
 }
 
 /* The keys are those of Proxmox VE 8 and 9. Only the values that storaged uses are checked. */
@@ -218,5 +224,7 @@ int datacenter_edit(const char *text, size_t len, const struct storaged_pair *pa
         for (size_t i = 0; i < n_pairs; i++)
                 if (pairs[i].value)
                         strbuf_addf(ret, "%s: %s\n", pairs[i].key, pairs[i].value);
-        return r < 0 ? r : strbuf_error(ret);
+        if (r < 0)
+                return r;
+        return strbuf_error(ret);
 }

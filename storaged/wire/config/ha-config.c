@@ -9,6 +9,7 @@
 
 #include "base/macro.h"
 #include "base/parse.h"
+#include "base/try.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define LETTERS_AND_DIGITS LETTERS "0123456789"
@@ -208,20 +209,20 @@ static int read_comment(HaSection *s, const char *value)
                         strbuf_addc(&b, *c);
                 }
         }
-        return strbuf_error(&b) ?: str_set(&s->comment, is_utf8(b.data, b.len) ? b.data : value);
+        TRY(strbuf_error(&b));
+        return str_set(&s->comment, is_utf8(b.data, b.len) ? b.data : value);
 }
 
 static int read_volumes(HaSection *s, const char *value)
 {
-        int r = strlist_split(&s->volumes, value, SEPARATORS);
-
-        for (size_t i = 0; r >= 0 && i < s->volumes.n; i++) {
+        TRY(strlist_split(&s->volumes, value, SEPARATORS));
+        for (size_t i = 0; i < s->volumes.n; i++) {
                 const char *volume = s->volumes.items[i], *colon = strchr(volume, ':');
 
                 if (!colon || colon == volume || !colon[1] || str_has_control(volume))
-                        r = -EINVAL;
+                        return -EINVAL;
         }
-        return r;
+        return 0;
 }
 
 static bool has_duplicate(StrList *l)
@@ -256,19 +257,21 @@ static int read_nodes(HaSection *s, const char *value)
 static int read_resources(HaSection *s, const char *value)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
-        int r = strlist_split(&words, value, SEPARATORS);
 
-        for (size_t i = 0; r >= 0 && i < words.n; i++) {
+        TRY(strlist_split(&words, value, SEPARATORS));
+        for (size_t i = 0; i < words.n; i++) {
                 AUTO(freep) char *id = NULL;
                 const char *container = str_skip(words.items[i], "ct:");
 
                 /* A container of Proxmox VE is merely an unknown resource: the rule still holds for the others. */
-                if (container && is_resource_name(container))
-                        r = strlist_adds(&s->resources, words.items[i]);
-                else
-                        r = ha_resource_id_parse(words.items[i], &id, NULL) ?: strlist_adds(&s->resources, id);
+                if (container && is_resource_name(container)) {
+                        TRY(strlist_adds(&s->resources, words.items[i]));
+                } else {
+                        TRY(ha_resource_id_parse(words.items[i], &id, NULL));
+                        TRY(strlist_adds(&s->resources, id));
+                }
         }
-        return r < 0 ? r : words.n == 0 || has_duplicate(&s->resources) ? -EINVAL : 0;
+        return words.n == 0 || has_duplicate(&s->resources) ? -EINVAL : 0;
 }
 
 /* --- sections */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The edits are noted for each line and applied in one pass, so line numbers stay valid meanwhile. */
+#include "base/try.h"
 #include "wire/config/section-edit.h"
 
 #include <assert.h>
@@ -40,12 +41,8 @@ static unsigned last_line(const Section *s)
 
 int section_edit_begin(SectionEdit *e, const char *bytes, size_t len, unsigned flags)
 {
-        int r = textfile_read(bytes, len, 0, &e->text);
-
-        if (r >= 0)
-                r = section_file_parse(&e->text, &e->file);
-        if (r < 0)
-                return r;
+        TRY(textfile_read(bytes, len, 0, &e->text));
+        TRY(section_file_parse(&e->text, &e->file));
         e->flags = flags;
         e->bytes = str_eq(e->text.encoding, "UTF-8") ? bytes : e->text.text;
         e->len = e->bytes == bytes ? len : e->text.len;

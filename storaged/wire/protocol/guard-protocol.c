@@ -5,6 +5,7 @@
 #include <sys/un.h>
 
 #include "base/fs.h"
+#include "base/try.h"
 #include "wire/protocol/frame.h"
 
 #define PACKET_MAX 6144
@@ -101,18 +102,19 @@ int guard_state_read(const char *root, GuardState *ret, struct storaged_error *e
                 return error_oom(err);
         r = read_struct(path, guard_state_fields, ret, err);
         ret->is_paused |= r == 0;
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 int guard_note_read(const char *root, const char *uuid, GuardNote *ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
-        int r;
 
         if (str_printf(&path, "%s" GUARD_DIRECTORY "/" GUARD_NOTE, root, uuid) < 0)
                 return error_oom(err);
-        r = read_struct(path, guard_note_fields, ret, err);
-        return r < 0 ? r : 0;
+        TRY(read_struct(path, guard_note_fields, ret, err));
+        return 0;
 }
 
 int guard_receive(int socket, uint8_t *ret_type, json_object **ret, int *ret_fd)
@@ -123,8 +125,11 @@ int guard_receive(int socket, uint8_t *ret_type, json_object **ret, int *ret_fd)
         FrameHeader h;
         int r = frame_recv_packet(socket, packet, sizeof(packet), &fd);
 
-        if (r <= 0)
-                return r < 0 ? r : -ECONNRESET;
+        if (r <= 0) {
+                if (r < 0)
+                        return r;
+                return -ECONNRESET;
+        }
         if (frame_decode(packet, (size_t) r, &h, &piece) < 0 || (h.flags & FRAME_MORE) ||
             json_parse(piece, h.length, ret) < 0)
                 return -EPROTO;

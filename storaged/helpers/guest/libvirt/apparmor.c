@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "helpers/guest/libvirt/apparmor.h"
 
+#include "base/alloc.h"
 #include "base/fs.h"
+#include "base/try.h"
 
 #define RULES_DIRECTORY "/etc/apparmor.d/libvirt"
 #define RULES_MAX (10u << 20) /* libvirt's own limit */
@@ -31,8 +33,7 @@ static int read_rules(virDomain *domain, const char *root, Rules *rules, struct 
 
         if (virDomainGetUUIDString(domain, uuid) < 0)
                 return domain_fail("read the state", err);
-        if (str_printf(&rules->file, "%s" RULES_DIRECTORY "/libvirt-%s.files", root, uuid) < 0)
-                return -ENOMEM;
+        rules->file = xasprintf("%s" RULES_DIRECTORY "/libvirt-%s.files", root, uuid);
         r = fs_read_file(rules->file, RULES_MAX, &rules->text, NULL);
         if (r < 0 && r != -ENOENT)
                 return refuse(rules, r, err);
@@ -42,10 +43,10 @@ static int read_rules(virDomain *domain, const char *root, Rules *rules, struct 
 int apparmor_check_rules(virDomain *domain, const char *root, struct storaged_error *err)
 {
         AUTO(rules_deinit) Rules rules = { 0 };
-        int r = read_rules(domain, root, &rules, err);
 
-        if (r < 0 || !rules.text)
-                return r;
+        TRY(read_rules(domain, root, &rules, err));
+        if (!rules.text)
+                return 0;
         if (access(rules.file, W_OK) < 0)
                 return refuse(&rules, -errno, err);
         return 0;
@@ -76,8 +77,7 @@ int apparmor_remove_denial(virDomain *domain, const char *root, const char *path
         real = realpath(path, NULL);
         if (!real)
                 return 0; /* a network disk has no rule, and libvirt reports a missing file */
-        if (str_printf(&denial, "  deny \"%s\" w,\n", real) < 0)
-                return -ENOMEM;
+        denial = xasprintf("  deny \"%s\" w,\n", real);
         if (!remove_line(rules.text, denial))
                 return 0;
         r = fs_write_atomic(rules.file, rules.text, strlen(rules.text), 0644);

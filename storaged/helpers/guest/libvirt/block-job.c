@@ -4,6 +4,8 @@
 #include <poll.h>
 
 #include "base/clock.h"
+#include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/traits.h"
 #include "base/str.h"
 #include "helpers/guest/libvirt/disk-xml.h"
@@ -103,15 +105,16 @@ int block_job_run_in_domain(virDomain *domain, const char *op, json_object *args
         if (act(domain, op, args) < 0)
                 (void) domain_fail("steer the disk's job", &refusal);
         json_object_put(TAKE(*ret));
-        return read_status(domain, args, false, ret, err) ?: json_add_bool01(*ret, "refused", refusal.code < 0) ?: json_add_text(*ret, "error", refusal.text);
+        TRY(read_status(domain, args, false, ret, err));
+        TRY(json_add_bool01(*ret, "refused", refusal.code < 0));
+        return json_add_text(*ret, "error", refusal.text);
 }
 
 int block_job_finish_in_domain(virDomain *domain, const char *disk, const char *target, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
 
-        if (json_add_string(args, "disk", disk) < 0 || json_add_string(args, "target", target) < 0)
-                return -ENOMEM;
+        JSON_SET(args, J_STRING("disk", disk), J_STRING("target", target));
         for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
                 AUTO_JSON *status = NULL;
                 int r = block_job_run_in_domain(domain, target ? "pivot" : "abort", args, &status, err);

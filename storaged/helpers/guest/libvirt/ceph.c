@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 
+#include "base/try.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "wire/qemu-args.h"
@@ -79,7 +80,9 @@ static int renew_disk(xmlNode *disk, const Login *login)
         if (login->monitors && disk_xml_set_monitors(source, login->monitors) < 0)
                 return -ENOMEM;
         describe_login(source, auth, &after);
-        return strbuf_error(&before) ?: strbuf_error(&after) ?: !str_eq(before.data, after.data);
+        TRY(strbuf_error(&before));
+        TRY(strbuf_error(&after));
+        return !str_eq(before.data, after.data);
 }
 
 static int renew_domain(virDomain *domain, const Login *login, json_object *changed, struct storaged_error *err)
@@ -95,8 +98,8 @@ static int renew_domain(virDomain *domain, const Login *login, json_object *chan
                 }
         if (r < 0 || !is_changed)
                 return r == -ESRCH ? 0 : r;
-        return domain_store(virDomainGetConnect(domain), doc, err)
-                       ?: json_push(changed, json_object_new_string(virDomainGetName(domain)));
+        TRY(domain_store(virDomainGetConnect(domain), doc, err));
+        return json_push(changed, json_object_new_string(virDomainGetName(domain)));
 }
 
 int ceph_renew_storage(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)

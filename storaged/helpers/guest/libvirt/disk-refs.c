@@ -7,6 +7,8 @@
 
 #include <libxml/parser.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
@@ -90,17 +92,19 @@ static int add_text(const Walk *w, const char *text)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
         bool is_path = text[0] == '/' && !str_eq(w->role, "argument");
-        int r = is_path ? strlist_adds(&words, text) : strlist_split(&words, text, " \t\n,;='\"");
 
-        for (size_t i = 0; r >= 0 && i < words.n; i++) {
+        if (is_path)
+                strlist_append(&words, text);
+        else
+                TRY(strlist_split(&words, text, " \t\n,;='\""));
+        for (size_t i = 0; i < words.n; i++) {
                 AUTO_JSON *disk_ref = json_object_new_object();
 
                 if (words.items[i][0] == '/')
-                        r = place_describe(w->places, words.items[i], disk_ref);
-                if (r >= 0)
-                        r = add_need(w, words.items[i], disk_ref);
+                        TRY(place_describe(w->places, words.items[i], disk_ref));
+                TRY(add_need(w, words.items[i], disk_ref));
         }
-        return r;
+        return 0;
 }
 
 /* The disks of the domain itself are listed already, unless their pool or volume was not found. */
@@ -202,7 +206,9 @@ int disk_refs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *
         w.flag = "configured";
         if (r >= 0 && stored)
                 r = walk(w, xmlDocGetRootElement(stored));
-        return r < 0 ? r : add_snapshots(&w, domain, err);
+        if (r < 0)
+                return r;
+        return add_snapshots(&w, domain, err);
 }
 
 int disk_refs_add_stored(xmlDoc *doc, const char *flag, const char *snapshot, json_object *places,

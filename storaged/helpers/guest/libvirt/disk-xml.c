@@ -3,6 +3,7 @@
 
 #include <libxml/parser.h>
 
+#include "base/try.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
@@ -120,7 +121,8 @@ int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_o
                 for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
                         strbuf_addf(&name, "%s;", xml_get(host, "name") ?: "");
         }
-        return strbuf_error(&name) ?: place_describe(places, name.data ?: "", ret);
+        TRY(strbuf_error(&name));
+        return place_describe(places, name.data ?: "", ret);
 }
 
 /* HOST, HOST:PORT, IPV6 or [IPV6]:PORT. */
@@ -225,10 +227,11 @@ int disk_xml_describe_new(virConnect *connection, json_object *args, json_object
         AUTO(xmlBufferFreep) xmlBuffer *text = xmlBufferCreate();
         const char *name = json_get_string(args, "disk") ?: "";
         xmlNode *disk = xmlDocGetRootElement(doc), *target;
-        int r = disk && text ? disk_xml_set_source(connection, disk, args, err) : -ENOMEM;
 
-        if (r < 0)
-                return r;
+        if (disk && text)
+                TRY(disk_xml_set_source(connection, disk, args, err));
+        else
+                return -ENOMEM;
         target = xml_add(disk, "target");
         if (!xml_set(target, "dev", name) || !xml_set(target, "bus", str_skip(name, "vd") ? "virtio" : "scsi") ||
             !disk_xml_cache_tables(xml_child(disk, "driver"), json_get_uint(args, "size", 0)) ||

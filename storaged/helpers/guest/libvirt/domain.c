@@ -5,6 +5,7 @@
 #include <libvirt/virterror.h>
 #include <libxml/parser.h>
 
+#include "base/try.h"
 #include "helpers/guest/libvirt/disk-refs.h"
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
@@ -267,7 +268,9 @@ static int is_old_file(json_object *places, const char *path, json_object *pair,
         bool is_old = guestconf_disk_is(file, json_get_string(pair, "from"));
 
         *is_found |= is_old || guestconf_disk_is(file, json_get_string(pair, "to"));
-        return r < 0 ? r : is_old;
+        if (r < 0)
+                return r;
+        return is_old;
 }
 
 /* The file is its text or its <source>. If it is missing at a start, libvirt silently makes a new one. */
@@ -336,13 +339,10 @@ int domain_switch(virDomain *domain, json_object *places, json_object *pairs, st
         virConnect *connection = virDomainGetConnect(domain);
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         /* Without SECURE, the new definition would lose the passwords of its consoles. */
-        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(pairs); i++) {
-                r = switch_volume(connection, doc, places, json_get_row(pairs, i), err);
-        }
-        if (r < 0)
-                return r;
+        TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err));
+        for (size_t i = 0; i < json_count_rows(pairs); i++)
+                TRY(switch_volume(connection, doc, places, json_get_row(pairs, i), err));
         /* Even if nothing has changed: after a pivot, libvirt ignores a failure to write its file. */
         return domain_store(connection, doc, err);
 }

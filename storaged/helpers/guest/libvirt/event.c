@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <libxml/parser.h>
 
+#include "base/alloc.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
@@ -26,9 +27,9 @@ static int replace_link(xmlNode *disk)
 
                 if (!volume)
                         continue;
-                if (str_printf(&path, "/dev/%.*s/%.*s", (int) (volume - group), group, (int) strcspn(volume + 1, "@"),
-                               volume + 1) < 0 ||
-                    !xml_set(source, "dev", path))
+                path = xasprintf("/dev/%.*s/%.*s", (int) (volume - group), group, (int) strcspn(volume + 1, "@"),
+                                 volume + 1);
+                if (!xml_set(source, "dev", path))
                         return -ENOMEM;
                 xml_remove(xml_child(layer, "backingStore"));
                 return 1;

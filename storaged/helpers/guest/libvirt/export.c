@@ -9,8 +9,10 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "helpers/guest/libvirt/control.h"
 #include "helpers/guest/libvirt/disk-xml.h"
@@ -42,8 +44,7 @@ static int add_file(const Export *x, const char *name, const char *data, size_t 
         AUTO(freep) char *path = NULL;
         AUTO(closep) int fd = -EBADF;
 
-        if (str_printf(&path, "%s/%s" PARTIAL, x->directory, name) < 0)
-                return -ENOMEM;
+        path = xasprintf("%s/%s" PARTIAL, x->directory, name);
         fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd >= 0)
                 errno = ENOSPC; /* for a short write */
@@ -97,7 +98,8 @@ static int add_disk(const Export *x, xmlNode *disk)
                                  target);
         if (domain_check_nbd(virDomainGetConnect(x->domain), disk, x->err) < 0)
                 return x->err->code;
-        return disk_xml_set_source(NULL, disk, copy, x->err) ?: add_file(x, strrchr(path, '/') + 1, "", 0);
+        TRY(disk_xml_set_source(NULL, disk, copy, x->err));
+        return add_file(x, strrchr(path, '/') + 1, "", 0);
 }
 
 static bool is_exported(const xmlNode *disk)

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/try.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "host/guest-process.h"
@@ -38,10 +39,10 @@ static int admit_disk(virDomain *domain, const char *slot, json_object *row)
         if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
                 return 0; /* we are asked again */
         DISK_EACH (disk, doc)
-                if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot) && stack_protect(disk, &ignored) == 0)
-                        return json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk))
-                                       ?: json_add_bool01(row, "raw",
-                                                          str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"));
+                if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot) && stack_protect(disk, &ignored) == 0) {
+                        TRY(json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk)));
+                        return json_add_bool01(row, "raw", str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"));
+                }
         return 0;
 }
 
@@ -120,7 +121,8 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
                 return -ENOMEM;
         if (json_get_bool(json_get(disks, device), "policy", false) && admit_disk(stats->dom, name->value.s, row) < 0)
                 return -ENOMEM;
-        return json_add_uint(row, "end", end->value.ul) ?: json_add_uint(row, "above", above);
+        TRY(json_add_uint(row, "end", end->value.ul));
+        return json_add_uint(row, "above", above);
 }
 
 /* In QEMU's words. */

@@ -14,8 +14,10 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "wire/guest.h"
@@ -149,10 +151,9 @@ static int pack(const char *path, char **ret)
 {
         AUTO(freep) char *data = NULL, *again = NULL;
         size_t len = 0, len_again = 0;
-        int r = fs_read_file(path, FILE_MAX, &data, &len) ?: fs_read_file(path, FILE_MAX, &again, &len_again);
 
-        if (r < 0)
-                return r;
+        TRY(fs_read_file(path, FILE_MAX, &data, &len));
+        TRY(fs_read_file(path, FILE_MAX, &again, &len_again));
         return len != len_again || memcmp(data, again, len) != 0 ? -EAGAIN : packed_encode(data, len, ret);
 }
 
@@ -199,17 +200,15 @@ static int unpack(const char *path, const char *text, bool replaces)
 {
         AUTO(freep) char *data = NULL, *old = NULL, *aside = NULL;
         size_t len = 0, old_len = 0;
-        int r = fs_read_file(path, FILE_MAX, &old, &old_len);
+        int r;
 
+        r = fs_read_file(path, FILE_MAX, &old, &old_len);
         if (r < 0 ? r != -ENOENT : !replaces)
                 return r;
-        if (str_printf(&aside, "%s.replaced", path) < 0)
-                return -ENOMEM;
+        aside = xasprintf("%s.replaced", path);
         if (!*text)
                 return old && rename(path, aside) < 0 ? -errno : 0;
-        r = packed_decode(text, &data, &len);
-        if (r < 0)
-                return r;
+        TRY(packed_decode(text, &data, &len));
         if (!old)
                 return store(path, data, len);
         if (old_len == len && memcmp(old, data, len) == 0)
@@ -243,9 +242,7 @@ int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, 
 
         if (r < 0)
                 return r == -ENOENT ? 0 : error_set(err, r, "can't read %s: %s", from, strerror(-r));
-        if (str_printf(&to, "%s" NVRAM_DIRECTORY "%s_VARS-%lld.fd", root, virDomainGetName(domain),
-                       (long long) time(NULL)) < 0)
-                return -ENOMEM;
+        to = xasprintf("%s" NVRAM_DIRECTORY "%s_VARS-%lld.fd", root, virDomainGetName(domain), (long long) time(NULL));
         if (virDomainIsActive(domain) != 0)
                 return error_set(err, -EBUSY, "it has just been started");
         r = store(to, data, len);

@@ -8,12 +8,15 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define HUGE_PAGES "/sys/kernel/mm/hugepages"
@@ -291,17 +294,21 @@ int fit_add_qemu_user(virConnect *connection, json_object *o, struct storaged_er
                 return domain_fail("describe the host", err);
         if (!label)
                 return 0;
-        return json_add_uint(o, "uid", strtoul(label + 2, &end, 10))
-                       ?: json_add_uint(o, "gid", strtoul(end + 1, NULL, 10));
+        TRY(json_add_uint(o, "uid", strtoul(label + 2, &end, 10)));
+        return json_add_uint(o, "gid", strtoul(end + 1, NULL, 10));
 }
 
 static int check_host(virConnect *connection, xmlDoc *doc, json_object *needs, const char *keyrings,
                       struct storaged_error *err)
 {
         const xmlNode *root = xmlDocGetRootElement(doc);
-        int r = check_cpu(connection, root, needs, err) ?: check_networks(connection, root, err) ?: check_huge_pages(root, needs, err);
 
-        return r ?: check_pools(connection, doc, err) ?: secrets_store_ours(connection, doc, keyrings, err) ?: secrets_check(connection, doc, err);
+        TRY(check_cpu(connection, root, needs, err));
+        TRY(check_networks(connection, root, err));
+        TRY(check_huge_pages(root, needs, err));
+        TRY(check_pools(connection, doc, err));
+        TRY(secrets_store_ours(connection, doc, keyrings, err));
+        return secrets_check(connection, doc, err);
 }
 
 int fit_check(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
@@ -309,18 +316,16 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
         json_object *needs = json_get(args, "needs");
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         unsigned long version = 0;
-        int r = domain_parse(json_get_string(needs, "xml") ?: "", &doc, err);
 
-        if (r >= 0)
-                r = check_names(connection, xmlDocGetRootElement(doc), err)
-                            ?: check_host(connection, doc, needs, json_get_string(args, "keyrings"), err);
-        if (r < 0)
-                return r;
+        TRY(domain_parse(json_get_string(needs, "xml") ?: "", &doc, err));
+        TRY(check_names(connection, xmlDocGetRootElement(doc), err));
+        TRY(check_host(connection, doc, needs, json_get_string(args, "keyrings"), err));
         *ret = json_object_new_object();
         if (warn_of_memory(xmlDocGetRootElement(doc), needs, *ret) < 0)
                 return -ENOMEM;
         (void) virConnectGetLibVersion(connection, &version);
-        return json_add_uint(*ret, "libvirt", version) ?: fit_add_qemu_user(connection, *ret, err);
+        JSON_SET(*ret, J_UINT("libvirt", version));
+        return fit_add_qemu_user(connection, *ret, err);
 }
 
 /* --- a guest that would boot here */
@@ -350,8 +355,7 @@ static int check_file(const Host *h, const char *path, struct storaged_error *er
         JSON_EACH (directory, h->inactive)
                 if (str_skip(str_skip(path, json_object_get_string(directory)) ?: "", "/"))
                         return 0;
-        if (str_printf(&below, "%s%s", h->top, path) < 0)
-                return -ENOMEM;
+        below = xasprintf("%s%s", h->top, path);
         if (!is_missing(path) || !is_missing(below))
                 return 0;
         return error_set(err, -ENOENT, "there is no file '%s': mount or copy it there, or take it out of the guest",
@@ -365,7 +369,8 @@ static int check_folder(const Host *h, const char *path, struct storaged_error *
 
         if (!path || path[0] != '/' || strstr(path, "/libvirt/"))
                 return 0;
-        return str_printf(&folder, "%.*s", (int) (strrchr(path, '/') - path), path) ?: check_file(h, folder, err);
+        folder = xasprintf("%.*s", (int) (strrchr(path, '/') - path), path);
+        return check_file(h, folder, err);
 }
 
 /* A name is left to the start, since it may take long to resolve. */
@@ -495,5 +500,9 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
                 r = check_uuid(connection, domain, err);
         if (r >= 0)
                 r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
-        return r < 0 ? r : check_pins(domain, err) ?: check_numa(&h, domain, err) ?: check_files(&h, doc, err);
+        if (r < 0)
+                return r;
+        TRY(check_pins(domain, err));
+        TRY(check_numa(&h, domain, err));
+        return check_files(&h, doc, err);
 }

@@ -4,6 +4,7 @@
 #include <libvirt/virterror.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/firmware.h"
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
@@ -50,10 +51,7 @@ static int forget_checkpoints(virDomain *domain, struct storaged_error *err)
 
 int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err)
 {
-        int r = forget_checkpoints(domain, err);
-
-        if (r < 0)
-                return r;
+        TRY(forget_checkpoints(domain, err));
         JSON_EACH (xml, checkpoints) {
                 AUTO(virDomainCheckpointFreep)
                 virDomainCheckpoint *checkpoint = virDomainCheckpointCreateXML(domain, json_object_get_string(xml),
@@ -111,7 +109,8 @@ static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct 
         valid = redefine(domain, doc, VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE);
         if (valid || virGetLastErrorCode() != VIR_ERR_CHECKPOINT_INCONSISTENT)
                 return 0;
-        return delete_by_disks(domain, doc, err) ?: 1;
+        TRY(delete_by_disks(domain, doc, err));
+        return 1;
 }
 
 /* A failover may have lost the newest checkpoints. Their bitmaps would block those names. */
@@ -158,7 +157,9 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
         }
         if (n_deleted > 0)
                 drop_broken_bitmaps(domain);
-        return r < 0 ? r : json_add_int(o, "deleted", n_deleted);
+        if (r < 0)
+                return r;
+        return json_add_int(o, "deleted", n_deleted);
 }
 
 /* --- snapshots */
@@ -169,7 +170,10 @@ static int pack_snapshots(json_object *o)
         const char *text = json_text(json_get(o, "snapshots")) ?: "";
         AUTO(freep) char *packed = NULL;
 
-        return strlen(text) <= PLAIN_MAX ? 0 : packed_encode(text, strlen(text), &packed) ?: json_add_string(o, "packed", packed);
+        if (strlen(text) <= PLAIN_MAX)
+                return 0;
+        TRY(packed_encode(text, strlen(text), &packed));
+        return json_add_string(o, "packed", packed);
 }
 
 static int unpack_snapshots(json_object *o, json_object **ret, struct storaged_error *err)
@@ -203,7 +207,9 @@ int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err
                 if (r >= 0 && virDomainSnapshotIsCurrent(snapshot, 0) == 1)
                         r = json_add_int(o, "current", i);
         }
-        return r < 0 ? r : pack_snapshots(o);
+        if (r < 0)
+                return r;
+        return pack_snapshots(o);
 }
 
 static int forget_snapshots(virDomain *domain, struct storaged_error *err)
@@ -240,13 +246,9 @@ static int redefine_snapshots(virDomain *domain, json_object *all, int64_t curre
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err)
 {
         AUTO_JSON *all = NULL;
-        int r = unpack_snapshots(o, &all, err);
 
-        if (r < 0)
-                return r;
-        r = forget_snapshots(domain, err);
-        if (r < 0)
-                return r;
+        TRY(unpack_snapshots(o, &all, err));
+        TRY(forget_snapshots(domain, err));
         return redefine_snapshots(domain, all, json_get_int(o, "current", -1), err);
 }
 
@@ -254,9 +256,7 @@ int snapshots_define(virDomain *domain, json_object *o, struct storaged_error *e
 {
         const bool has_current = virDomainHasCurrentSnapshot(domain, 0) > 0;
         AUTO_JSON *all = NULL;
-        int r = unpack_snapshots(o, &all, err);
 
-        if (r < 0)
-                return r;
+        TRY(unpack_snapshots(o, &all, err));
         return redefine_snapshots(domain, all, has_current ? -1 : json_get_int(o, "current", -1), err);
 }

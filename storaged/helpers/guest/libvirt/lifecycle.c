@@ -6,9 +6,11 @@
 #include <sys/stat.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/history.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 
 #define RESERVE_STEP (16 << 10)
 
@@ -49,13 +51,11 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
                 return domain_fail("read the state", err);
         if (with_xml && !(xml = virDomainGetXMLDesc(domain, flags)))
                 return domain_fail("read the definition", err);
-        if (json_add_string(o, "uuid", uuid) < 0 || json_add_string(o, "xml", xml) < 0 ||
-            json_add_bool01(o, "active", state != VIR_DOMAIN_SHUTOFF) < 0 ||
-            json_add_bool01(o, "running", state == VIR_DOMAIN_RUNNING) < 0 ||
-            json_add_bool01(o, "persistent", is_persistent) < 0 || json_add_bool01(o, "autostart", autostart) < 0 ||
-            json_add_string(o, "end", state == VIR_DOMAIN_SHUTOFF ? end_to_string(reason) : NULL) < 0 ||
-            json_add_uint(o, "memory", (uint64_t) virDomainGetMaxMemory(domain) * 1024) < 0)
-                return -ENOMEM;
+        JSON_SET(o, J_STRING("uuid", uuid), J_STRING("xml", xml), J_BOOL01("active", state != VIR_DOMAIN_SHUTOFF),
+                 J_BOOL01("running", state == VIR_DOMAIN_RUNNING), J_BOOL01("persistent", is_persistent),
+                 J_BOOL01("autostart", autostart),
+                 J_STRING("end", state == VIR_DOMAIN_SHUTOFF ? end_to_string(reason) : NULL),
+                 J_UINT("memory", (uint64_t) virDomainGetMaxMemory(domain) * 1024));
         *ret = TAKE(o);
         return 0;
 }
@@ -123,12 +123,9 @@ static int define(virConnect *connection, json_object *args, struct storaged_err
         const char *xml = json_get_string(args, "xml") ?: "";
         AUTO(virDomainFreep) virDomain *domain = NULL;
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = domain_parse(xml, &doc, err);
 
-        if (r >= 0)
-                r = secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err);
-        if (r < 0)
-                return r;
+        TRY(domain_parse(xml, &doc, err));
+        TRY(secrets_store_ours(connection, doc, json_get_string(args, "keyrings"), err));
         domain = virDomainDefineXML(connection, xml);
         return domain ? 0 : domain_fail("store the definition", err);
 }
@@ -168,7 +165,9 @@ static int set_overlays(virDomain *domain, json_object *tops, struct storaged_er
                 if (r >= 0 && path)
                         r = target ? disk_xml_set_source(virDomainGetConnect(domain), disk, target, err) : -ENOMEM;
         }
-        return r < 0 ? r : domain_store(virDomainGetConnect(domain), doc, err);
+        if (r < 0)
+                return r;
+        return domain_store(virDomainGetConnect(domain), doc, err);
 }
 
 /* A policy that the administrator has set stays. */
@@ -218,20 +217,35 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
         if (str_eq(op, "define"))
                 return define(connection, args, err);
         r = lifecycle_find(connection, args, &domain, err);
-        if (str_eq(op, "get") || str_eq(op, "read"))
-                return r < 0 ? r : describe(domain, str_eq(op, "read"), ret, err);
+        if (str_eq(op, "get") || str_eq(op, "read")) {
+                if (r < 0)
+                        return r;
+                return describe(domain, str_eq(op, "read"), ret, err);
+        }
         if (str_eq(op, "read-all"))
                 return r ?: describe(domain, true, ret, err) ?: snapshots_read(domain, *ret, err) ?: checkpoints_read(domain, *ret, err);
         if (str_eq(op, "set-history"))
                 return r ?: snapshots_replace(domain, args, err) ?: checkpoints_replace(domain, json_get(args, "checkpoints"), err);
-        if (str_eq(op, "save"))
-                return r < 0 ? r : save(domain, json_get_string(args, "reserve") ?: "", err);
-        if (str_eq(op, "set-overlays"))
-                return r < 0 ? r : set_overlays(domain, json_get(args, "tops"), err);
-        if (str_eq(op, "make-optional"))
-                return r < 0 ? r : make_optional(domain, json_get(args, "slots"), err);
-        if (str_eq(op, "drop-snapshots"))
-                return r < 0 ? r : snapshots_replace(domain, NULL, err);
+        if (str_eq(op, "save")) {
+                if (r < 0)
+                        return r;
+                return save(domain, json_get_string(args, "reserve") ?: "", err);
+        }
+        if (str_eq(op, "set-overlays")) {
+                if (r < 0)
+                        return r;
+                return set_overlays(domain, json_get(args, "tops"), err);
+        }
+        if (str_eq(op, "make-optional")) {
+                if (r < 0)
+                        return r;
+                return make_optional(domain, json_get(args, "slots"), err);
+        }
+        if (str_eq(op, "drop-snapshots")) {
+                if (r < 0)
+                        return r;
+                return snapshots_replace(domain, NULL, err);
+        }
         if (str_eq(op, "define-snapshots")) {
                 if (r < 0)
                         return r;
@@ -239,13 +253,21 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
         }
         if (str_eq(op, "add-snapshots"))
                 return r < 0 || virDomainSnapshotNum(domain, 0) != 0 ? r : snapshots_replace(domain, args, err);
-        if (str_eq(op, "get-checkpoints"))
-                return r < 0 ? r : checkpoints_read(domain, *ret = json_object_new_object(), err);
-        if (str_eq(op, "prune-checkpoints"))
-                return r < 0 ? r
-                             : checkpoints_prune(domain, json_get(args, "quick"), *ret = json_object_new_object(), err);
-        if (str_eq(op, "set-checkpoints"))
-                return r < 0 ? r : checkpoints_replace(domain, json_get(args, "checkpoints"), err);
+        if (str_eq(op, "get-checkpoints")) {
+                if (r < 0)
+                        return r;
+                return checkpoints_read(domain, *ret = json_object_new_object(), err);
+        }
+        if (str_eq(op, "prune-checkpoints")) {
+                if (r < 0)
+                        return r;
+                return checkpoints_prune(domain, json_get(args, "quick"), *ret = json_object_new_object(), err);
+        }
+        if (str_eq(op, "set-checkpoints")) {
+                if (r < 0)
+                        return r;
+                return checkpoints_replace(domain, json_get(args, "checkpoints"), err);
+        }
         for (size_t i = 0; i < ELEMENTSOF(actions); i++) {
                 if (!str_eq(actions[i].name, op))
                         continue;

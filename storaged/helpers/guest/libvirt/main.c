@@ -8,6 +8,7 @@
 
 #include "base/fault.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/ceph.h"
 #include "helpers/guest/libvirt/control.h"
@@ -172,10 +173,14 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
-        if (str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort"))
-                return block_job_run_in_domain(domain, op, args, ret, err) ?: fault_point(point);
-        if (str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume"))
-                return control_run_in_domain(domain, op, args, ret, err) ?: fault_point(point);
+        if (str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort")) {
+                TRY(block_job_run_in_domain(domain, op, args, ret, err));
+                return fault_point(point);
+        }
+        if (str_eq(op, "state") || str_eq(op, "suspend") || str_eq(op, "resume")) {
+                TRY(control_run_in_domain(domain, op, args, ret, err));
+                return fault_point(point);
+        }
         for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&c, err) ?: fault_point(point);

@@ -10,8 +10,10 @@
 #include <pthread.h>
 #include <xxhash.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/fit.h"
 #include "helpers/guest/libvirt/lifecycle.h"
@@ -110,10 +112,9 @@ static bool can_skip_zeroes(virDomain *domain, json_object *args, json_object *d
 static int add_disks(virDomain *domain, json_object *args, struct storaged_error *err)
 {
         AUTO(freep) char *xml = NULL;
-        int r = describe_for_target(domain, json_get(args, "disks"), &xml, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(describe_for_target(domain, json_get(args, "disks"), &xml, err));
         if (add_param(VIR_MIGRATE_PARAM_DEST_XML, xml) < 0)
                 return error_oom(err);
         if (json_count_rows(json_get(args, "disks")) == 0)
@@ -134,8 +135,8 @@ static int begin(virDomain *domain, json_object *args, struct storaged_error *er
                 return error_set(err, -EBUSY, "this process has already begun a migration");
         if (add_disks(domain, args, err) < 0)
                 return err->code;
-        if (str_set(&call.uri, json_get_string(args, "uri")) < 0 ||
-            add_param(VIR_MIGRATE_PARAM_URI, json_get_string(args, "memory")) < 0 ||
+        str_assign(&call.uri, json_get_string(args, "uri"));
+        if (add_param(VIR_MIGRATE_PARAM_URI, json_get_string(args, "memory")) < 0 ||
             add_param(VIR_MIGRATE_PARAM_LISTEN_ADDRESS, json_get_string(args, "listen")) < 0 ||
             virTypedParamsAddULLong(&call.params, &call.n_params, &call.max_params, VIR_MIGRATE_PARAM_BANDWIDTH,
                                     get_speed(args)) < 0 ||
@@ -176,8 +177,9 @@ static int add_job(virDomain *domain, json_object *o, struct storaged_error *err
         virTypedParamsFree(stats, n);
         if (type == VIR_DOMAIN_JOB_NONE || operation != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
                 return json_add_bool01(o, "migrating", false);
-        return json_add_bool01(o, "migrating", true)
-                       ?: json_add_uint(o, "total", total) ?: json_add_uint(o, "remaining", remaining);
+        TRY(json_add_bool01(o, "migrating", true));
+        TRY(json_add_uint(o, "total", total));
+        return json_add_uint(o, "remaining", remaining);
 }
 
 /* {"call"?, "error"?, "migrating"?, "total"?, "remaining"?}. */
@@ -219,15 +221,12 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
                 struct storaged_error *err)
 {
         AUTO(virDomainFreep) virDomain *domain = NULL;
-        int r;
 
         if (str_eq(op, "fit"))
                 return fit_check(connection, args, ret, err);
         if (str_eq(op, "look"))
                 return look(connection, args, ret, err);
-        r = lifecycle_find(connection, args, &domain, err);
-        if (r < 0)
-                return r;
+        TRY(lifecycle_find(connection, args, &domain, err));
         if (str_eq(op, "describe"))
                 return fit_describe(domain, ret, err);
         if (str_eq(op, "begin"))

@@ -11,6 +11,7 @@
 
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/disk-xml.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "wire/secret-name.h"
@@ -35,7 +36,9 @@ static int read_key(const char *keyring, const char *user, uint8_t ret[static KE
                 if (sscanf(lines.items[i], " [%255[^]]", section) != 1 && str_eq(str_skip(section, "client."), user) &&
                     sscanf(lines.items[i], " key = %255s", key) == 1)
                         return base64_decode_update(&base64, ret_len, ret, strlen(key), key) ? 0 : -EBADMSG;
-        return r < 0 ? r : -ENOKEY;
+        if (r < 0)
+                return r;
+        return -ENOKEY;
 }
 
 static bool are_names_shared;
@@ -128,14 +131,12 @@ int secrets_renew(virConnect *connection, const char *storage, const char *keyri
                   struct storaged_error *err)
 {
         AUTO(secrets_deinit) Secrets secrets = { 0 };
-        int r = list_secrets_of(connection, storage, &secrets, err);
 
-        for (size_t i = 0; r >= 0 && i < secrets.n; i++)
+        TRY(list_secrets_of(connection, storage, &secrets, err));
+        for (size_t i = 0; i < secrets.n; i++)
                 if (belongs_to(secrets.items[i], user))
-                        r = secret_store_ceph_key(connection, virSecretGetUsageID(secrets.items[i]), keyring, user,
-                                                  err);
-        if (r < 0)
-                return r;
+                        TRY(secret_store_ceph_key(connection, virSecretGetUsageID(secrets.items[i]), keyring, user,
+                                                  err));
         return (int) secrets.n;
 }
 
@@ -253,13 +254,15 @@ static int remove_unless_used(virConnect *connection, virSecret *secret, json_ob
 int secret_remove_ours(virConnect *connection, const char *storage, json_object **ret, struct storaged_error *err)
 {
         AUTO(secrets_deinit) Secrets secrets = { 0 };
-        int r;
 
         *ret = json_object_new_array();
-        r = *ret ? list_secrets_of(connection, storage, &secrets, err) : -ENOMEM;
-        for (size_t i = 0; r >= 0 && i < secrets.n; i++)
-                r = remove_unless_used(connection, secrets.items[i], *ret, err);
-        return r;
+        if (*ret)
+                TRY(list_secrets_of(connection, storage, &secrets, err));
+        else
+                return -ENOMEM;
+        for (size_t i = 0; i < secrets.n; i++)
+                TRY(remove_unless_used(connection, secrets.items[i], *ret, err));
+        return 0;
 }
 
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err)

@@ -14,11 +14,13 @@
 
 #include <libxml/parser.h>
 
+#include "base/alloc.h"
 #include "base/blockdev.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/macro.h"
 #include "base/proc.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/block-job.h"
 #include "helpers/guest/libvirt/control.h"
@@ -104,17 +106,17 @@ static int read_job(Stack *s, virDomainBlockJobInfo *ret)
 {
         int r = check_call(s, virDomainGetBlockJobInfo(s->domain, s->disk, ret, 0), "read the disk's job");
 
-        return read_disk(s) ?: r;
+        TRY(read_disk(s));
+        return r;
 }
 
 static int op_check(Stack *s)
 {
         AUTO(xmlFreeDocp) xmlDoc *stored = NULL;
         virDomainBlockJobInfo job = { 0 };
-        int r = read_job(s, &job) ?: read_stored(s, &stored);
 
-        if (r < 0)
-                return r;
+        TRY(read_job(s, &job));
+        TRY(read_stored(s, &stored));
         if (job.type != 0)
                 return error_set(s->err, -EBUSY, "its disk %s has a block job: wait for it", s->disk);
         if (xml_child(disk_xml_find(stored, s->disk), "backingStore"))
@@ -160,12 +162,10 @@ static int add_settings(const xmlNode *disk, json_object *node)
         const xmlNode *driver = xml_child(disk, "driver");
         const char *mode = xml_get(driver, "cache");
         json_object *cache = json_ensure(node, "cache", json_object_new_object);
-        int r = json_add_string(node, "discard", xml_get(driver, "discard"));
 
-        r = r
-                    ?: json_add_new(cache, "direct",
-                                    json_object_new_boolean(str_eq(mode, "none") || str_eq(mode, "directsync")));
-        return r ?: json_add_new(cache, "no-flush", json_object_new_boolean(str_eq(mode, "unsafe")));
+        TRY(json_add_string(node, "discard", xml_get(driver, "discard")));
+        TRY(json_add_new(cache, "direct", json_object_new_boolean(str_eq(mode, "none") || str_eq(mode, "directsync"))));
+        return json_add_new(cache, "no-flush", json_object_new_boolean(str_eq(mode, "unsafe")));
 }
 
 static const char *get_zero_detection(const xmlNode *disk)
@@ -185,13 +185,16 @@ static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
         AUTO_JSON *node = TEXTS("driver", "qcow2", "node-name", name_node(layer, "format", name), "file",
                                 name_node(layer, "storage", file), "detect-zeroes",
                                 layer == s->top ? get_zero_detection(layer) : "on");
-        int r = xml_child(below, "source") ? json_add_string(node, "backing", name_node(below, "format", backing))
-                                           : json_add(node, "backing", NULL);
 
-        r = r ?: add_settings(s->top, node) ?: json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX);
-        r = r ?: json_add_new(node, "read-only", json_object_new_boolean(is_read_only));
-        r = r ?: json_push(json_ensure(args, "options", json_object_new_array), TAKE(node));
-        return r ?: domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
+        if (xml_child(below, "source"))
+                TRY(json_add_string(node, "backing", name_node(below, "format", backing)));
+        else
+                TRY(json_add(node, "backing", NULL));
+        TRY(add_settings(s->top, node));
+        TRY(json_add_uint(node, "l2-cache-size", IMAGE_L2_CACHE_MAX));
+        TRY(json_add_new(node, "read-only", json_object_new_boolean(is_read_only)));
+        TRY(json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)));
+        return domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
 }
 
 static json_object *get_bitmaps(json_object *nodes, const xmlNode *layer)
@@ -206,10 +209,10 @@ static int raise_bitmap(const Stack *s, const char *name)
         char top[NODE_SIZE], below[NODE_SIZE];
         AUTO_JSON *part = TEXTS("node", name_node(xml_child(s->top, "backingStore"), "format", below), "name", name);
         AUTO_JSON *merge = TEXTS("node", name_node(s->top, "format", top), "target", name);
-        int r = json_push(json_ensure(merge, "bitmaps", json_object_new_array), json_object_get(part));
 
-        r = r ?: domain_run_qmp(s->domain, "block-dirty-bitmap-merge", TAKE(merge), NULL, s->err);
-        return r ?: domain_run_qmp(s->domain, "block-dirty-bitmap-remove", TAKE(part), NULL, s->err);
+        TRY(json_push(json_ensure(merge, "bitmaps", json_object_new_array), json_object_get(part)));
+        TRY(domain_run_qmp(s->domain, "block-dirty-bitmap-merge", TAKE(merge), NULL, s->err));
+        return domain_run_qmp(s->domain, "block-dirty-bitmap-remove", TAKE(part), NULL, s->err);
 }
 
 /*
@@ -252,8 +255,9 @@ static int add_rbd_login(const char *user, const char *name, json_object *node)
         json_object *modes = json_ensure(node, "auth-client-required", json_object_new_array);
         AUTO(freep) char *secret = NULL;
 
-        if (str_printf(&secret, "%s-auth-secret0", name) < 0 || json_add_string(node, "key-secret", secret) < 0 ||
-            json_push_unique(modes, "cephx") < 0 || json_push_unique(modes, "none") < 0)
+        secret = xasprintf("%s-auth-secret0", name);
+        if (json_add_string(node, "key-secret", secret) < 0 || json_push_unique(modes, "cephx") < 0 ||
+            json_push_unique(modes, "none") < 0)
                 return -ENOMEM;
         return json_add_string(node, "user", user);
 }
@@ -293,10 +297,8 @@ static int describe_top_node(json_object *nodes, const xmlNode *layer, json_obje
 static int reopen_raw(const Stack *s, const xmlNode *layer)
 {
         AUTO_JSON *args = json_object_new_object(), *node = TEXTS("detect-zeroes", "unmap"), *nodes = NULL;
-        int r = domain_list_nodes(s->domain, &nodes, s->err);
 
-        if (r < 0)
-                return r;
+        TRY(domain_list_nodes(s->domain, &nodes, s->err));
         if (describe_top_node(nodes, layer, node) < 0 || add_settings(s->top, node) < 0 ||
             json_add_string(node, "discard", "unmap") < 0 ||
             json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)) < 0)
@@ -392,22 +394,20 @@ static int op_inside(Stack *s)
 {
         char node[NODE_SIZE];
 
-        return read_disk(s)
-                       ?: domain_run_qmp(s->domain,
-                                         json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
-                                                                     : "blockdev-snapshot-internal-sync",
-                                         TEXTS("device", name_node(s->top, "format", node), "name",
-                                               json_get_string(s->args, "name")),
-                                         NULL, s->err);
+        TRY(read_disk(s));
+        return domain_run_qmp(
+                s->domain,
+                json_get(s->args, "remove") ? "blockdev-snapshot-delete-internal-sync"
+                                            : "blockdev-snapshot-internal-sync",
+                TEXTS("device", name_node(s->top, "format", node), "name", json_get_string(s->args, "name")), NULL,
+                s->err);
 }
 
 static int op_resize(Stack *s)
 {
         uint64_t size = json_get_uint(s->args, "size", 0);
-        int r = read_disk(s);
 
-        if (r < 0)
-                return r;
+        TRY(read_disk(s));
         if (str_eq(xml_get(xml_child(s->top, "driver"), "type"), "raw") && !str_eq(xml_get(s->top, "type"), "network"))
                 size = image_round_raw(size);
         if ((read_size(s, s->disk) ?: UINT64_MAX) > size)
@@ -460,7 +460,8 @@ static int op_commit(Stack *s)
 /* Pivots to `target`; NULL: cancels the job. The layers show what came of it. */
 static int end_job(Stack *s, const char *target)
 {
-        return block_job_finish_in_domain(s->domain, s->disk, target, s->err) ?: read_disk(s);
+        TRY(block_job_finish_in_domain(s->domain, s->disk, target, s->err));
+        return read_disk(s);
 }
 
 /* --- parking */
@@ -476,8 +477,8 @@ static int respell_definition(const Stack *s, bool has_detour)
 
         if (r < 0 || (has_detour ? !str_eq(old, get_path(s->top)) : layer_skip_detour(old) == old))
                 return r;
-        if (str_printf(&path, "%s%s", has_detour ? LAYER_DETOUR : "", has_detour ? old : layer_skip_detour(old)) < 0 ||
-            !set_path(disk, path) || !(text = xml_to_text(doc)))
+        path = xasprintf("%s%s", has_detour ? LAYER_DETOUR : "", has_detour ? old : layer_skip_detour(old));
+        if (!set_path(disk, path) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
         defined = virDomainDefineXML(virDomainGetConnect(s->domain), text);
         return defined ? 0 : domain_fail("store the definition", s->err);
@@ -491,9 +492,11 @@ static bool is_parked(const Stack *s)
 static int park(Stack *s)
 {
         AUTO_JSON *overlays = json_object_new_array();
-        int r = json_push(overlays, TEXTS("disk", s->disk, "path", s->parking[0])) ?: respell_definition(s, true);
 
-        return r ?: push(s, overlays, false) ?: read_disk(s);
+        TRY(json_push(overlays, TEXTS("disk", s->disk, "path", s->parking[0])));
+        TRY(respell_definition(s, true));
+        TRY(push(s, overlays, false));
+        return read_disk(s);
 }
 
 static bool is_snapshot(const xmlNode *layer)
@@ -631,9 +634,8 @@ static int refuse_foreign_overlay(const Stack *s)
 
 static int op_tidy(Stack *s)
 {
-        int r = virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, NULL);
-
-        return r ?: unpark(s);
+        TRY(virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, NULL));
+        return unpark(s);
 }
 
 static int op_flush_all(Stack *s)

@@ -6,10 +6,13 @@
 #include <libxml/parser.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/disk-refs.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define SAVE_HEADER_SIZE 92 /* of a memory image; the definition follows, and ends with a NUL */
@@ -33,8 +36,8 @@ static int resolve_rbd(const xmlNode *pool, xmlNode *source)
         const xmlNode *servers = xml_child(pool, "source");
         AUTO(freep) char *name = NULL;
 
-        if (str_printf(&name, "%s/%s", get_text(servers, "name") ?: "", xml_get(source, "volume") ?: "") < 0 ||
-            !xml_set(source, "protocol", "rbd") || !xml_set(source, "name", name))
+        name = xasprintf("%s/%s", get_text(servers, "name") ?: "", xml_get(source, "volume") ?: "");
+        if (!xml_set(source, "protocol", "rbd") || !xml_set(source, "name", name))
                 return -ENOMEM;
         for (xmlNode *host = xml_child(servers, "host"); host; host = xml_next(host->next, "host"))
                 if (!xml_set(xml_add(source, "host"), "name", xml_get(host, "name") ?: ""))
@@ -56,8 +59,7 @@ static int resolve_pool(const char *root, xmlNode *source, json_object *guest)
         for (size_t i = 0; !doc && i < ELEMENTSOF(tops); i++) {
                 AUTO(freep) char *file = NULL;
 
-                if (str_printf(&file, "%s/%s/libvirt/storage/%s.xml", root, tops[i], name) < 0)
-                        return -ENOMEM;
+                file = xasprintf("%s/%s/libvirt/storage/%s.xml", root, tops[i], name);
                 doc = read_file(file);
         }
         if (!doc)
@@ -98,8 +100,7 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
 
                 if (files.items[i][0] == '.' || !str_ends_with(files.items[i], ".xml"))
                         continue;
-                if (str_printf(&path, "%s/%s", dir, files.items[i]) < 0)
-                        return -ENOMEM;
+                path = xasprintf("%s/%s", dir, files.items[i]);
                 if (stat(path, &st) == 0 && st.st_size == 0)
                         continue;
                 doc = read_file(path);
@@ -126,8 +127,8 @@ static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char
         if (!needs || json_add_string(guest, "name", name) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
             json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0)
                 return -ENOMEM;
-        return domain_add_disks(NULL, doc, flag, rd->places, needs)
-                       ?: disk_refs_add_stored(doc, flag, NULL, rd->places, needs);
+        TRY(domain_add_disks(NULL, doc, flag, rd->places, needs));
+        return disk_refs_add_stored(doc, flag, NULL, rd->places, needs);
 }
 
 int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object *places, json_object *guest)
@@ -142,8 +143,7 @@ static int add_saved(const Reading *rd, const char *name, json_object *guest)
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(closep) int fd = -EBADF;
 
-        if (str_printf(&path, "%s/var/lib/libvirt/qemu/save/%s.save", rd->root, name) < 0)
-                return -ENOMEM;
+        path = xasprintf("%s/var/lib/libvirt/qemu/save/%s.save", rd->root, name);
         fd = open(path, O_RDONLY | O_CLOEXEC);
         if (fd < 0 && errno == ENOENT)
                 return 0;
@@ -163,8 +163,8 @@ static int add_guest(const Reading *rd, xmlDoc *doc, const char *name, json_obje
         if (describe(rd, doc, name, "configured", guest) < 0 || json_add_bool01(guest, "persistent", true) < 0 ||
             json_add_string(guest, "problem", "libvirt does not answer there: start libvirtd first") < 0)
                 return -ENOMEM;
-        return add_saved(rd, name, guest)
-                       ?: add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
+        TRY(add_saved(rd, name, guest));
+        return add_files(rd, "/var/lib/libvirt/qemu/snapshot", name, add_snapshot, json_get(guest, "needs"));
 }
 
 int stored_list(const char *root, json_object *places, json_object **ret, struct storaged_error *err)
@@ -199,8 +199,6 @@ int stored_read_status(const char *root, json_object *args, json_object **ret, s
                 return error_set(err, -ESRCH, "it is no longer running");
         (void) xmlDocSetRootElement(doc, domain);
         *ret = json_object_new_object();
-        if (json_add_bool01(*ret, "running", true) < 0 ||
-            json_add_string(*ret, "state", read_state(xmlDocGetRootElement(status))) < 0)
-                return -ENOMEM;
+        JSON_SET(*ret, J_BOOL01("running", true), J_STRING("state", read_state(xmlDocGetRootElement(status))));
         return describe(&(Reading) { root, json_get(args, "places"), err }, doc, name, "attached", *ret);
 }

@@ -3,6 +3,7 @@
  * Getting a volume that something is in the way of. Each round clears one obstacle (claim_next()), and then looks
  * again, so a round that is interrupted or overtaken by another node does no harm.
  */
+#include "base/try.h"
 #include "core/record-kinds.h"
 #include "modules/guest/claim/claim-parts.h"
 
@@ -47,11 +48,9 @@ static uint64_t elapsed_usec(const Claim *c)
 
 static int wait_round(Job *j, struct storaged_error *err)
 {
-        int r;
-
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
-        r = job_sleep(j, USEC_PER_SEC, err);
-        return r < 0 ? r : ROUND_WAITED;
+        TRY(job_sleep(j, USEC_PER_SEC, err));
+        return ROUND_WAITED;
 }
 
 /* A node that HA has reset may be back in Corosync, with its storaged still starting, just when its guest starts here.
@@ -62,8 +61,11 @@ static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_erro
 
         v->lock = cluster_lock_release(v->lock);
         r = claim_ask(j, c, volume_get_holder(v->records), "release", NULL, err);
-        if (r != -EHOSTDOWN)
-                return r < 0 ? r : ROUND_CLEARED;
+        if (r != -EHOSTDOWN) {
+                if (r < 0)
+                        return r;
+                return ROUND_CLEARED;
+        }
         if (inventory_find_configured(&v->configs, c->volid, c->core->node) && elapsed_usec(c) < BOOT_WAIT_USEC)
                 return wait_round(j, err);
         return err->code = -EBUSY;
@@ -156,7 +158,9 @@ static int clear(Job *j, const Claim *c, struct storaged_error *err)
 
         for (unsigned n = 0; r > ROUND_DONE && n < CLEARINGS_MAX; n += r == ROUND_CLEARED)
                 r = clear_one(j, c, err);
-        return r < 0 ? r : 0;
+        if (r < 0)
+                return r;
+        return 0;
 }
 
 /* Has the other nodes deactivate the volume, which they may have active without a lease. */
@@ -193,10 +197,15 @@ static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *
         if (r < 0 || !marked->is_moving)
                 return r;
         r = job_read_records(j, c->volid, &records, err);
-        if (r < 0 || !records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE)
-                return r < 0 ? r : 0;
+        if (r < 0 || !records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE) {
+                if (r < 0)
+                        return r;
+                return 0;
+        }
         r = job_inventory_here(j, &q, &guests, err);
-        return r < 0 ? r : inventory_find_user(&guests, c->volid, c->core->node) != NULL;
+        if (r < 0)
+                return r;
+        return inventory_find_user(&guests, c->volid, c->core->node) != NULL;
 }
 
 static bool is_about_to_be_unfenced(Job *j, const char *node)
@@ -224,17 +233,18 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *records = NULL;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = await_unfence(j, c, err) ?: clear(j, c, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(await_unfence(j, c, err) ?: clear(j, c, err));
         r = claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || !volume_is_free(records))
                 return r;
         /* No lease is in the way, so it is the storage that refuses: LVM, if a volume was activated without us. */
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         r = release_elsewhere(j, c, err);
-        return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        if (r < 0)
+                return r;
+        return claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
 }
 
 /*
@@ -244,12 +254,12 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
 static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
-        int r = job_inventory_of_configs(j, c->volid, &configs, err);
 
-        if (r < 0 || str_eq(c->peer, c->core->node) || !inventory_find_configured(&configs, c->volid, c->peer))
-                return r < 0 ? r : 0;
-        r = claim_ask(j, c, c->peer, "handoff", c->core->node, err);
-        return r < 0 ? r : 1;
+        TRY(job_inventory_of_configs(j, c->volid, &configs, err));
+        if (str_eq(c->peer, c->core->node) || !inventory_find_configured(&configs, c->volid, c->peer))
+                return 0;
+        TRY(claim_ask(j, c, c->peer, "handoff", c->core->node, err));
+        return 1;
 }
 
 int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -265,8 +275,11 @@ int claim_activate(Job *j, void *data, json_object **ret, struct storaged_error 
         if (c->options.reclaim && c->is_shared)
                 return acquire(j, c, err);
         r = c->is_shared && c->refusal.code < 0 ? job_lapse_ask(j, c->volid, err) : 0;
-        if (r != 0)
-                return r < 0 ? r : claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        if (r != 0) {
+                if (r < 0)
+                        return r;
+                return claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
+        }
         *err = c->refusal;
         return err->code;
 }
@@ -322,20 +335,20 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
         const Claim *c = data;
         const VolumeAccess change = { TO_CHANGE, c->core->node };
         const char *partner;
-        int r = job_read_records(j, c->volid, &v, err);
 
         (void) ret;
-        if (r < 0)
-                return r;
+        TRY(job_read_records(j, c->volid, &v, err));
         partner = find_lost_partner(c, v);
-        if (partner)
-                return volume_access_check_op_locks(&v->holds, c->volid, &change, err)
-                               ?: check_lost_partner(j, c, partner, err);
+        if (partner) {
+                TRY(volume_access_check_op_locks(&v->holds, c->volid, &change, err));
+                return check_lost_partner(j, c, partner, err);
+        }
         if (may_have_obstacle(c, v)) {
                 free(TAKE(v));
-                r = clear(j, c, err) ?: job_read_records(j, c->volid, &v, err);
+                TRY(clear(j, c, err));
+                TRY(job_read_records(j, c->volid, &v, err));
         }
-        return r < 0 ? r : volume_access_next(v, &change, err);
+        return volume_access_next(v, &change, err);
 }
 
 /* A takeover under a running guest: only where no fence could hit that guest. */
@@ -362,7 +375,9 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
                         r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
                 if (r >= 0 && volume_may_have_lapsed(records, NULL))
                         r = job_lapse_ask(j, c->volid, err);
-                return r < 0 ? r : 0;
+                if (r < 0)
+                        return r;
+                return 0;
         }
         r = job_read_records(j, c->volid, &records, err);
         if (r < 0 || !may_have_obstacle(c, records))

@@ -3,6 +3,7 @@
  * Refuses a guest the disk of another guest that runs on the same node. A lease can't do that, because it belongs to
  * the node. Processes are examined only if a second configuration on this node names the volume.
  */
+#include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -92,9 +93,7 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
                 r = job_read_records(j, c->volid, &records, err);
         if (r < 0 || records->is_shared_disk)
                 return r;
-        r = check_rivals(j, c, &conflicts, err);
-        if (r < 0)
-                return r;
+        TRY(check_rivals(j, c, &conflicts, err));
         /* The next guest must find this start as soon as it has the lock. */
         return claim_note_activation(c) < 0 ? error_oom(err) : 0;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Giving a volume up: because its guest is done with it here, or because another node asks for it. */
+#include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -10,6 +11,7 @@
 #include "host/guest-process.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/domain/saved.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 /* Proxmox VE deactivates right after it has sent SIGTERM to QEMU. After a migration the other node has a step, too. */
@@ -30,10 +32,7 @@ static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
 /* While storaged itself works on the volume, as in a merge, the deactivation is refused as usual. */
 static int postpone(const Claim *c, const VolumeRecords *v, struct storaged_error *err)
 {
-        int r = volume_access_check_op_locks(&v->holds, c->volid, &(VolumeAccess) { TO_CHANGE, c->core->node }, err);
-
-        if (r < 0)
-                return r;
+        TRY(volume_access_check_op_locks(&v->holds, c->volid, &(VolumeAccess) { TO_CHANGE, c->core->node }, err));
         return claim_postpone_deactivation(c) < 0 ? error_oom(err) : 0;
 }
 
@@ -84,14 +83,12 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
 
 int job_claim_deactivate(Job *j, const char *volid, const ClaimOptions *options, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         char storage[STORAGE_ID_MAX];
         VolumeCall what = { VOLUME_DEACTIVATE, storage, .args = args };
         JobCall *call;
-        int r = args ? volid_split(volid, storage, &what.volname, err) : error_oom(err);
 
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &what.volname, err));
         call = job_call_new(j, err, "releasing volume '%s'", volid);
         if (!call)
                 return err->code;
@@ -123,9 +120,10 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         const Guest *user, *configured;
         ReleaseFacts facts = { 0 };
         OpLocks holds = { 0 };
-        int r = claim_view_open(j, c, &v, err);
+        int r;
 
         (void) ret;
+        r = claim_view_open(j, c, &v, err);
         if (r >= 0 && c->options.if_lapsed)
                 r = check_lapsed(c, v.records, err);
         else if (r >= 0 && volume_is_held_by(v.records, here))
@@ -135,9 +133,7 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         /* Check the activating process before the guests, or a starting guest is missed. */
         facts.pid = volume_find_activator(v.records, here);
         /* Never libvirt: its hook may be waiting for the lock that is held here. */
-        r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err);
-        if (r < 0)
-                return r;
+        TRY(job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err));
         user = inventory_find_user(&guests, c->volid, here);
         configured = inventory_find_configured(&v.configs, c->volid, here);
         if (configured && c->options.if_lapsed && configured->owner != GUEST_PVE)

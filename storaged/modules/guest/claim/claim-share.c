@@ -3,6 +3,7 @@
  * Turning a volume into a shared disk (core/volume/shared-disk.h) and back, with its guest running. The node that has
  * the volume does it, because the storage's own lock changes there.
  */
+#include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -81,18 +82,19 @@ static int list_run(Job *j, void *storage, json_object **ret, struct storaged_er
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         AUTO_JSON *rows = json_object_new_array();
-        int r = rows && storage ? job_in_io_thread(j, read_list, &volumes, err)
-                                : error_set(err, -ENOMEM, "out of memory");
 
-        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
+        if (rows && storage)
+                TRY(job_in_io_thread(j, read_list, &volumes, err));
+        else
+                return error_set(err, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < volumes.n; i++) {
                 const char *rest = str_skip(volumes.items[i], storage);
 
                 if (rest && *rest == ':' && json_add_string(json_push_object(rows), "volume", volumes.items[i]) < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
+                        return error_set(err, -ENOMEM, "out of memory");
         }
-        if (r >= 0)
-                *ret = TAKE(rows);
-        return r;
+        *ret = TAKE(rows);
+        return 0;
 }
 
 void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata)

@@ -3,6 +3,7 @@
  * One round of a claim: take the volume's lock, look, decide, and pass the lock on to the one call that carries the
  * decision out. A node never asks another one to change something while it holds the lock, because that one needs it.
  */
+#include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include "core/nodes/node-call.h"
 #include "core/nodes/nodes.h"
 #include "core/volume/lock.h"
+#include "wire/json-literal.h"
 
 #define LOCK_WAIT_MIN_USEC (5 * USEC_PER_SEC)
 
@@ -26,13 +28,11 @@ int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_erro
 {
         uint64_t used_usec = now_usec() - c->begin_usec + LOCK_WAIT_MIN_USEC;
         uint64_t wait_usec = LOCK_WAIT_MIN_USEC + (used_usec < CLAIM_WAIT_USEC ? CLAIM_WAIT_USEC - used_usec : 0);
-        int r = node_check_quorum(c->core, NULL, err);
 
-        if (r >= 0)
-                r = job_lock_volume(j, c->volid, LOCK_ACTIVATION, wait_usec, &ret->lock, err);
-        if (r >= 0)
-                r = job_read_records(j, c->volid, &ret->records, err);
-        return r < 0 ? r : job_inventory_of_configs(j, c->volid, &ret->configs, err);
+        TRY(node_check_quorum(c->core, NULL, err));
+        TRY(job_lock_volume(j, c->volid, LOCK_ACTIVATION, wait_usec, &ret->lock, err));
+        TRY(job_read_records(j, c->volid, &ret->records, err));
+        return job_inventory_of_configs(j, c->volid, &ret->configs, err);
 }
 
 int claim_run(Job *j, const Claim *c, ClaimView *v, enum volume_op op, json_object *args, struct storaged_error *err)
@@ -49,8 +49,7 @@ int claim_run_step(Job *j, const Claim *c, ClaimView *v, const char *step, struc
 {
         AUTO_JSON *args = json_object_new_object();
 
-        if (json_add_string(args, "step", step) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        JSON_SET(args, J_STRING("step", step));
         return claim_run(j, c, v, VOLUME_HANDOVER, args, err);
 }
 

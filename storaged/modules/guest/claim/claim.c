@@ -3,6 +3,7 @@
  * The start and end of a claim. Activation and deactivation are first tried as they are: usually nothing is in the way,
  * and then no job runs and no guest is looked at. A change may answer with its task at once, so its job comes first.
  */
+#include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -199,10 +200,11 @@ static int check(Core *core, const VolumeCall *call, const ClaimOptions *o, Clai
 {
         const StorageConfig *s = core_find_usable(core, volume_get_storage(core, call), err);
         struct storaged_volname name;
-        int r = s ? volume_parse_leased(s, call->volname, &name, err) : err->code;
 
-        if (r < 0)
-                return r;
+        if (s)
+                TRY(volume_parse_leased(s, call->volname, &name, err));
+        else
+                TRY(err->code);
         if (o->kind != CLAIM_CALL && o->kind != CLAIM_PREPARE_ROLLBACK && !s->is_shared)
                 return error_set_param(err, -EINVAL, "volume",
                                        "storage '%s' is not shared: no other node has its volumes", s->id);

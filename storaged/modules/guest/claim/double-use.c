@@ -6,6 +6,7 @@
  */
 #include "modules/guest/claim/double-use.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/job/record.h"
@@ -74,9 +75,7 @@ static int write_record_once(Job *j, struct storaged_error *err)
         r = volumes ? job_record_list(j, &double_use_record_kind, &records, err) : error_oom(err);
         if (r < 0 || has_record(&records, c->node))
                 return r;
-        r = job_inventory_of_configs(j, NULL, &configs, err);
-        if (r < 0)
-                return r;
+        TRY(job_inventory_of_configs(j, NULL, &configs, err));
         INVENTORY_EACH (g, &configs)
                 if (!has_record(&records, g->node) && add_guests(volumes, &configs, g) < 0)
                         return error_oom(err);
@@ -117,10 +116,10 @@ static int find_outdated(Job *j, json_object *volumes, Inventory *configs, json_
 {
         AUTO_JSON *record = json_object_new_object();
         json_object *kept = json_ensure(record, "volumes", json_object_new_object);
-        int r = kept ? job_inventory_of_configs(j, NULL, configs, err) : error_oom(err);
 
-        if (r < 0)
-                return r;
+        if (!kept)
+                return error_oom(err);
+        TRY(job_inventory_of_configs(j, NULL, configs, err));
         if (keep_current(volumes, configs, kept) < 0)
                 return error_oom(err);
         if (json_object_equal(volumes, kept))
@@ -135,13 +134,12 @@ static int prune_record(Job *j, const char *node, json_object *volumes, struct s
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
         AUTO_JSON *record = NULL;
-        int r = find_outdated(j, volumes, &configs, NULL, err);
+        int r;
 
+        r = find_outdated(j, volumes, &configs, NULL, err);
         if (r <= 0)
                 return r;
-        r = job_sleep(j, SECOND_LOOK_USEC, err);
-        if (r < 0)
-                return r;
+        TRY(job_sleep(j, SECOND_LOOK_USEC, err));
         r = find_outdated(j, volumes, &configs, &record, err);
         if (r <= 0)
                 return r;
@@ -152,25 +150,19 @@ static int update_records(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         Core *c = job_get_core(j);
-        int r;
 
         (void) data;
         if (!schema_is_beside_pve(c->schema) || !membership_is_quorate(c->members))
                 return 0;
-        r = write_record_once(j, err);
-        if (r >= 0)
-                r = job_record_list(j, &double_use_record_kind, &records, err);
-        if (r < 0)
-                return r;
+        TRY(write_record_once(j, err));
+        TRY(job_record_list(j, &double_use_record_kind, &records, err));
         VEC_EACH (record, &records) {
                 json_object *volumes = json_get(record->data, "volumes");
 
                 if (!json_object_is_type(volumes, json_type_object) || json_object_object_length(volumes) == 0)
                         continue;
                 background_task_schedule(c, &double_use_background_task, PERIOD_USEC);
-                r = prune_record(j, record->name, volumes, err);
-                if (r < 0)
-                        return r;
+                TRY(prune_record(j, record->name, volumes, err));
         }
         return 0;
 }

@@ -107,7 +107,9 @@ static int recall(Guest *g, size_t index, const Guest *old)
                         r = row ? disk_ref_from_json(row, &layer) ?: guest_add_disk_ref(g, &layer) : -ENOMEM;
                 }
         }
-        return r < 0 ? r : is_known;
+        if (r < 0)
+                return r;
+        return is_known;
 }
 
 /* A change waits for its own storage, and then reads the headers of all images there. */

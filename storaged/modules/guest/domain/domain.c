@@ -4,10 +4,12 @@
 
 #include <fcntl.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "modules/guest/agent.h"
 #include "wire/domain-xml.h"
+#include "wire/json-literal.h"
 
 static const char *const ends[] = {
         [DOMAIN_END_SHUTDOWN] = "shutdown", [DOMAIN_END_DESTROYED] = "destroyed", [DOMAIN_END_CRASHED] = "crashed",
@@ -133,8 +135,7 @@ int domain_read_pid(const Core *c, const char *name, pid_t *ret, struct storaged
         AUTO(freep) char *path = NULL;
         AUTO(closep) int fd = -EBADF;
 
-        if (str_printf(&path, "%s/run/libvirt/qemu/%s.pid", c->paths.root, name) < 0)
-                return error_oom(err);
+        path = xasprintf("%s/run/libvirt/qemu/%s.pid", c->paths.root, name);
         fd = open(path, O_RDONLY | O_CLOEXEC);
         if (fd < 0 ? errno != ENOENT : fcntl(fd, F_GETLK, &lock) < 0)
                 return error_set(err, -errno, "can't tell whether guest %s runs: %s: %m", name, path);
@@ -155,8 +156,8 @@ int job_domain_call(Job *j, const char *op, const char *name, json_object *args,
         AUTO(freep) char *keyrings = NULL;
         int r;
 
-        if (str_printf(&keyrings, "%s/priv/ceph", job_get_core(j)->paths.cluster) < 0 ||
-            json_add_string(all, "keyrings", keyrings) < 0 || json_add_string(all, "name", name) < 0)
+        keyrings = xasprintf("%s/priv/ceph", job_get_core(j)->paths.cluster);
+        if (json_add_string(all, "keyrings", keyrings) < 0 || json_add_string(all, "name", name) < 0)
                 return error_oom(err);
         r = job_agent(j, AGENT_LIBVIRT, op, NULL, all, ret, name ? &why : err);
         return r < 0 && name ? error_set(err, r, "guest %s: %s", name, why.text) : r;
@@ -168,7 +169,9 @@ static int fetch(Job *j, const char *op, const char *name, Domain *ret, struct s
         int r = job_domain_call(j, op, name, NULL, &answer, err);
 
         domain_deinit(ret);
-        return r < 0 ? r : json_struct_read(domain_fields, answer, ret, err);
+        if (r < 0)
+                return r;
+        return json_struct_read(domain_fields, answer, ret, err);
 }
 
 int job_domain_get(Job *j, const char *name, Domain *ret, struct storaged_error *err)
@@ -200,7 +203,6 @@ int job_domain_define(Job *j, const char *xml, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
 
-        if (json_add_string(args, "xml", xml) < 0)
-                return error_oom(err);
+        JSON_SET(args, J_STRING("xml", xml));
         return job_domain_call(j, "domain-define", NULL, args, NULL, err);
 }

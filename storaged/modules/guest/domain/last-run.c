@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "core/job/record.h"
 #include "modules/guest/record-kinds.h"
@@ -45,7 +46,6 @@ static int overwrite(const Core *c, const char *uuid, const char *text)
         AUTO(freep) char *path = NULL, *padded = NULL;
         AUTO(closep) int fd = -EBADF;
         struct stat st;
-        int r;
 
         if (!text || record_path(&c->paths, &guest_run_record_kind, uuid, &path) < 0)
                 return -ENOMEM;
@@ -54,9 +54,7 @@ static int overwrite(const Core *c, const char *uuid, const char *text)
                 return -errno;
         if (strlen(text) > (size_t) st.st_blocks * S_BLKSIZE)
                 return -ENOSPC;
-        r = str_printf(&padded, "%-*s", (int) st.st_size, text);
-        if (r < 0)
-                return r;
+        padded = xasprintf("%-*s", (int) st.st_size, text);
         return fs_write_all(fd, padded, strlen(padded));
 }
 

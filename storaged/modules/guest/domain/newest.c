@@ -4,9 +4,11 @@
 
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
 #include "base/mounts.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/storage.h"
 #include "core/volume/volume.h"
@@ -15,6 +17,7 @@
 #include "modules/guest/places.h"
 #include "modules/guest/volumes.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -46,20 +49,18 @@ static const char *find_mirror(const KnownLayers *known, const DiskRef *disk)
 /* *ret_missing: the path of a storage for images that is not active here. */
 static int add_trees(Core *c, json_object *args, const char **ret_missing)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
                 const char *path = storage_config_get(s, "path");
 
                 if (!s->is_shared || !path || !core_find_usable(c, s->id, NULL))
                         continue;
                 if (storage_get_status(c, s)->state == STORAGE_ACTIVE)
-                        r = json_push_unique(json_ensure(args, "trees", json_object_new_array), path);
+                        TRY(json_push_unique(json_ensure(args, "trees", json_object_new_array), path));
                 else if (s->contents & STORAGED_CONTENT_IMAGES)
                         *ret_missing = path;
         }
-        return r;
+        return 0;
 }
 
 static int search(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
@@ -76,7 +77,9 @@ static int search(Job *j, json_object *args, json_object **ret, struct storaged_
         if (r == -ETIMEDOUT)
                 r = str_set(&unsearched, "the shared storages")
                             ?: job_agent_within(j, PATIENT_USEC, "newer-overlay", args, ret, err);
-        return r < 0 ? r : json_add_string(*ret, "unsearched", unsearched) < 0 ? error_oom(err) : 0;
+        if (r < 0)
+                return r;
+        return json_add_string(*ret, "unsearched", unsearched) < 0 ? error_oom(err) : 0;
 }
 
 /* 0 if its storage can't tell. */
@@ -129,7 +132,8 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
 
-        if (strlist_adds(&paths, file) < 0 || mounts_list_aliases(file, &paths) == -ENOMEM)
+        strlist_append(&paths, file);
+        if (mounts_list_aliases(file, &paths) == -ENOMEM)
                 return error_oom(err);
         VEC_EACH (path, &paths) {
                 AUTO(disk_ref_deinit) DiskRef place = { 0 };
@@ -247,11 +251,9 @@ int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_objec
 
 int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct storaged_error *err)
 {
-        AUTO_JSON *tops = json_object_new_object();
-        int r = tops ? job_newest_find(j, g, known, tops, err) : error_oom(err);
+        AUTO_JSON *tops = json_empty_object();
 
-        if (r < 0)
-                return r;
+        TRY(job_newest_find(j, g, known, tops, err));
         GUEST_EACH_DISK_REF (disk, g)
                 if (json_get(tops, disk->slot))
                         return refuse_overlay(json_get_string(tops, disk->slot), disk->slot, job_get_core(j)->node,
@@ -262,14 +264,11 @@ int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct st
 static int check_beside(Job *j, const DiskRef *disk, const KnownLayers *known, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format), *found = NULL;
-        int r;
 
         if (json_add_uint(args, "after", known->time_s) < 0 ||
             json_add_bool01(args, "idle-base", known->are_bases_idle) < 0)
                 return error_oom(err);
-        r = job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err);
-        if (r < 0)
-                return r;
+        TRY(job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err));
         if (json_get_bool(found, "certain", false))
                 return refuse_overlay(json_get_string(found, "overlay"), disk->slot, job_get_core(j)->node, err);
         json_object_object_del(found, "overlay"); /* a backup that was interrupted leaves one, too */

@@ -4,6 +4,7 @@
 
 #include "base/fs.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/last-run.h"
@@ -57,10 +58,7 @@ static void forget_images(const Core *c, const char *uuid, uint64_t revert)
 
 static int undo_revert(Job *j, const char *name, const char *stored, Domain *ret, struct storaged_error *err)
 {
-        int r = job_domain_define(j, stored, err);
-
-        if (r < 0)
-                return r;
+        TRY(job_domain_define(j, stored, err));
         log_info("guest %s: restored its definition after a refused revert", name);
         return job_domain_read(j, name, ret, err);
 }

@@ -7,9 +7,11 @@
 
 #include <ctype.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/nodes/releases.h"
@@ -53,20 +55,17 @@ static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_
                 if (n->is_unresolved && n->is_drive && !n->is_cdrom)
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
                                          n->path);
-        return job_guest_add_bases(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
+        TRY(job_guest_add_bases(j, &ret->guest, err));
+        return job_guest_choose_volumes(j, &ret->guest, err);
 }
 
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = job_outdated_read_checked(j, name, &ret->domain, err);
 
-        if (r >= 0)
-                r = job_guest_domain(j,
-                                     &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
-                                     &answer, err);
-        if (r < 0)
-                return r;
+        TRY(job_outdated_read_checked(j, name, &ret->domain, err));
+        TRY(job_guest_domain(j, &(Guest) { .id = (char *) name, .uuid = ret->domain.uuid, .owner = GUEST_LIBVIRT },
+                             &answer, err));
         if (!answer)
                 return error_set(err, -ESRCH, "guest %s is no longer defined", name);
         return complete(j, answer, ret, err);
@@ -75,15 +74,12 @@ int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_e
 int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret, struct storaged_error *err)
 {
         AUTO_JSON *args = places_make_args(job_get_core(j)), *answer = NULL;
-        int r;
 
         ret->domain.is_persistent = true;
-        if (str_set(&ret->domain.xml, xml) < 0 || json_add_string(args, "guest", name) < 0 ||
-            json_add_string(args, "xml", xml) < 0)
+        str_assign(&ret->domain.xml, xml);
+        if (json_add_string(args, "guest", name) < 0 || json_add_string(args, "xml", xml) < 0)
                 return error_oom(err);
-        r = job_domain_call(j, "read-event", NULL, args, &answer, err);
-        if (r < 0)
-                return r;
+        TRY(job_domain_call(j, "read-event", NULL, args, &answer, err));
         return complete(j, answer, ret, err);
 }
 
@@ -251,8 +247,7 @@ int definition_set_aside(const Core *c, const char *id, const char *suffix, cons
 {
         AUTO(freep) char *name = NULL;
 
-        if (str_printf(&name, "%s.%s.xml", id, suffix) < 0)
-                return error_oom(err);
+        name = xasprintf("%s.%s.xml", id, suffix);
         return record_store_text(&c->paths, &ha_synced_record_kind, name, xml, NULL, err);
 }
 
@@ -301,7 +296,9 @@ static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLas
         r = guard_note_read(job_get_core(j)->paths.root, uuid, &note, err);
         if (r >= 0 && is_news(job_get_core(j), &note, last))
                 r = job_ha_store_load_one(j, id, &s, &i, err);
-        return r < 0 ? r : i != HA_NONE && s.records[i].lost_s == 0;
+        if (r < 0)
+                return r;
+        return i != HA_NONE && s.records[i].lost_s == 0;
 }
 
 /* Once this node has replaced its own definition, it no longer knows more of the last run than the others. */
@@ -317,7 +314,10 @@ static int replace_definition(Job *j, const char *id, const char *name, const ch
                 free(TAKE(profile.last.node));
                 r = job_ha_profile_write(j, id, &profile, err);
         }
-        return r < 0 ? r : job_definition_set_aside(j, id, name, err) ?: job_domain_define(j, xml, err);
+        if (r < 0)
+                return r;
+        TRY(job_definition_set_aside(j, id, name, err));
+        return job_domain_define(j, xml, err);
 }
 
 /* Scripts undefine a guest for a block job. A definition that comes during a snapshot may crash libvirtd. */
@@ -394,8 +394,8 @@ int job_portable_make_media_optional(Job *j, const char *name, Portable *p, stru
         }
         if (!json_get(args, "slots"))
                 return 0;
-        return job_domain_call(j, "domain-make-optional", name, args, NULL, err)
-                       ?: job_domain_read(j, name, &p->domain, err);
+        TRY(job_domain_call(j, "domain-make-optional", name, args, NULL, err));
+        return job_domain_read(j, name, &p->domain, err);
 }
 
 typedef struct Published {
@@ -415,11 +415,10 @@ static int look_at_copy(Core *c, void *data, struct storaged_error *err)
 int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, uint64_t *ret, struct storaged_error *err)
 {
         Published copy = { id };
-        int r = profile->last.confirmed_s > 0 ? 0 : job_in_io_thread(j, look_at_copy, &copy, err);
 
-        if (r >= 0)
-                *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
-        return r;
+        TRY(profile->last.confirmed_s > 0 ? 0 : job_in_io_thread(j, look_at_copy, &copy, err));
+        *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
+        return 0;
 }
 
 /* storaged's own moves and merges leave a mark of their pivot. `from` NULL: the disk itself. */
@@ -434,8 +433,8 @@ static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char
                 return error_oom(err);
         if (r < 0 || state.is_moving || holds.of[OP_LOCK_SNAPSHOTS].node[0])
                 return r;
-        if (strlist_adds(mirrors, from ?: disk->volid ?: disk->path ?: "") < 0 || strlist_adds(mirrors, to) < 0)
-                return error_oom(err);
+        strlist_append(mirrors, from ?: disk->volid ?: disk->path ?: "");
+        strlist_append(mirrors, to);
         return 0;
 }
 
@@ -539,9 +538,7 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         int r;
 
         profile.last.status_ns = domain_query(job_get_core(j), "run", name).mtime_ns;
-        r = job_portable_read(j, name, &p, err);
-        if (r < 0)
-                return r;
+        TRY(job_portable_read(j, name, &p, err));
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
         r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, &ha_synced_record_kind, id, &agreed, err) ?: job_ha_profile_read(j, id, &stored, err);
@@ -578,11 +575,12 @@ static int is_leftover(Job *j, const char *id, const char *name, struct storaged
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO(freep) char *agreed = NULL;
-        int r = record_load_text(&job_get_core(j)->paths, &ha_synced_record_kind, id, &agreed, err);
 
-        if (r < 0 || !agreed)
-                return r;
-        return job_domain_read(j, name, &d, err) ?: !d.is_active && str_eq(d.xml, agreed);
+        TRY(record_load_text(&job_get_core(j)->paths, &ha_synced_record_kind, id, &agreed, err));
+        if (!agreed)
+                return 0;
+        TRY(job_domain_read(j, name, &d, err));
+        return !d.is_active && str_eq(d.xml, agreed);
 }
 
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err)
@@ -594,7 +592,9 @@ int job_definition_sync(Job *j, const char *id, const char *name, bool is_author
                 r = is_authority ? is_leftover(j, id, name, err) : 1;
         if (r > 0)
                 r = adopt_copy(j, id, name, err);
-        return r < 0 ? r : publish(j, id, name, err);
+        if (r < 0)
+                return r;
+        return publish(j, id, name, err);
 }
 
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
@@ -612,7 +612,8 @@ int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, St
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
-        return lock_definition(j, id, &lock, err) ?: job_domain_publish_firmware(j, uuid, ret_paths, err);
+        TRY(lock_definition(j, id, &lock, err));
+        return job_domain_publish_firmware(j, uuid, ret_paths, err);
 }
 
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err)

@@ -7,7 +7,9 @@
 
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -75,10 +77,7 @@ static int add_migrating_snapshots(const Core *c, const char *uuid, json_object 
 static int read_domain(Job *j, const char *name, json_object **ret_domain, json_object **ret_record,
                        struct storaged_error *err)
 {
-        int r = job_domain_call(j, "domain-read-all", name, NULL, ret_domain, err);
-
-        if (r < 0)
-                return r;
+        TRY(job_domain_call(j, "domain-read-all", name, NULL, ret_domain, err));
         *ret_record = TEXTS("node", job_get_core(j)->node, "name", name, "xml", json_get_string(*ret_domain, "xml"));
         if (json_add_uint(*ret_record, "version", domain_record_kind.version) < 0 ||
             json_copy_members(*ret_record, *ret_domain, history) < 0 ||
@@ -157,19 +156,18 @@ static int read_firmware(Job *j, json_object *record, json_object **ret, struct 
         AUTO_JSON *args = json_object_new_object();
         const char *name = json_get_string(record, "name");
         const bool may_reset = may_be_reset(job_get_core(j), name);
-        int r;
 
         if (json_copy_members(args, record, (const char *[]) { "xml", "firmware", NULL }) < 0 ||
             json_add_bool01(args, "may-reset", may_reset) < 0)
                 return error_oom(err);
-        r = job_domain_call(j, "read-firmware", NULL, args, ret, err);
-        if (r >= 0 && may_reset && !may_be_reset(job_get_core(j), name))
+        TRY(job_domain_call(j, "read-firmware", NULL, args, ret, err));
+        if (may_reset && !may_be_reset(job_get_core(j), name))
                 return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
-        if (r >= 0 && get_size(*ret) > RECORD_BYTES_MAX)
+        if (get_size(*ret) > RECORD_BYTES_MAX)
                 return error_set(err, -EFBIG,
                                  "its UEFI variables and TPM state are too large for the cluster directory: put them "
                                  "on a shared storage");
-        return r;
+        return 0;
 }
 
 static int check_room(Core *c, void *data, struct storaged_error *err)
@@ -220,8 +218,7 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
                 return r;
         r = read_firmware(j, old, &answer, err);
         JSON_EACH (path, json_get(answer, "paths"))
-                if (strlist_adds(ret_paths, json_object_get_string(path)) < 0)
-                        return error_oom(err);
+                strlist_append(ret_paths, json_object_get_string(path));
         if (json_object_deep_copy(old, &record, NULL) < 0)
                 return error_oom(err);
         if (r >= 0)
@@ -401,10 +398,8 @@ static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct 
 {
         AUTO(inventory_deinit) Inventory all = { 0 };
         const Guest *ours = NULL;
-        int r = job_add_recorded_domains(j, &all, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_add_recorded_domains(j, &all, err));
         INVENTORY_EACH (g, &all)
                 if (str_eq(g->uuid, uuid) && str_eq(g->node, job_get_core(j)->node))
                         ours = g;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/domain/saved.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/volume/state.h"
 #include "modules/guest/record-kinds.h"
@@ -41,10 +43,10 @@ int saved_from_json(json_object *note, Saved *ret)
 int saved_load(const Core *c, const char *uuid, Saved *ret, struct storaged_error *err)
 {
         AUTO_JSON *note = NULL;
-        int r = record_load(&c->paths, &saved_guest_record_kind, uuid, &note, err);
 
-        if (r < 0 || !note)
-                return r;
+        TRY(record_load(&c->paths, &saved_guest_record_kind, uuid, &note, err));
+        if (!note)
+                return 0;
         return saved_from_json(note, ret) < 0 ? record_damaged(&c->paths, &saved_guest_record_kind, uuid, err) : 0;
 }
 
@@ -111,17 +113,17 @@ static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
 int saved_check_none(const Core *c, const VolumeRecords *v, bool with_files, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList uuids = STRLIST_INIT;
-        int r = record_list_names(&c->paths, &saved_guest_record_kind, &uuids, err);
 
-        for (size_t i = 0; r >= 0 && i < uuids.n; i++) {
+        TRY(record_list_names(&c->paths, &saved_guest_record_kind, &uuids, err));
+        for (size_t i = 0; i < uuids.n; i++) {
                 AUTO(saved_deinit) Saved s = { 0 };
 
-                r = saved_load(c, uuids.items[i], &s, err);
-                if (r >= 0 && is_unchanged(&s, v, c->node) && may_be_restored(c, &s, with_files))
+                TRY(saved_load(c, uuids.items[i], &s, err));
+                if (is_unchanged(&s, v, c->node) && may_be_restored(c, &s, with_files))
                         return error_set(err, -EBUSY, "volume '%s' stays on node '%s' for a guest's saved memory",
                                          v->volid, c->node);
         }
-        return r;
+        return 0;
 }
 
 /* --- changes of a volume that keeps its lease */
@@ -136,8 +138,8 @@ static int set_tenure(Saved *s, const char *volid, Tenure tenure)
 {
         s->leases = s->leases ?: json_object_new_object();
         s->generations = s->generations ?: json_object_new_object();
-        return json_add_uint(s->leases, volid, tenure.since_s)
-                       ?: json_add_uint(s->generations, volid, tenure.generation);
+        TRY(json_add_uint(s->leases, volid, tenure.since_s));
+        return json_add_uint(s->generations, volid, tenure.generation);
 }
 
 /* 1 if the note has changed. */
@@ -152,10 +154,13 @@ static int apply(Saved *s, const VolumeChange *change)
                 i++;
         if (i == s->snapshots.n && !is_valid)
                 return 0;
-        if (i == s->snapshots.n)
-                return (change->writes ? set_tenure(s, change->volid, (Tenure) { 0 })
-                                       : strlist_adds(&s->snapshots, change->snapshot))
-                               ?: 1;
+        if (i == s->snapshots.n) {
+                if (change->writes)
+                        TRY(set_tenure(s, change->volid, (Tenure) { 0 }));
+                else
+                        strlist_append(&s->snapshots, change->snapshot);
+                return 1;
+        }
         if (is_valid)
                 return 0;
         if (!change->writes) /* the name now stands for later data */
@@ -193,8 +198,7 @@ int saved_note_snapshot(const Core *c, const char *volid, const char *snapshot, 
 {
         AUTO(freep) char *name = NULL;
 
-        if (str_printf(&name, "%s@%s", volid, snapshot) < 0)
-                return error_oom(err);
+        name = xasprintf("%s@%s", volid, snapshot);
         return note_change(c, &(VolumeChange) { volid, .snapshot = name, .writes = is_rollback }, err);
 }
 
@@ -225,16 +229,15 @@ int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
 int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
 {
         bool is_outdated;
-        int r = 0;
 
         s->is_restored &= !was_booted;
         is_outdated = !s->is_restored || s->has_run || s->is_superseded;
         s->has_run = true;
         strlist_deinit(&s->old_save);
         /* A guest that was restored paused may save the same bytes again, so then only the time counts. */
-        for (size_t i = 0; r >= 0 && i < fingerprint->n && (i == 0 || is_outdated); i++)
-                r = strlist_adds(&s->old_save, fingerprint->items[i]);
-        return r;
+        for (size_t i = 0; i < fingerprint->n && (i == 0 || is_outdated); i++)
+                strlist_append(&s->old_save, fingerprint->items[i]);
+        return 0;
 }
 
 /* --- decisions */

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/domain/stranded.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
@@ -33,12 +35,10 @@ int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
 static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? job_stranded_collect(j, &guests, err) : error_oom(err);
+        AUTO_JSON *rows = json_array();
 
         (void) data;
-        if (r < 0)
-                return r;
+        TRY(job_stranded_collect(j, &guests, err));
         INVENTORY_EACH (g, &guests)
                 if (json_push(rows, guest_to_json(g)) < 0)
                         return error_oom(err);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/definitions.h"
@@ -44,14 +45,13 @@ static int has_successor(Job *j, json_object *note, struct storaged_error *err)
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
-        int r;
 
         for (const Member *m = members; m < members + n; m++)
                 if (!m->is_local && strlist_adds(&nodes, m->name) < 0)
                         return error_oom(err);
-        r = job_keep_nodes_that_define(j, json_get_string(note, "uuid") ?: "", &nodes, err);
-        if (r < 0 || nodes.n > 0)
-                return r < 0 ? r : 1;
+        TRY(job_keep_nodes_that_define(j, json_get_string(note, "uuid") ?: "", &nodes, err));
+        if (nodes.n > 0)
+                return 1;
         if (json_get_uint(note, "time", 0) + PUBLISH_S > clock_usec(CLOCK_REALTIME) / USEC_PER_SEC)
                 return error_set(err, -EAGAIN, "%s", strerror(EAGAIN));
         return 0;

@@ -4,7 +4,9 @@
 
 #include <fcntl.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/background-task.h"
 #include "core/job/record.h"
 #include "modules/guest/domain/domain.h"
@@ -84,14 +86,14 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
         AUTO(freep) char *stored = NULL, *reserve = NULL;
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *args = NULL;
-        int r = job_outdated_read_checked(j, name, &d, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_outdated_read_checked(j, name, &d, err));
         stored = domain_read_file(job_get_core(j), "etc", name);
         if (!stored || !d.is_persistent || domain_xml_has_switched(stored, d.xml) == 0)
                 return 0;
-        if (str_printf(&reserve, "%s" RESERVE, job_get_core(j)->paths.lib) < 0 || !(args = TEXTS("reserve", reserve)))
+        reserve = xasprintf("%s" RESERVE, job_get_core(j)->paths.lib);
+        if (!(args = TEXTS("reserve", reserve)))
                 return error_oom(err);
         outdated_note_switch(job_get_core(j), &d, stored);
         r = job_domain_call(j, "domain-save", name, args, NULL, err);

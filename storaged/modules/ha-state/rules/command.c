@@ -5,6 +5,7 @@
 #include <limits.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/ha-state/rules/round.h"
 
 static int check_managed(const HaCluster *c, int i, const char *verb, struct storaged_error *err)
@@ -106,10 +107,7 @@ int ha_command_move(const HaCluster *c, int resource, int node, bool is_live, Ha
 
 int ha_command_stop(const HaCluster *c, int resource, unsigned timeout_s, HaDecision *ret, struct storaged_error *err)
 {
-        int r = check_managed(c, resource, "stop", err);
-
-        if (r < 0)
-                return r;
+        TRY(check_managed(c, resource, "stop", err));
         if (ha_decision_init(ret, c) < 0)
                 return error_oom(err);
         if (c->records[resource].state != HA_STATE_STOPPED)

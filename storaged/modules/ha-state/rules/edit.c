@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "wire/config/section-edit.h"
 
 #define EDIT_FLAGS (SECTION_EDIT_SEPARATE | SECTION_EDIT_KEEP_COMMENTS)
@@ -77,7 +78,8 @@ static int add_section(const HaEdit *edit, SectionEdit *e, struct storaged_error
         if (!type || !name || str_has_control(name) || str_has_control(type))
                 return error_set(err, -EINVAL, "a new %s needs a type, and a name of one line",
                                  ha_file_nouns[edit->file]);
-        return check_type(edit, type, err) ?: add_pairs(edit, section_edit_extend(e, NULL, type, name), err);
+        TRY(check_type(edit, type, err));
+        return add_pairs(edit, section_edit_extend(e, NULL, type, name), err);
 }
 
 static int set_section(const HaEdit *edit, SectionEdit *e, const Section *s, struct storaged_error *err)
@@ -94,7 +96,8 @@ static int set_section(const HaEdit *edit, SectionEdit *e, const Section *s, str
                                                edit->pairs[i].key);
                 section_edit_unset(e, s, edit->pairs[i].key);
         }
-        return check_type(edit, s->type, err) ?: add_pairs(edit, section_edit_extend(e, s, NULL, NULL), err);
+        TRY(check_type(edit, s->type, err));
+        return add_pairs(edit, section_edit_extend(e, s, NULL, NULL), err);
 }
 
 static int edit_file(const HaEdit *edit, const char *text, StrBuf *ret, struct storaged_error *err)
@@ -109,8 +112,13 @@ static int edit_file(const HaEdit *edit, const char *text, StrBuf *ret, struct s
                 return error_set(err, -EEXIST, "%s ID '%s' already defined", ha_file_nouns[edit->file], edit->id);
         if (!s && edit->kind != HA_EDIT_ADD)
                 return error_set(err, -ENOENT, "no such %s '%s'", ha_file_nouns[edit->file], edit->id);
-        if (edit->kind != HA_EDIT_REMOVE)
-                return (s ? set_section(edit, &e, s, err) : add_section(edit, &e, err)) ?: section_edit_finish(&e, ret);
+        if (edit->kind != HA_EDIT_REMOVE) {
+                if (s)
+                        TRY(set_section(edit, &e, s, err));
+                else
+                        TRY(add_section(edit, &e, err));
+                return section_edit_finish(&e, ret);
+        }
         /* A duplicate would take its place. */
         for (; s < e.file.sections + e.file.n_sections; s++)
                 if (is_section(edit, s))

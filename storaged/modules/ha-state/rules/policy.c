@@ -6,6 +6,7 @@
 #include "modules/ha-state/rules/policy.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 
 #define ignore_rule(p, s, format, ...) \
         ignored_add(&(p)->ignored[HA_FILE_RULES], (s)->line, "rule '%s' is ignored: " format, (s)->id, __VA_ARGS__)
@@ -73,28 +74,25 @@ static int read_node_rule(HaPolicy *p, const HaSection *s, enum ha_file file, Ha
 
 static int find_resources(HaPolicy *p, const HaSection *s, Indexes *ret)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < s->resources.n; i++) {
+        for (size_t i = 0; i < s->resources.n; i++) {
                 int resource = ha_policy_find_resource(p, s->resources.items[i]);
 
                 if (resource != HA_NONE)
-                        r = VEC_PUSH(ret, resource);
+                        TRY(VEC_PUSH(ret, resource));
                 else
-                        r = ignored_add(&p->ignored[HA_FILE_RULES], s->line,
+                        TRY(ignored_add(&p->ignored[HA_FILE_RULES], s->line,
                                         "'%s' in rule '%s' is ignored: it is not an HA resource", s->resources.items[i],
-                                        s->id);
+                                        s->id));
         }
-        return r;
+        return 0;
 }
 
 static int add_node_rule(HaPolicy *p, const HaSection *s, HaNodeRule *rule)
 {
         AUTO(indexes_deinit) Indexes list = { 0 };
-        int r = find_resources(p, s, &list) ?: read_node_rule(p, s, HA_FILE_RULES, rule);
 
-        if (r < 0)
-                return r;
+        TRY(find_resources(p, s, &list));
+        TRY(read_node_rule(p, s, HA_FILE_RULES, rule));
         if (s->is_negative && s->is_strict && !rule->allowed)
                 return ignore_rule(p, s, "it forbids all %d nodes; remove one from it", p->n_nodes);
         VEC_EACH (i, &list)
@@ -211,7 +209,8 @@ static int add_resource_rule(HaPolicy *p, const HaSection *s)
 {
         AUTO(indexes_deinit) Indexes list = { 0 };
 
-        return find_resources(p, s, &list) ?: s->is_negative ? keep_apart(p, s, &list) : keep_together(p, s, &list);
+        TRY(find_resources(p, s, &list));
+        return s->is_negative ? keep_apart(p, s, &list) : keep_together(p, s, &list);
 }
 
 static int add_rules(HaPolicy *p, const HaConfig *config)

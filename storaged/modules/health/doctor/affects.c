@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/shell.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/health/doctor/examination.h"
@@ -32,11 +33,11 @@ static int add_to_row(const Core *c, const Inventory *guests, json_object *row)
 {
         json_object *storages = json_get(row, "storages"),
                     *affects = json_ensure(row, "affects", json_object_new_array);
-        int r = guests_add_users(guests, storage_in_trouble(c, row), json_get_string(row, "node"), affects);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(storages); i++)
-                r = guests_add_users(guests, json_object_get_string(json_get_row(storages, i)), NULL, affects);
-        return r;
+        TRY(guests_add_users(guests, storage_in_trouble(c, row), json_get_string(row, "node"), affects));
+        for (size_t i = 0; i < json_count_rows(storages); i++)
+                TRY(guests_add_users(guests, json_object_get_string(json_get_row(storages, i)), NULL, affects));
+        return 0;
 }
 
 static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)

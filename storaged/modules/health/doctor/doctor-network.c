@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of the network between this node and the others. Connections that exist outlive a new firewall until a boot.
  */
+#include "base/alloc.h"
 #include "cluster/knock.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
@@ -49,7 +50,8 @@ static int add_knock(Knocks *k, const Member *m, const char *ip, unsigned port)
         Knock one = { .port = port };
 
         (void) snprintf(one.ip, sizeof(one.ip), "%s", ip);
-        return VEC_PUSH(&k->all, one) < 0 ? -ENOMEM : strlist_adds(&k->nodes, m->name);
+        VEC_APPEND(&k->all, one);
+        return strlist_adds(&k->nodes, m->name);
 }
 
 static int add_migration_knock(Knocks *k, const FencingState *fencing_state, const Member *m, const StrList *networks)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/health/doctor/problem-views.h"
 
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/nodes/gather.h"
 #include "core/nodes/releases.h"
@@ -13,6 +14,7 @@
 #include "modules/health/monitor/monitor.h"
 #include "modules/health/monitor/problems.h"
 #include "modules/health/monitor/rounds.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/message-codes.h"
 
@@ -65,13 +67,10 @@ void job_problems_refresh(Job *j, const char *storage)
 static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_SHOWN };
-        int r;
 
         (void) data;
         refresh_status(j, NULL, false);
-        r = problems_find(&list, modules_get_problem_checks(), err);
-        if (r < 0)
-                return r;
+        TRY(problems_find(&list, modules_get_problem_checks(), err));
         *ret = json_object_new_array();
         PROBLEMS_EACH (p, &list)
                 if (json_push(*ret, problem_to_json(p, list.core->node)) < 0)
@@ -111,9 +110,8 @@ static int add_finding(json_object *findings, const Problem *p)
 {
         json_object *row = json_push_object(findings);
 
-        if (json_add_string(row, "code", p->code) < 0 ||
-            json_add_string(row, "severity", severity_to_string(p->severity)) < 0 ||
-            message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
+        JSON_SET(row, J_STRING("code", p->code), J_STRING("severity", severity_to_string(p->severity)));
+        if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
                 return -ENOMEM;
         return json_add_bool01(row, "repairable", false);
 }

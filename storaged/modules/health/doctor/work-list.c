@@ -2,6 +2,7 @@
 /* The list of unfinished work, and the checks that follow from the table of records: damage, and work that is stuck. */
 #include <time.h>
 
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/work.h"
@@ -87,15 +88,20 @@ static int list_all(Job *j, WorkList *list, struct storaged_error *err)
         r = r < 0 ? error_oom(err) : job_in_io_thread(j, load_shared, list, err);
         for (size_t i = 0; r >= 0 && i < list->n; i++)
                 check_task(j, &list->items[i]);
-        return r < 0 ? r : job_check_stop(j, err);
+        if (r < 0)
+                return r;
+        return job_check_stop(j, err);
 }
 
 static int list_run(Job *j, void *is_cluster, json_object **ret, struct storaged_error *err)
 {
         AUTO(work_list_deinit) WorkList list = { 0 };
-        int r = is_cluster ? list_all(j, &list, err) : load_own(job_get_core(j), &list, err);
 
-        return r < 0 ? r : (*ret = work_list_to_json(&list)) ? 0 : error_oom(err);
+        if (is_cluster)
+                TRY(list_all(j, &list, err));
+        else
+                TRY(load_own(job_get_core(j), &list, err));
+        return (*ret = work_list_to_json(&list)) ? 0 : error_oom(err);
 }
 
 void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata)
@@ -157,7 +163,9 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
                                    "%s is damaged, or of a newer release", entry->path);
                 }
         }
-        return r < 0 ? r : (int) n;
+        if (r < 0)
+                return r;
+        return (int) n;
 }
 
 /* Each node reports the work that it was doing. */

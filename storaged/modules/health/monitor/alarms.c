@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/health/module-state.h"
@@ -167,12 +168,11 @@ static int read_shared(Job *j, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         json_object *record = NULL, *ledger;
-        int r = 0;
 
-        if (membership_is_cluster(c->members)) /* a file system that hangs must not delay the stop */
-                r = job_check_stop(j, err) ?: job_record_read(j, &alarms_record_kind, NULL, &record, err);
-        if (r < 0)
-                return r;
+        if (membership_is_cluster(c->members)) { /* a file system that hangs must not delay the stop */
+                TRY(job_check_stop(j, err));
+                TRY(job_record_read(j, &alarms_record_kind, NULL, &record, err));
+        }
         ledger = ledger_from_record(record);
         if (!ledger)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -193,10 +193,9 @@ static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, voi
 {
         Monitor *m = health_module_state(job_get_core(j))->monitor;
         AUTO_JSON *old = NULL, *new = NULL;
-        int r = read_shared(j, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(read_shared(j, err));
         old = json_object_get(m->alarms->shared);
         r = try_edit(old, edit, data, &new, err);
         if (r <= 0)
@@ -329,13 +328,10 @@ static int run_checks(Job *j, Findings *f, struct storaged_error *err)
 {
         AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_ALARMED };
         Monitor *m = health_module_state(list.core)->monitor;
-        int r;
 
         job_lun_watch_read(j);
         read_forecasts(j, m);
-        r = problems_find(&list, m->checks, err);
-        if (r < 0)
-                return r;
+        TRY(problems_find(&list, m->checks, err));
         if (make_report(f, &list) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         alarms_forget_suspects(m);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/proc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/foreign.h"
 #include "core/config/options.h"
@@ -63,7 +64,8 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
 {
         const Sending *s = data;
         AUTO(closep)
-        int input = memfd_create("notification", MFD_CLOEXEC), null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+        int input = memfd_create("notification", MFD_CLOEXEC),
+            null = open("/dev/null", O_WRONLY | O_CLOEXEC);
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         const char *const argv[] = { s->program, NULL };
         const ProcSpec spec = { .argv = argv,
@@ -73,13 +75,12 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
                                 .cancelled = is_set,
                                 .userdata = is_ending };
         char shown[300];
-        int r;
 
         if (input < 0 || dprintf(input, "%s\n", s->input) < 0 || lseek(input, 0, SEEK_SET) < 0)
                 return error_set(err, -errno, "can't prepare the message: %m");
-        r = proc_run(&spec, &result, err);
-        if (r < 0 || result.status == 0)
-                return r;
+        TRY(proc_run(&spec, &result, err));
+        if (result.status == 0)
+                return 0;
         if (!result.last_error[0])
                 return error_set(err, -EIO, "%s exited with status %d", s->program, result.status);
         return error_set(err, -EIO, "%s", str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
@@ -169,9 +170,7 @@ int job_deliver(Job *j, json_object *target, const char *event, json_object *ala
         if (!s || !name || str_printf(&step, "notifying '%s'", name) < 0 ||
             (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
-        r = job_check_stop(j, err);
-        if (r < 0)
-                return r;
+        TRY(job_check_stop(j, err));
         r = job_thread(j, step, sending_run, s, &why);
         s->delivery->n_sent += r >= 0;
         s->delivery->n_failed += r < 0;

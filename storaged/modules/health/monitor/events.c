@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/timer.h"
+#include "base/try.h"
 #include "cluster/lock.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -85,10 +86,7 @@ int events_open(Monitor *m)
 
 int events_listen(Monitor *m, EventListener *l)
 {
-        int r = events_open(m);
-
-        if (r < 0)
-                return r;
+        TRY(events_open(m));
         LIST_INSERT_HEAD(&m->events->listeners, l, entry);
         m->events->n_listeners++;
         relay_advance(m);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "core/config/traits.h"
 #include "core/job/background-task.h"
 #include "core/storage/group.h"
@@ -14,6 +15,7 @@
 #include "modules/health/monitor/lun-watch.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define AGAIN_USEC (10 * USEC_PER_SEC)
@@ -31,13 +33,13 @@ static int add_open_twice(Job *j, const char *storage, const char *lv, const cha
 
         if (volname_parse_leased(STORAGED_NAMING_LVM, lv, &name, NULL) < 0)
                 return 0;
-        if (str_printf(&volid, "%s:%s", storage, lv) < 0)
-                return -ENOMEM;
+        volid = xasprintf("%s:%s", storage, lv);
         if (job_read_records(j, volid, &records, &err) >= 0 &&
             (records->is_shared_disk || volume_is_migrating(records)))
                 return 0;
         row = json_push_object(rows);
-        return json_add_string(row, "volume", volid) ?: json_add_string(row, "node", other);
+        JSON_SET(row, J_STRING("volume", volid));
+        return json_add_string(row, "node", other);
 }
 
 /* The other nodes are asked only if this one has a volume open. Negative: `rows` may be incomplete. */
@@ -62,7 +64,9 @@ static int compare_open(Job *j, const char *storage, const char *vg, const StrLi
                                 r = add_open_twice(j, storage, lv, all.items[k].node, rows);
                 }
         }
-        return r < 0 ? r : is_complete ? 0 : -EAGAIN;
+        if (r < 0)
+                return r;
+        return is_complete ? 0 : -EAGAIN;
 }
 
 static int find_open_twice(Job *j, const char *storage, json_object *rows)

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define ENDED_RETRY_S 86400
@@ -94,8 +95,7 @@ static int add_stamp(json_object *to, const char *key, const char *what, const c
 {
         AUTO_JSON *stamp = json_object_new_object();
 
-        if (json_add_string(stamp, what, value) < 0 || json_add_int(stamp, "time", now) < 0)
-                return -ENOMEM;
+        JSON_SET(stamp, J_STRING(what, value), J_INT("time", now));
         return json_add(to, key, TAKE(stamp));
 }
 

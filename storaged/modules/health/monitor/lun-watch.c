@@ -14,6 +14,7 @@
 #include "modules/health/monitor/storage-watch.h"
 #include "modules/health/record-kinds.h"
 #include "modules/san/lun.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define SETTLE_USEC (200 * USEC_PER_MSEC) /* a lost port is a burst of kernel events */
@@ -54,7 +55,7 @@ void lun_watch_init(Monitor *m)
 /* The next daemon can't see the paths that the kernel has deleted, and would end their alarm. */
 static int save_losses(Monitor *m, struct storaged_error *err)
 {
-        AUTO_JSON *losses = json_object_new_object();
+        AUTO_JSON *losses = json_empty_object();
         const WatchedLun *w;
 
         LIST_FOREACH (w, &m->luns->items, entry) {
@@ -66,8 +67,6 @@ static int save_losses(Monitor *m, struct storaged_error *err)
                      json_add_uint(loss, "timeout", w->timeout_s) < 0 || json_add(losses, w->wwid, TAKE(loss)) < 0))
                         return error_oom(err);
         }
-        if (!losses)
-                return error_oom(err);
         if (m->luns->losses ? json_object_equal(losses, m->luns->losses) : json_object_object_length(losses) == 0)
                 return 0;
         json_object_put(m->luns->losses);

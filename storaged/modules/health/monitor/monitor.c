@@ -2,6 +2,7 @@
 #include "modules/health/monitor/monitor.h"
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/watch.h"
 #include "core/storage/storage.h"
 #include "modules/ha-state/store.h"
@@ -44,7 +45,6 @@ static Monitor *monitor_new(void)
 int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests)
 {
         Monitor *m = monitor_new();
-        int r;
 
         if (!m)
                 return -ENOMEM;
@@ -54,15 +54,10 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, t
         m->tell_guests = tell_guests;
         health_module_state(c)->monitor = m;
         storage_table_set_facts(c->storages, &storage_facts);
-        r = delivery_init(m->delivery, worker_path);
-        if (r >= 0)
-                r = notify_config_parse("", 0, &m->config);
-        if (r >= 0)
-                r = history_init(m);
-        if (r >= 0)
-                r = alarms_init(m);
-        if (r < 0)
-                return r;
+        TRY(delivery_init(m->delivery, worker_path));
+        TRY(notify_config_parse("", 0, &m->config));
+        TRY(history_init(m));
+        TRY(alarms_init(m));
         events_init(m, rounds_request);
         lun_watch_init(m);
         storage_watch_sync(m);

@@ -7,7 +7,9 @@
 #include <inttypes.h>
 
 #include "base/parse.h"
+#include "base/try.h"
 #include "wire/config/section.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 #include "wire/network.h"
 
@@ -245,11 +247,9 @@ static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair,
 
 static int read_pairs(NotifyConfig *c, const Section *s, json_object *to)
 {
-        int r = 0;
-
-        for (size_t i = 0; i < s->n_pairs && r >= 0; i++)
-                r = read_pair(c, s->type, &s->pairs[i], to);
-        return r;
+        for (size_t i = 0; i < s->n_pairs; i++)
+                TRY(read_pair(c, s->type, &s->pairs[i], to));
+        return 0;
 }
 
 static int read_target(NotifyConfig *c, const Section *s)
@@ -263,8 +263,8 @@ static int read_target(NotifyConfig *c, const Section *s)
                 return warn(c, s->line, "invalid or repeated name; the section is ignored");
         if (json_object_array_length(c->targets) >= NOTIFY_TARGETS_MAX)
                 return warn(c, s->line, "too many targets; the section is ignored");
-        if (json_add_string(target, "name", s->id) < 0 || json_add_string(target, "type", s->type) < 0 ||
-            read_pairs(c, s, target) < 0)
+        JSON_SET(target, J_STRING("name", s->id), J_STRING("type", s->type));
+        if (read_pairs(c, s, target) < 0)
                 return -ENOMEM;
         if (!json_get(target, "error") && notify_check_target(target, &err) < 0 &&
             (json_add_string(target, "error", err.text) < 0 || warn(c, s->line, err.text) < 0))
@@ -279,9 +279,8 @@ int notify_config_add_builtin(NotifyConfig *c, const char *name, const char *scr
 
         if (notify_config_find(c, name))
                 return 0;
-        if (json_add_string(target, "name", name) < 0 || json_add_string(target, "type", "script") < 0 ||
-            json_add_string(target, "path", script) < 0 || json_add_string(target, "comment", "built in") < 0)
-                return -ENOMEM;
+        JSON_SET(target, J_STRING("name", name), J_STRING("type", "script"), J_STRING("path", script),
+                 J_STRING("comment", "built in"));
         c->n_usable++;
         return json_push(c->targets, TAKE(target));
 }

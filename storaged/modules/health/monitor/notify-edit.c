@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/try.h"
 #include "wire/config/section-edit.h"
 #include "wire/json.h"
 
@@ -75,17 +76,16 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
         bool is_settings = edit->op == NOTIFY_SETTINGS;
         const Section *s;
         const char *type;
-        int r = section_edit_begin(&e, text, len, SECTION_EDIT_KEEP_CR | SECTION_EDIT_TIGHT);
+        int r;
 
+        r = section_edit_begin(&e, text, len, SECTION_EDIT_KEEP_CR | SECTION_EDIT_TIGHT);
         if (r < 0)
                 return error_set(err, r, "can't read notifications.cfg: %s", strerror(-r));
         if (e.text.nul_line || !str_eq(e.text.encoding, "UTF-8"))
                 return error_set(err, -EINVAL, "can't change notifications.cfg: save it as UTF-8 text first");
         s = find_section(&e.file, edit);
         type = s ? s->type : is_settings ? NOTIFY_SETTINGS_TYPE : edit->type;
-        r = check_edit(edit, s, type, err);
-        if (r < 0)
-                return r;
+        TRY(check_edit(edit, s, type, err));
         if (edit->op == NOTIFY_REMOVE)
                 section_edit_remove(&e, s);
         else

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/try.h"
 #include "core/config/cluster-file.h"
 #include "core/config/foreign.h"
 #include "core/nodes/everywhere.h"
@@ -52,12 +53,11 @@ int job_notify_file_read(Job *j, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
         size_t len = 0;
-        int r;
 
         if (job_get_core(j)->is_stopping) /* a file system that hangs must not delay the stop */
                 return error_set(err, -ECANCELED, "storaged is stopping");
-        r = job_read_file(j, &notify_file, &text, &len, err);
-        return r < 0 ? r : take_text(health_module_state(job_get_core(j))->monitor, text, len, err);
+        TRY(job_read_file(j, &notify_file, &text, &len, err));
+        return take_text(health_module_state(job_get_core(j))->monitor, text, len, err);
 }
 
 /* A node that does not answer reads the file when it starts or rejoins. */
@@ -74,11 +74,9 @@ typedef struct Change {
 static int apply_change(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
 {
         const Change *change = data;
-        int r = notify_edit_apply(change->edit, text, len, to, err);
 
         (void) j;
-        if (r < 0)
-                return r;
+        TRY(notify_edit_apply(change->edit, text, len, to, err));
         strbuf_add(change->result, to->data, to->len);
         return strbuf_error(change->result);
 }

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/timer.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
@@ -208,10 +209,8 @@ static void note_subscription(const RelayPeer *p)
 static int peer_renew(RelayPeer *p)
 {
         bool is_new = p->lease_usec == 0;
-        int r = events_open(p->monitor);
 
-        if (r < 0)
-                return r;
+        TRY(events_open(p->monitor));
         p->lease_usec = now_usec() + LEASE_USEC;
         p->send_usec = 0;
         if (is_new) {

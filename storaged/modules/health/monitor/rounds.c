@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/timer.h"
+#include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/job/background-task.h"
 #include "core/storage/storage.h"
@@ -351,7 +352,6 @@ static void refresh_storages(Monitor *m)
 static int round_run(Job *j, void *data, struct storaged_error *err)
 {
         Monitor *m = health_module_state(job_get_core(j))->monitor;
-        int r;
 
         (void) data;
         (void) job_notify_file_read(j, err); /* the last configuration stays in force */
@@ -362,12 +362,10 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         }
         m->rounds->begun_usec = now_usec();
         refresh_storages(m);
-        r = wait_for_answers(j, m, err);
-        if (r < 0)
-                return r;
+        TRY(wait_for_answers(j, m, err));
         background_task_begin(m->core, &inspection_background_task);
-        r = wait_for_answers(j, m, err);
-        return r < 0 ? r : job_alarms_update(j, err);
+        TRY(wait_for_answers(j, m, err));
+        return job_alarms_update(j, err);
 }
 
 /* On a fixed grid, so that the history misses no minute. */

@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -90,7 +91,8 @@ static int add_lease(void *stray, const char *node, const char *volid)
 {
         Stray *s = stray;
 
-        return strlist_adds(&s->volids, volid) ?: strlist_adds(&s->nodes, node);
+        strlist_append(&s->volids, volid);
+        return strlist_adds(&s->nodes, node);
 }
 
 static int read_leases(Core *c, void *stray, struct storaged_error *err)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/libvirt/hook/definition.h"
 
+#include "base/try.h"
 #include "core/volume/volume.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/places.h"
@@ -29,7 +30,8 @@ static int ask(Job *j, enum volume_op op, const char *volid, json_object **ret, 
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { op, storage, .is_patient = op == VOLUME_STAT };
 
-        return volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, ret, err);
+        TRY(volid_split(volid, storage, &call.volname, err));
+        return job_volume(j, &call, ret, err);
 }
 
 static bool is_qcow2_volume(Job *j, const DiskRef *n)
@@ -64,7 +66,6 @@ static int compare_layers(Job *j, const Definition *d, const DiskRef *image, jso
         const bool is_closed = json_get(d->closed, image->slot);
         const DiskRef *below = get_layer_below(&d->guest, image);
         AUTO_JSON *row = NULL;
-        int r;
 
         for (size_t i = 1; i < json_count_rows(chain); i++, below = get_layer_below(&d->guest, below)) {
                 AUTO(freep)
@@ -80,9 +81,8 @@ static int compare_layers(Job *j, const Definition *d, const DiskRef *image, jso
                         return 1;
         if (below || !is_closed)
                 return 0;
-        r = ask(j, VOLUME_STAT, image->volid, &row, err);
-        return r < 0 ? r
-                     : strstr(json_get_string(row, "parent") ?: "", "base-") != NULL; /* a clone without its template */
+        TRY(ask(j, VOLUME_STAT, image->volid, &row, err));
+        return strstr(json_get_string(row, "parent") ?: "", "base-") != NULL; /* a clone without its template */
 }
 
 /* 1 or 0. The volume may lie below an overlay. */
@@ -118,19 +118,17 @@ static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition
         AUTO(places_deinit) Places places = { .with_watchers = true };
         AUTO_JSON *args = places_collect(job_get_core(j), NULL, &places) < 0 ? NULL : places_to_args(&places),
                   *answer = NULL;
-        int r;
 
         if (json_add_string(args, "guest", e->name) < 0 || json_add_string(args, "xml", e->xml) < 0 ||
             json_add_bool01(args, "protect", e->operation == HOOK_STARTED) < 0 ||
             json_add(args, "flatten", json_object_get(flatten)) < 0)
                 return error_oom(err);
-        r = job_agent(j, AGENT_LIBVIRT, "read-event", NULL, args, &answer, err);
-        if (r < 0)
-                return r;
+        TRY(job_agent(j, AGENT_LIBVIRT, "read-event", NULL, args, &answer, err));
         definition_deinit(ret);
         if (guest_from_json(answer, &ret->guest) < 0 || json_struct_read(fields, answer, ret, NULL) < 0)
                 return error_oom(err);
-        return job_guest_drop_watchers(j, &ret->guest, err) ?: job_guest_choose_volumes(j, &ret->guest, err);
+        TRY(job_guest_drop_watchers(j, &ret->guest, err));
+        return job_guest_choose_volumes(j, &ret->guest, err);
 }
 
 static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)

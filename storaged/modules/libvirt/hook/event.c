@@ -2,7 +2,9 @@
 /* These notes need only the node's own disk, so they are made at once, whatever the cluster does. */
 #include "modules/libvirt/hook/event.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/libvirt/record-kinds.h"
 #include "modules/migration/traces.h"
@@ -43,10 +45,13 @@ int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *
 static int change_note(Saved *s, const HookEvent *e)
 {
         if (e->operation == HOOK_STOPPED && str_eq(e->job, "save")) {
-                return saved_note_save(s, e->name, &e->fingerprint, e->time_usec) ?: 1;
+                TRY(saved_note_save(s, e->name, &e->fingerprint, e->time_usec));
+                return 1;
         }
-        if (e->operation == HOOK_STARTED && (s->exists || e->has_managed_save))
-                return saved_note_start(s, &e->fingerprint, e->was_booted) ?: 1;
+        if (e->operation == HOOK_STARTED && (s->exists || e->has_managed_save)) {
+                TRY(saved_note_start(s, &e->fingerprint, e->was_booted));
+                return 1;
+        }
         /* A restore that libvirt has rejected leaves this set, and the migration would count as that restore. */
         if (e->operation == HOOK_MIGRATE && s->is_restored) {
                 s->is_restored = false;
@@ -104,8 +109,7 @@ static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
                 if (note(c, &e, &why) >= 0 &&
                     record_remove(&c->paths, &hook_event_record_kind, file->name, NULL, &why) >= 0)
                         continue;
-                if (strlist_adds(&failed, e.uuid) < 0)
-                        return error_oom(err);
+                strlist_append(&failed, e.uuid);
                 if (!uuid || str_eq(uuid, e.uuid))
                         r = error_set(err, why.code, "%s", why.text);
         }

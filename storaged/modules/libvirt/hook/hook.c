@@ -7,7 +7,9 @@
 
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
@@ -35,6 +37,7 @@
 #include "wire/command-name.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -83,10 +86,10 @@ static int call_volume(Job *j, enum volume_op op, const GuestVolume *v, struct s
         char storage[STORAGE_ID_MAX];
         VolumeCall what = { op, storage, .args = args };
         JobCall *call;
-        int r = args ? volid_split(v->volid, storage, &what.volname, err) : error_oom(err);
 
-        if (r < 0)
-                return r;
+        if (!args)
+                return error_oom(err);
+        TRY(volid_split(v->volid, storage, &what.volname, err));
         call = job_call_new(j, err, "%s volume '%s'", op == VOLUME_ACTIVATE ? "activating" : "deactivating", v->volid);
         if (!call)
                 return err->code;
@@ -185,7 +188,8 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
         if (r != -EBUSY || !has_ticket)
                 return r;
         /* The guest has ended before the target came. */
-        return decide_ticket(j, v, MIGRATE_ABORT, err) ?: call_volume(j, VOLUME_DEACTIVATE, v, err);
+        TRY(decide_ticket(j, v, MIGRATE_ABORT, err));
+        return call_volume(j, VOLUME_DEACTIVATE, v, err);
 }
 
 static int add_lease(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err)
@@ -213,9 +217,9 @@ static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
 static int with_records(Job *j, Hook *h, volume_fn *fn, const GuestVolume *v, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *records = NULL;
-        int r = v->lease == DISK_REF_LEASE_READ || fn == activate ? 0 : job_read_records(j, v->volid, &records, err);
 
-        return r < 0 ? r : fn(j, h, v, records, err);
+        TRY(v->lease == DISK_REF_LEASE_READ || fn == activate ? 0 : job_read_records(j, v->volid, &records, err));
+        return fn(j, h, v, records, err);
 }
 
 static int for_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
@@ -495,8 +499,7 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
                         v->lease = DISK_REF_LEASE_READ;
                 else if (r < 0 || !state.is_held)
                         continue;
-                if (VEC_PUSH(&h->volumes, *v) < 0)
-                        return error_oom(err);
+                VEC_APPEND(&h->volumes, *v);
                 *v = (GuestVolume) { 0 };
         }
         return r;
@@ -519,7 +522,9 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
         if (r >= 0 && !is_running)
                 r = saved_load(h->core, e->uuid, &h->saved, err)
                             ?: migration_find(h->core, e->name, &h->migration, err);
-        return r < 0 ? r : handlers[e->operation](j, h, err);
+        if (r < 0)
+                return r;
+        return handlers[e->operation](j, h, err);
 }
 
 /*
@@ -569,8 +574,8 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 return error_set(err, -EAGAIN, "storaged is stopping");
         if (r < 0)
                 return r;
-        if (json_add_string(answer, "xml", may_rewrite ? h->definition.xml : NULL) < 0 ||
-            json_add(answer, "warnings", TAKE(h->warnings)) < 0)
+        JSON_SET(answer, J_STRING("xml", may_rewrite ? h->definition.xml : NULL));
+        if (json_add(answer, "warnings", TAKE(h->warnings)) < 0)
                 return error_oom(err);
         *ret = TAKE(answer);
         return 0;

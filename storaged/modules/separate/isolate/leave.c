@@ -5,6 +5,7 @@
  *
  * Invariant, also across a reboot: while the tree can be changed alone, Corosync can't start.
  */
+#include "base/try.h"
 #include "modules/separate/isolate/isolate.h"
 
 #include <errno.h>
@@ -32,9 +33,9 @@ static int copy(Job *j, const char *from, const char *to, mode_t mode, struct st
 {
         AUTO(freep) char *data = NULL;
         size_t len = 0;
-        int r = job_member_read(j, from, &data, &len, err);
 
-        return r < 0 ? r : job_member_write(j, to, data, len, mode, NULL, err);
+        TRY(job_member_read(j, from, &data, &len, err));
+        return job_member_write(j, to, data, len, mode, NULL, err);
 }
 
 static int control(Job *j, void *way, struct storaged_error *err)
@@ -116,7 +117,9 @@ static int follow(Job *j, const Procedure *procedure, struct storaged_error *err
         Way way = { { procedure, &way }, conf };
 
         job_undo(j);
-        return r < 0 ? r : job_steps_run(j, &way.run, err);
+        if (r < 0)
+                return r;
+        return job_steps_run(j, &way.run, err);
 }
 
 /* The kept corosync.conf comes last: it says that this is done. */
@@ -125,10 +128,9 @@ static int prepare(Job *j, const char *node, struct storaged_error *err)
         AUTO_JSON *conf = NULL;
         const char *key_file;
         json_object *entry;
-        int r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_member_read_conf(j, FILE_OWN_CONF, &conf, err));
         entry = coroconf_find_node(conf, node);
         if (entry && coroconf_get_votes(entry) > 0)
                 return error_set(err, -EBUSY,
@@ -139,7 +141,9 @@ static int prepare(Job *j, const char *node, struct storaged_error *err)
         if (r >= 0 && key_file)
                 r = copy(j, key_file, FILE_KEPT_KEY, 0400, err);
         (void) fault_point("isolate.kept");
-        return r < 0 ? r : copy(j, FILE_OWN_CONF, FILE_KEPT_CONF, 0600, err);
+        if (r < 0)
+                return r;
+        return copy(j, FILE_OWN_CONF, FILE_KEPT_CONF, 0600, err);
 }
 
 int job_isolate_leave(Job *j, const char *node, struct storaged_error *err)
@@ -166,7 +170,6 @@ int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
-        int r;
 
         if (!member_file_exists(c, FILE_KEPT_CONF))
                 return membership_is_cluster(c->members) ? 0
@@ -174,13 +177,10 @@ int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)
                                                                      "node '%s' has dropped the cluster's keys: it can "
                                                                      "only join anew, with pvecm add",
                                                                      node);
-        r = follow(j, &isolate_way_back, err);
-        if (r < 0)
-                return r;
+        TRY(follow(j, &isolate_way_back, err));
         if (job_retry(j, REJOIN_S, runtime_check_writable, NULL, &why) >= 0)
                 return job_member_remove_dir(j, DIR_UNDO_NODE, err);
-        r = follow(j, &isolate_way_out, err);
-        return r < 0 ? r
-                     : error_set(err, -EHOSTDOWN, "the cluster did not take node '%s' back, so it runs alone again: %s",
-                                 node, why.text);
+        TRY(follow(j, &isolate_way_out, err));
+        return error_set(err, -EHOSTDOWN, "the cluster did not take node '%s' back, so it runs alone again: %s", node,
+                         why.text);
 }

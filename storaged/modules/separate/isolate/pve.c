@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* On Proxmox VE, the administrator changes the cluster with its tools. We print those steps, and check their result. */
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "modules/members/conf.h"
@@ -78,8 +79,11 @@ int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *
                 AUTO(freep) char *text = NULL;
                 int r = job_member_read_optional(j, files[i], &text, err);
 
-                if (r < 0 || text)
-                        return r < 0 ? r : fail_incomplete(j, node, files[i], err);
+                if (r < 0 || text) {
+                        if (r < 0)
+                                return r;
+                        return fail_incomplete(j, node, files[i], err);
+                }
         }
         return job_isolate_backup(j, node, err);
 }
@@ -88,11 +92,10 @@ int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *
 int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r = job_conf_read(j, &conf, err);
 
-        if (r >= 0 && coroconf_find_node(conf, node))
+        TRY(job_conf_read(j, &conf, err));
+        if (coroconf_find_node(conf, node))
                 return fail_incomplete(j, node, FILE_SHARED_CONF, err);
-        if (r >= 0)
-                r = job_isolate_backup(j, node, err);
-        return r < 0 ? r : job_record_write_text(j, &renewal_record_kind, NULL, "begin", NULL, err);
+        TRY(job_isolate_backup(j, node, err));
+        return job_record_write_text(j, &renewal_record_kind, NULL, "begin", NULL, err);
 }

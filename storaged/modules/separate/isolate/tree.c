@@ -5,8 +5,10 @@
 #include <errno.h>
 
 #include "access/access.h"
+#include "base/alloc.h"
 #include "base/cluster-id.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
@@ -76,7 +78,8 @@ static int remove_entry(Job *j, const char *dir, const char *name, struct storag
 
         if (!name[0] || strchr(name, '/') || str_eq(name, ".."))
                 return error_set(err, -EINVAL, "invalid name '%s' in %s", name, dir);
-        return str_printf(&path, "%s/%s", dir, name) < 0 ? error_oom(err) : job_member_remove_dir(j, path, err);
+        path = xasprintf("%s/%s", dir, name);
+        return job_member_remove_dir(j, path, err);
 }
 
 static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct storaged_error *err)
@@ -99,8 +102,7 @@ static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
 
         if (!text)
                 return r;
-        if (str_printf(&comment, " root@%s", node) < 0)
-                return error_oom(err);
+        comment = xasprintf(" root@%s", node);
         for (char *rest = text; rest && *rest;) {
                 const char *line = strsep(&rest, "\n");
 
@@ -147,11 +149,10 @@ static int forget_guests(Job *j, const char *node, const char *kind, struct stor
 
 static int forget_node(Job *j, const char *node, struct storaged_error *err)
 {
-        int r = drop_ssh_key(j, node, err) ?: forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err);
-
-        if (r >= 0)
-                r = job_member_remove_records(j, &https_fingerprint_record_kind, node, err);
-        return r < 0 ? r : remove_entry(j, "/etc/pve/nodes", node, err);
+        TRY(drop_ssh_key(j, node, err));
+        TRY(forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err));
+        TRY(job_member_remove_records(j, &https_fingerprint_record_kind, node, err));
+        return remove_entry(j, "/etc/pve/nodes", node, err);
 }
 
 typedef struct Listing {
@@ -303,20 +304,18 @@ static int renew_identity(Job *j, struct storaged_error *err)
                 r = job_ticket_key_revoke(j, err);
         if (r >= 0)
                 r = job_authority_renew(j, err);
-        return r < 0 ? r : job_node_key_renew(j, err);
+        if (r < 0)
+                return r;
+        return job_node_key_renew(j, err);
 }
 
 int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
 {
-        int r = job_retry(j, TIMEOUT_S, check_alone, NULL, err);
-
-        if (r >= 0)
-                r = drop_cluster(j, node, err);
-        if (r >= 0)
-                r = drop_ceph_keyrings(j, node, err);
-        if (r >= 0)
-                r = drop_records(j, node, err);
-        return r < 0 ? r : renew_identity(j, err);
+        TRY(job_retry(j, TIMEOUT_S, check_alone, NULL, err));
+        TRY(drop_cluster(j, node, err));
+        TRY(drop_ceph_keyrings(j, node, err));
+        TRY(drop_records(j, node, err));
+        return renew_identity(j, err);
 }
 
 /* --- in the cluster */
@@ -355,5 +354,7 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
                 if (r >= 0)
                         r = drop_published(j, kind, node, err);
         (void) fault_point("isolate.cluster-cleaned");
-        return r < 0 ? r : job_member_remove_records(j, &isolation_record_kind, node, err);
+        if (r < 0)
+                return r;
+        return job_member_remove_records(j, &isolation_record_kind, node, err);
 }

@@ -3,6 +3,8 @@
  * The changes of corosync.conf by the nodes that stay. The node loses its vote while it is still there: from then on
  * the others have their quorum without it, and it never has one without them.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/separate/isolate/isolate.h"
 
 #include <errno.h>
@@ -27,20 +29,20 @@ static int check_versions(Job *j, json_object *conf, struct storaged_error *err)
 {
         AUTO_JSON *keys = NULL;
         json_object *node;
-        int r = job_runtime_read(j, "icmap", "runtime.members.", &keys, err);
 
-        for (size_t i = 0; r >= 0 && (node = coroconf_get_node(conf, i)); i++) {
+        TRY(job_runtime_read(j, "icmap", "runtime.members.", &keys, err));
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++) {
                 const char *version = runtime_get(keys, "runtime.members.%" PRIu64 ".config_version",
                                                   coroconf_get_number(node, "nodeid", 0))
                                               ?: "0";
 
                 if (strtoull(version, NULL, 10) != coroconf_get_version(conf))
-                        r = error_set(err, -EBUSY,
-                                      "node '%s' uses version %s of corosync.conf instead of %" PRIu64
-                                      ": run pvesm cluster reload",
-                                      coroconf_get_name(node), version, coroconf_get_version(conf));
+                        return error_set(err, -EBUSY,
+                                         "node '%s' uses version %s of corosync.conf instead of %" PRIu64
+                                         ": run pvesm cluster reload",
+                                         coroconf_get_name(node), version, coroconf_get_version(conf));
         }
-        return r;
+        return 0;
 }
 
 static int check_voters(json_object *conf, const char *leaving, struct storaged_error *err)
@@ -92,8 +94,7 @@ static int store(Job *j, const char *node, const char *step, const char *text, s
 {
         AUTO(freep) char *name = NULL;
 
-        if (str_printf(&name, "%s/%s", node, step) < 0)
-                return error_oom(err);
+        name = xasprintf("%s/%s", node, step);
         return text ? job_record_write_text(j, &isolation_record_kind, name, text, job_get_lock(j), err)
                     : job_record_remove(j, &isolation_record_kind, name, job_get_lock(j), err);
 }
@@ -108,7 +109,9 @@ static int remember(Job *j, const char *node, const char *step, json_object **re
         r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
         if (r >= 0)
                 r = coroconf_parse(text, ret, err);
-        return r < 0 ? r : store(j, node, step, text, err);
+        if (r < 0)
+                return r;
+        return store(j, node, step, text, err);
 }
 
 /* --- the quorum device: its algorithms need one vote for each node */
@@ -116,13 +119,12 @@ static int remember(Job *j, const char *node, const char *step, json_object **re
 int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL;
-        int r = remember(j, node, "device", &before, err);
+        int r;
 
+        r = remember(j, node, "device", &before, err);
         if (r < 0 || !coroconf_get_device(before))
                 return r;
-        r = job_qdevice_disable(j, err);
-        if (r < 0)
-                return r;
+        TRY(job_qdevice_disable(j, err));
         (void) fault_point("isolate.device-removed");
         job_log(j, "removed the quorum device; if an even number of nodes stays, run pvecm qdevice setup afterwards");
         return 0;
@@ -189,7 +191,9 @@ int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err
         r = job_conf_set_votes(j, node, (unsigned) coroconf_get_votes(coroconf_find_node(before, node)), err);
         if (r >= 0)
                 r = job_conf_change(j, restore_overrides, before, err);
-        return r < 0 ? r : store(j, node, "vote", NULL, err);
+        if (r < 0)
+                return r;
+        return store(j, node, "vote", NULL, err);
 }
 
 /* --- the removal */
@@ -243,8 +247,7 @@ int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err
 
 int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err)
 {
-        int r = job_renewal_run(j, err);
-
         (void) node;
-        return r < 0 ? r : 0;
+        TRY(job_renewal_run(j, err));
+        return 0;
 }
