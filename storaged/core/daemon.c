@@ -61,7 +61,7 @@
 #include "wire/json.h"
 
 #define DESCRIBE_TIMEOUT_MS 10000
-#define DESCRIBE_ALL_TIMEOUT_MS 2000 /* only a shortcut: after it, each plugin still gets its full time */
+#define DESCRIBE_ALL_TIMEOUT_MS 2000 /* after this time, each plugin is described in a process of its own */
 #define MEMBERS_FILE_MAX (1u << 20)
 
 /* --- plugins */
@@ -69,12 +69,10 @@
 /* Appends one description for each of the `n` plugins. */
 static int describe(const char *worker_path, char *const *paths, size_t n, StrList *ret, struct storaged_error *err)
 {
-        AUTO(freep) const char **argv = calloc(n + 3, sizeof(*argv));
+        AUTO(freep) const char **argv = xcalloc(n + 3, sizeof(*argv));
         ProcSpec spec = PROC_SPEC_INIT;
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
 
-        if (!argv)
-                return error_set(err, -ENOMEM, "out of memory");
         argv[0] = worker_path;
         argv[1] = "--describe";
         (void) memcpy(argv + 2, paths, n * sizeof(*argv));
@@ -89,21 +87,21 @@ static int describe(const char *worker_path, char *const *paths, size_t n, StrLi
         return ret->n == n ? 0 : error_set(err, -EINVAL, "its description is not valid JSON");
 }
 
-/* If `text`, its description, is NULL, the plugin is asked in a process of its own. */
+/* Adds a plugin to the schema. If its description `text` is NULL, a worker is started to get the description. */
 static int add_plugin(Core *c, const char *worker_path, char *path, const char *text, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList own = STRLIST_INIT;
         AUTO_JSON *description = NULL;
-        int r = text ? 0 : describe(worker_path, &path, 1, &own, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        if (!text)
+                TRY(describe(worker_path, &path, 1, &own, err));
         text = text ?: own.items[0];
         r = json_parse(text, strlen(text), &description);
         if (r < 0)
                 return error_set(err, r, "its description is not valid JSON");
-        r = schema_add_plugin(c->schema, path, description, err);
-        return r < 0 ? r : worker_pool_learn(c->workers, path, description);
+        TRY(schema_add_plugin(c->schema, path, description, err));
+        return worker_pool_learn(c->workers, path, description);
 }
 
 static int is_plugin(const struct dirent *d)
@@ -114,19 +112,18 @@ static int is_plugin(const struct dirent *d)
 static int list_plugins(const char *dir, StrList *ret, struct storaged_error *err)
 {
         struct dirent **entries = NULL;
-        int r = 0, n = scandir(dir, &entries, is_plugin, alphasort);
+        int n = scandir(dir, &entries, is_plugin, alphasort);
 
         if (n < 0)
                 return error_set(err, -errno, "can't read the plugin directory %s: %m", dir);
         for (int i = 0; i < n; i++) {
-                AUTO(freep) char *path = NULL;
+                AUTO(freep) char *path = xasprintf("%s/%s", dir, entries[i]->d_name);
 
-                if (str_printf(&path, "%s/%s", dir, entries[i]->d_name) < 0 || strlist_adds(ret, path) < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
+                strlist_append(ret, path);
                 free(entries[i]);
         }
         free(entries);
-        return r;
+        return 0;
 }
 
 /* One process describes all plugins. If that fails, each is tried alone, and those that can't be used are ignored. */
@@ -178,16 +175,19 @@ static int on_config_event(sd_event_source *source, const struct inotify_event *
         return 0;
 }
 
-/* On such a node, the bare mount point must not be taken for a configuration without storages and leases. */
+/*
+ * Tells whether this node should have a cluster file system. If so, an empty mount point must not be taken for a
+ * configuration without storages and leases.
+ */
 static bool has_cluster_file_system(const Core *c)
 {
         static const char *const databases[] = { "/var/lib/storaged/clusterfs/clusterfs.db",
                                                  "/var/lib/pve-cluster/config.db" };
 
         for (size_t i = 0; !c->is_passive && i < sizeof(databases) / sizeof(databases[0]); i++) {
-                AUTO(freep) char *path = NULL;
+                AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, databases[i]);
 
-                if (str_printf(&path, "%s%s", c->paths.root, databases[i]) >= 0 && fs_exists(path) > 0)
+                if (fs_exists(path) > 0)
                         return true;
         }
         return mounts_is_fuse(c->paths.cluster) > 0;
@@ -195,7 +195,7 @@ static bool has_cluster_file_system(const Core *c)
 
 /* If the cluster directory is or should be a FUSE file system, calls on it get a timeout from now on. This does not
  * block. */
-static void guard(Core *c)
+static void enable_io_timeout(Core *c)
 {
         if (!guard_covers(c->paths.cluster) && has_cluster_file_system(c) && guard_set(c->paths.cluster) < 0)
                 log_error("out of memory: a cluster file system that hangs will block this daemon");
@@ -208,31 +208,25 @@ static void on_cluster_change(void *userdata, const char *path)
 
         file_cache_follow();
         if (!path)
-                guard(c);
+                enable_io_timeout(c);
         if (!path || str_eq(path, "storage.cfg"))
                 config_read_begin(c, on_read, c);
         background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_FILE, .path = path });
 }
 
-static int watch(Core *c, struct storaged_error *err)
+static int watch_cluster_directory(Core *c)
 {
-        AUTO(freep) char *socket = NULL;
-        int r;
+        AUTO(freep) char *socket = xasprintf("%s" WATCH_SOCKET, c->paths.root);
 
         /*
-         * The directory, because each new storage.cfg is a new file. Without an answer of the file system,
-         * cluster/watch.c is enough.
+         * inotify watches the directory, because each new storage.cfg is a new file. While the file system does not
+         * answer, cluster/watch.c is enough.
          */
-        r = c->is_late ? 0
-                       : sd_event_add_inotify(c->event, &c->config_watch, c->paths.cluster,
-                                              IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE | IN_MOVED_FROM, on_config_event,
-                                              c);
-        if (r >= 0)
-                r = str_printf(&socket, "%s" WATCH_SOCKET, c->paths.root);
-        if (r >= 0)
-                r = file_cache_open(c->paths.cluster, socket)
-                            ?: watch_new(&c->watch, c->paths.cluster, socket, c->event, on_cluster_change, c);
-        return r < 0 ? error_set(err, r, "can't watch %s: %s", c->paths.cluster, strerror(-r)) : 0;
+        if (!c->is_late)
+                TRY(sd_event_add_inotify(c->event, &c->config_watch, c->paths.cluster,
+                                         IN_CLOSE_WRITE | IN_MOVED_TO | IN_DELETE | IN_MOVED_FROM, on_config_event, c));
+        TRY(file_cache_open(c->paths.cluster, socket));
+        return watch_new(&c->watch, c->paths.cluster, socket, c->event, on_cluster_change, c);
 }
 
 /*
@@ -275,11 +269,10 @@ bool daemon_has_joined(const Core *c)
                 return true;
         if (!membership_is_settled(c->members) || !membership_is_quorate(c->members) || c->is_late)
                 return false;
-        r = str_printf(&path, "%s/.members", c->paths.cluster);
-        if (r >= 0)
-                r = fs_glance_file(path, MEMBERS_FILE_MAX, &text, &len);
+        path = xasprintf("%s/.members", c->paths.cluster);
+        r = fs_glance_file(path, MEMBERS_FILE_MAX, &text, &len);
         if (r < 0)
-                return r == -ENOENT; /* a plain directory */
+                return r == -ENOENT; /* a plain directory has no such file */
         return json_parse(text, len, &members) >= 0 && json_get_int(json_get(members, "cluster"), "quorate", 0) == 1;
 }
 
@@ -296,11 +289,11 @@ static int init_node(Core *c, const char *node)
                 name[strcspn(name, ".")] = '\0';
                 node = name;
         }
-        c->node = strdup(node);
-        return c->node ? 0 : -ENOMEM;
+        c->node = xstrdup(node);
+        return 0;
 }
 
-/* `pvesm` without a daemon need not know the cluster. */
+/* Reads the cluster's members. A passive core, which serves `pvesm` without a daemon, counts as a single node. */
 static int init_members(Core *c)
 {
         AUTO(freep) char *corosync = NULL, *shared = NULL;
@@ -328,8 +321,10 @@ static int make_directories(Core *c, struct storaged_error *err)
         for (size_t i = c->is_late ? 2 : 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
                 int r = fs_mkdir_p(rows[i].path, rows[i].mode);
 
-                /* Without quorum this fails. Whoever writes there later creates the directory. */
-                if ((r == -EACCES || r == -EROFS || r == -EPERM) && guard_covers(rows[i].path))
+                bool is_refused = r == -EACCES || r == -EROFS || r == -EPERM;
+
+                /* A cluster file system without quorum refuses. The first write there creates the directory later. */
+                if (is_refused && guard_covers(rows[i].path))
                         continue;
                 if (r < 0)
                         return error_set(err, r, "can't create the directory %s: %s", rows[i].path, strerror(-r));
@@ -341,12 +336,12 @@ static int make_directories(Core *c, struct storaged_error *err)
  * If the cluster file system does not answer, the daemon starts without storages. on_cluster_answers() does the rest
  * later.
  */
-static void meet_cluster(Core *c)
+static void probe_cluster_directory(Core *c)
 {
         FsSeen seen;
         int r;
 
-        guard(c);
+        enable_io_timeout(c);
         if (c->is_passive || !guard_covers(c->paths.cluster))
                 return;
         r = fs_look(c->paths.cluster, &seen);
@@ -380,7 +375,9 @@ static void on_config_changed(Core *c)
 static void on_job_waited(Core *c)
 {
 #if defined(__SANITIZE_ADDRESS__)
-        if (!c->config || !c->schema || c->is_stopping || guard_covers(c->paths.config))
+        if (!c->config || !c->schema)
+                return;
+        if (c->is_stopping || guard_covers(c->paths.config))
                 return;
         c->config->digest[0] = '\0';
         (void) config_reload(c, NULL);
@@ -413,7 +410,7 @@ static int check_change(Job *j, const StorageConfig *next, struct storaged_error
 static int on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
         TRY(MODULES_CHECK(check_definition, j, d, err));
-        if (!d->storage) /* its leases must still be found afterwards */
+        if (!d->storage) /* the leases of a removed storage must still be found afterwards */
                 TRY(job_storage_aliases_update(j, d->id, err));
         if (d->storage && !d->is_forced) {
                 if (d->is_new)
@@ -424,15 +421,19 @@ static int on_defining(Job *j, Defining *d, struct storaged_error *err)
         return MODULES_CHECK(before_definition, j, d, err);
 }
 
-/* Proxmox VE's own code would never give a lease back. */
+/*
+ * Completes a change of a storage, and takes leases for its active volumes. An unmanaged storage of Proxmox VE gets no
+ * leases, because Proxmox VE's own code would never give them back.
+ */
 static void on_defined(Job *j, Defining *d, bool is_written)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         MODULES_NOTIFY(after_definition, j, d, is_written);
-        if (is_written)
-                (void) job_storage_aliases_update(j, d->id, &ignored);
-        if (is_written && storage_get_volume_group(d->storage) &&
+        if (!is_written)
+                return;
+        (void) job_storage_aliases_update(j, d->id, &ignored);
+        if (storage_get_volume_group(d->storage) &&
             (!pve_is_host(job_get_core(j)) || job_managed_get(j, d->id, &ignored) > 0))
                 unleased_adopt(j, d);
 }
@@ -473,11 +474,8 @@ static const CoreEvents events = {
 static int take_root(Core *c, struct storaged_error *err)
 {
         struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/storaged.lock", c->paths.run);
+        AUTO(freep) char *path = xasprintf("%s/storaged.lock", c->paths.run);
 
-        if (r < 0)
-                return error_set(err, r, "out of memory");
         c->root_lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (c->root_lock < 0)
                 return error_set(err, -errno, "can't open %s: %m", path);
@@ -490,17 +488,34 @@ static int take_root(Core *c, struct storaged_error *err)
         return 0;
 }
 
-static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *err)
+static int open_workers_and_logins(Core *c, const DaemonOptions *o)
 {
         WorkerLimits limits = { o->max_workers, o->max_abandoned };
+
+        TRY(worker_pool_new(&c->workers, c->event, o->worker_path, &limits));
+        TRY(access_open(c));
+        TRY(cluster_files_open(c, (const ClusterFileType *const[]) { &storage_aliases_file, NULL }));
+        return login_open(c, o->worker_path);
+}
+
+static int open_storages_and_modules(Core *c)
+{
+        TRY(storage_table_new(&c->storages, c));
+        storage_table_sync(c->storages);
+        TRY(proofs_new(&c->proofs));
+        TRY(gather_new(&c->gather, c));
+        TRY(streams_new(&c->streams, c));
+        MODULE_EACH (module)
+                if (module->open)
+                        TRY(module->open(c));
+        return 0;
+}
+
+static int open_all(Core *c, const DaemonOptions *o, struct storaged_error *err)
+{
         int r;
 
-        r = worker_pool_new(&c->workers, c->event, o->worker_path, &limits);
-        if (r >= 0)
-                r = access_open(c)
-                            ?: cluster_files_open(c, (const ClusterFileType *const[]) { &storage_aliases_file, NULL });
-        if (r >= 0)
-                r = login_open(c, o->worker_path);
+        r = open_workers_and_logins(c, o);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         MODULE_EACH (module)
@@ -520,18 +535,7 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
                 cluster_locks_set_life(c->locks, o->lock_life_s);
         renamed_node_take_leases(c);
         TRY(task_store_new(&c->tasks, &c->paths, c->node, c->event, err));
-        r = storage_table_new(&c->storages, c);
-        if (r < 0)
-                return error_set(err, r, "out of memory");
-        storage_table_sync(c->storages);
-        r = proofs_new(&c->proofs);
-        if (r >= 0)
-                r = gather_new(&c->gather, c);
-        if (r >= 0)
-                r = streams_new(&c->streams, c);
-        MODULE_EACH (module)
-                if (r >= 0 && module->open)
-                        r = module->open(c);
+        r = open_storages_and_modules(c);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         TRY(links_new(&c->links, c, o->listen, o->port, err));
@@ -544,13 +548,22 @@ static int open_rooms(Core *c, const DaemonOptions *o, struct storaged_error *er
         return 0;
 }
 
+/* Finds out where this daemon runs: its paths, its node's name, and its cluster. */
+static int init_site(Core *c, const DaemonOptions *o)
+{
+        TRY(paths_init(&c->paths, o->root));
+        probe_cluster_directory(c);
+        TRY(init_node(c, o->node));
+        TRY(schema_new(&c->schema));
+        schema_set_beside_pve(c->schema, pve_is_host(c));
+        return init_members(c);
+}
+
 int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct storaged_error *err)
 {
-        AUTO(daemon_freep) Core *c = calloc(1, sizeof(*c));
+        AUTO(daemon_freep) Core *c = xcalloc(1, sizeof(*c));
         int r;
 
-        if (!c)
-                return error_set(err, -ENOMEM, "out of memory");
         c->events = &events;
         c->event = sd_event_ref(event);
         c->is_passive = o->is_passive;
@@ -560,33 +573,21 @@ int daemon_new(Core **ret, const DaemonOptions *o, sd_event *event, struct stora
         c->stall_wait_s = o->stall_wait_s;
         c->root_lock = -EBADF;
         c->start_usec = clock_usec(CLOCK_REALTIME);
-        r = paths_init(&c->paths, o->root);
-        if (r >= 0)
-                meet_cluster(c);
-        if (r >= 0)
-                r = init_node(c, o->node);
-        if (r >= 0)
-                r = schema_new(&c->schema);
-        if (r >= 0)
-                schema_set_beside_pve(c->schema, pve_is_host(c));
-        if (r >= 0)
-                r = init_members(c);
+        r = init_site(c, o);
         if (r < 0)
                 return error_set(err, r, "can't start: %s", strerror(-r));
         if (!c->is_passive) {
-                r = make_directories(c, err);
-                if (r >= 0)
-                        r = take_root(c, err);
+                TRY(make_directories(c, err));
+                TRY(take_root(c, err));
         }
-        if (r >= 0)
-                r = open_rooms(c, o, err);
-        if (r < 0)
-                return r;
+        TRY(open_all(c, o, err));
         if (c->is_passive) {
                 *ret = TAKE(c);
                 return 0;
         }
-        TRY(watch(c, err));
+        r = watch_cluster_directory(c);
+        if (r < 0)
+                return error_set(err, r, "can't watch %s: %s", c->paths.cluster, strerror(-r));
         background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_START });
         if (c->is_late)
                 config_read_later(c);

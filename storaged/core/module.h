@@ -104,5 +104,5 @@ void *module_get_state(const Core *c, ModuleState *state);
                 MODULE_EACH (checker_)                                        \
                         if (verdict_ >= 0 && checker_->hooks.name)            \
                                 verdict_ = checker_->hooks.name(__VA_ARGS__); \
-                verdict_ < 0 ? verdict_ : 0;                                  \
+                verdict_ > 0 ? 0 : verdict_;                                  \
         })

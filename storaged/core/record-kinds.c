@@ -100,7 +100,9 @@ static int work_of_separation(json_object *record, Work w, WorkList *list)
         w.node = WORK_TEXT(record, "runner");
         w.step = WORK_TEXT(record, "phase");
         w.since = json_get_int(record, "started", w.since);
-        w.state = str_eq(state, "running") ? WORK_RUNNING : str_eq(state, "waiting") ? WORK_WAITING : WORK_STOPPED;
+        w.state = str_eq(state, "waiting") ? WORK_WAITING : WORK_STOPPED;
+        if (str_eq(state, "running"))
+                w.state = WORK_RUNNING;
         /* Which phase comes next depends on the age of the proof. */
         (void) snprintf(resume, sizeof(resume), "pvesm separate %.16s {name}",
                         w.state == WORK_WAITING || !w.step ? "status" : w.step);
@@ -119,7 +121,9 @@ static int work_of_fences(json_object *record, Work w, WorkList *list)
                 w.step = WORK_TEXT(entry, "state");
                 is_undoing = str_eq(w.step, "unfencing");
                 w.state = str_eq(w.step, "fenced") ? WORK_WAITING : WORK_PENDING;
-                w.resume = is_undoing ? "pvesm unfence {name}" : w.state == WORK_WAITING ? NULL : "pvesm fence {name}";
+                w.resume = is_undoing ? "pvesm unfence {name}" : "pvesm fence {name}";
+                if (w.state == WORK_WAITING)
+                        w.resume = NULL;
                 w.undo = is_undoing ? NULL : "pvesm unfence {name}";
                 if (!str_eq(w.step, "separated") && work_list_add(list, &w) < 0)
                         return -ENOMEM;

@@ -2,5 +2,5 @@
 #pragma once
 #include <stdbool.h>
 
-/* Whether it is an RBD image or a file on CephFS, of any cluster. It touches no mount, and follows no link. */
+/* Tells whether the path names an RBD image or a file on CephFS. Touches no mount, and follows no link. */
 bool ceph_has_path(const char *path);

@@ -27,11 +27,12 @@ typedef struct ClusterFile {
         Core *core;
         char *path;
         void *value;
-        char digest[DIGEST_SHA1_HEX]; /* of the text that gave the value */
+        char digest[DIGEST_SHA1_HEX]; /* the digest of the text from which `value` was parsed */
         FsSeen seen;
-        int error;                     /* of the last reading */
-        bool is_checked;               /* since the last request began */
-        bool is_reading, is_overtaken; /* in the background; and what it reads may be out of date */
+        int error;         /* the result of the last read */
+        bool is_checked;   /* the file was checked for changes since the last request began */
+        bool is_reading;   /* a read runs in the background */
+        bool is_overtaken; /* the result of that read may be out of date */
 } ClusterFile;
 
 struct ClusterFiles {
@@ -64,13 +65,11 @@ DEFINE_CLEANUP(Content *, content_free)
 
 static Content *content_new(ClusterFile *f)
 {
-        Content *x = calloc(1, sizeof(*x));
+        Content *x = xcalloc(1, sizeof(*x));
 
-        if (!x)
-                return NULL;
         x->file = f;
-        x->path = strdup(f->path);
-        return x->path ? x : content_free(x);
+        x->path = xstrdup(f->path);
+        return x;
 }
 
 static ClusterFile *find_file(const Core *c, const ClusterFileType *type)
@@ -159,8 +158,6 @@ static void read_in_background(ClusterFile *f)
         if (f->is_reading || f->core->is_stopping)
                 return;
         x = content_new(f);
-        if (!x)
-                return; /* the next request notices the change */
         f->is_reading = true;
         x->work = (Aside) { .run = background_run, .done = background_done, .userdata = x };
         aside_begin(f->core, &x->work);
@@ -177,8 +174,6 @@ static void check_file(ClusterFile *f)
         if (file_cache_glance(f->path, &now) < 0 || (f->value && memcmp(&now, &f->seen, sizeof(now)) == 0))
                 return;
         x = content_new(f);
-        if (!x)
-                return;
         x->seen = now;
         x->r = fs_glance_file(x->path, FILE_SIZE_MAX, &x->text, &x->len);
         if (x->r == -ENOENT)
@@ -250,9 +245,7 @@ const BackgroundTask cluster_files_background_task = { "read", "cluster files", 
 
 int cluster_files_open(Core *c, const ClusterFileType *const *types)
 {
-        c->files = c->files ?: calloc(1, sizeof(*c->files));
-        if (!c->files)
-                return -ENOMEM;
+        c->files = c->files ?: xcalloc(1, sizeof(*c->files));
         for (; *types; types++) {
                 ClusterFile *f = &c->files->files[c->files->n_files++];
 
@@ -285,8 +278,9 @@ static Content *content_new_for(const Core *c, const ClusterFileType *type)
 
         if (type->parse)
                 return content_new(find_file(c, type));
-        x = calloc(1, sizeof(*x));
-        return !x || str_printf(&x->path, "%s/%s", c->paths.cluster, type->name) >= 0 ? x : content_free(x);
+        x = xcalloc(1, sizeof(*x));
+        x->path = xasprintf("%s/%s", c->paths.cluster, type->name);
+        return x;
 }
 
 int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct storaged_error *err)
@@ -301,16 +295,12 @@ int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_l
         AUTO(content_freep) Content *x = content_new_for(job_get_core(j), type);
         int r;
 
-        if (!x)
-                return error_set(err, -ENOMEM, "out of memory");
         r = job_in_io_thread(j, content_read, x, err);
         (void) oversize_note(type->name, r, FILE_SIZE_MAX, err);
         if (r < 0)
                 return r;
         if (!x->text)
-                x->text = strdup("");
-        if (!x->text)
-                return error_set(err, -ENOMEM, "out of memory");
+                x->text = xstrdup("");
         *ret = TAKE(x->text);
         if (ret_len)
                 *ret_len = x->len;
@@ -320,14 +310,13 @@ int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_l
 static int content_write(Core *c, void *data, struct storaged_error *err)
 {
         const Content *x = data;
-        AUTO(freep) char *directory = strndup(x->path, (size_t) (strrchr(x->path, '/') - x->path));
+        AUTO(freep) char *directory = xstrndup(x->path, (size_t) (strrchr(x->path, '/') - x->path));
         bool is_private = str_skip(x->path, c->paths.priv);
-        int r = cluster_lock_check_fence(&x->fence, err);
+        int r = 0;
 
-        if (r < 0)
-                return r;
+        TRY(cluster_lock_check_fence(&x->fence, err));
         if (is_private)
-                r = directory ? fs_mkdir_p(directory, 0700) : -ENOMEM;
+                r = fs_mkdir_p(directory, 0700);
         if (r >= 0)
                 r = fs_write_fenced(x->path, x->text, x->len, is_private ? 0600 : 0640, &x->fence);
         return r < 0 ? error_set(err, r, "can't write %s: %s", x->path, fs_strerror(r)) : 0;
@@ -338,10 +327,7 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
 {
         AUTO(content_freep) Content *x = content_new_for(job_get_core(j), type);
 
-        if (x)
-                x->text = strdup(text);
-        if (!x || !x->text)
-                return error_set(err, -ENOMEM, "out of memory");
+        x->text = xstrdup(text);
         x->len = strlen(text);
         if (x->len > FILE_SIZE_MAX)
                 return error_set(err, -EFBIG, "%s would be larger than %u bytes", x->path, FILE_SIZE_MAX);
@@ -349,7 +335,7 @@ int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock,
         TRY(job_in_io_thread(j, content_write, x, err));
         if (!x->file)
                 return 0;
-        x->seen.bytes = UINT64_MAX; /* not known: differs from any file, and from none */
+        x->seen.bytes = UINT64_MAX; /* an impossible size, so that the next check rereads the file */
         put_in_force(x);
         return 0;
 }

@@ -8,35 +8,38 @@
 #include "core/job/background-task.h"
 #include "core/job/job.h"
 
-/* A constant for each file. Those with `parse` must be given to cluster_files_open(). */
+/* Describes one such file. A type with `parse` must be passed to cluster_files_open(). */
 typedef struct ClusterFileType {
         const char *name; /* below the cluster directory: "priv/token.cfg" */
-        const char *lock; /* "file-priv_token_cfg" */
-        /* The text is NUL-terminated, and empty if there is no file. After a failure the last value stays in force. */
+        const char *lock; /* the name of its cluster lock, such as "file-priv_token_cfg" */
+        /* Parses the text, which is empty if there is no file. After a failure the last value stays in force. */
         int (*parse)(const char *text, size_t len, void **ret);
         void (*free)(void *value);
-        /* A new content is in force; `before` is NULL for the first. May be NULL. */
+        /* Optional: is called when a new content is in force. `before` is NULL for the first content. */
         void (*changed)(Core *c, const void *before, const void *value);
 } ClusterFileType;
 
-/* `types` ends with NULL. Adds the files to Core.files and reads them. */
+/* Adds the files to Core.files and reads them. `types` ends with NULL. */
 int cluster_files_open(Core *c, const ClusterFileType *const *types);
 void cluster_files_close(Core *c);
-/* A request begins: the next use of each file checks whether it has changed. */
+/* Makes the next use of each file check whether the file has changed. Call this when a request begins. */
 void cluster_files_expire(Core *c);
-/* Uses all files, so that what is reported of their lines is current. */
+/* Checks all files for changes, so that the report of their ignored lines is current. */
 void cluster_files_check(Core *c);
 /* Reads a file again when it has changed, and every second while that fails. */
 extern const BackgroundTask cluster_files_background_task;
 
-/* The parsed file; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
+/*
+ * Returns the parsed file, or NULL if it could never be read. The result is borrowed until the caller waits or returns
+ * to the event loop.
+ */
 const void *cluster_file_get(Core *c, const ClusterFileType *type);
-/* The same, but checks again whether the file has changed. That ends what was borrowed of this file. */
+/* Like cluster_file_get(), but first checks for a change. Earlier results for this file become invalid. */
 const void *cluster_file_refresh(Core *c, const ClusterFileType *type);
 
-/* Takes the file's lock; release it with cluster_lock_release(). Order: tfa.cfg, user.cfg, the others. */
+/* Takes the file's lock, which cluster_lock_release() releases. Lock tfa.cfg first, then user.cfg, then the others. */
 int job_lock_file(Job *j, const ClusterFileType *type, ClusterLock **ret, struct storaged_error *err);
-/* The current text, "" if there is no file; the caller frees it. ret_len may be NULL. */
+/* Reads the current text, which the caller frees. A missing file gives "". `ret_len` may be NULL. */
 int job_read_file(Job *j, const ClusterFileType *type, char **ret, size_t *ret_len, struct storaged_error *err);
 /* Replaces the file in one step and puts the text in force. Files below priv/ get mode 0600. */
 int job_write_file(Job *j, const ClusterFileType *type, const ClusterLock *lock, const char *text,

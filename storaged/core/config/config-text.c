@@ -26,7 +26,7 @@ static bool is_understood(const Schema *schema, const Section *s)
         return schema_find(schema, s->type) || (s->n_pairs > 0 && storage_id_is_valid(s->id, strlen(s->id)));
 }
 
-/* 0: there are only comments. */
+/* Returns the number of the first line that is neither blank nor a comment, or 0 if there is none. */
 static unsigned first_line_of_content(const TextFile *t)
 {
         for (size_t i = 0; i < t->n_lines; i++) {
@@ -49,7 +49,7 @@ static unsigned first_unreadable_line(const TextFile *t)
         return 0;
 }
 
-/* Never writes to a file that is damaged or was put here by mistake, so that nothing of it is lost. */
+/* Sets Config.foreign if the file is damaged or is no storage.cfg. Such a file is never written, so nothing is lost. */
 static int find_foreign(Config *c, const Schema *schema, const TextFile *t, SectionFile *f)
 {
         unsigned line = t->nul_line;
@@ -91,7 +91,7 @@ int config_text_take(Config *c, const Schema *schema, SectionEdit *e)
 
 /* --- lines of a section */
 
-/* As Proxmox VE writes it: `disable`, then required properties, then the others. */
+/* Ranks a property in Proxmox VE's order of lines: `disable`, then required properties, then the others. */
 static int find_rank(const Type *type, const char *key)
 {
         const Property *p = type_find_property(type, key);
@@ -123,8 +123,9 @@ static void write_pairs(const StorageConfig *s, StrBuf *b)
                         const ConfigPair *p = &s->pairs[i];
 
                         /* storage.cfg does not repeat what is the same for all storages of the type. */
-                        if (find_rank(s->type, p->key) == rank &&
-                            !(p->is_default && (str_eq(p->key, "shared") || str_eq(p->key, "content"))))
+                        bool is_implied = p->is_default && (str_eq(p->key, "shared") || str_eq(p->key, "content"));
+
+                        if (find_rank(s->type, p->key) == rank && !is_implied)
                                 write_pair(p, b);
                 }
 }
@@ -167,11 +168,9 @@ int config_text_append(const Config *c, const StorageConfig *s, char **ret)
 int config_text_replace(const Config *c, unsigned line, const StorageConfig *s, char **ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = begin(&e, c);
         StrBuf *to;
 
-        if (r < 0)
-                return r;
+        TRY(begin(&e, c));
         to = section_edit_replace(&e, find_section(&e.file, line));
         strbuf_addf(to, "%s: %s\n", s->type_name, s->id);
         write_pairs(s, to);
@@ -189,7 +188,7 @@ int config_text_remove(const Config *c, const char *id, char **ret)
         return finish(&e, ret);
 }
 
-/* The line that has the value now, or after which its new line belongs. */
+/* Returns the line that has the key now, or else the line after which the key belongs. */
 static unsigned find_place(const Section *section, const Type *type, const char *key)
 {
         unsigned place = section->line;
@@ -214,13 +213,11 @@ static int compare_given(const void *a, const void *b, void *type)
 
 int config_text_change(const Config *c, unsigned line, const StorageConfig *given, const StrList *remove, char **ret)
 {
-        AUTO(freep) const ConfigPair **sorted = calloc(given->n_pairs + 1, sizeof(*sorted));
+        AUTO(freep) const ConfigPair **sorted = xcalloc(given->n_pairs + 1, sizeof(*sorted));
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = sorted ? begin(&e, c) : -ENOMEM;
         const Section *section;
 
-        if (r < 0)
-                return r;
+        TRY(begin(&e, c));
         section = find_section(&e.file, line);
         for (size_t i = 0; remove && i < remove->n; i++)
                 section_edit_unset(&e, section, remove->items[i]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Storages that Proxmox VE serves alone. Types that we have never heard of count, too: it has plugins of others. */
+/* A storage of an unknown type counts as foreign, too, because Proxmox VE may have a third-party plugin for it. */
 #include "core/config/foreign.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Beside Proxmox VE, a storage whose type has no plugin here is Proxmox VE's business, and nothing is wrong with it. */
+/* Recognizes foreign storages: those that Proxmox VE serves alone, because storaged has no plugin for their type. */
 #include "core/config/config.h"
 
 #define FOREIGN_REASON "served by Proxmox VE"
@@ -10,7 +10,7 @@ bool schema_is_beside_pve(const Schema *s);
 bool storage_is_foreign(const Schema *schema, const StorageConfig *s);
 /* Says why there is no plugin for the storage on `node`, and returns -EOPNOTSUPP. */
 int storage_refuse_unserved(const Schema *schema, const StorageConfig *s, const char *node, struct storaged_error *err);
-/* Whether Proxmox VE knows its type only through our storage plugin. */
+/* Tells whether Proxmox VE knows the storage's type only through storaged's plugin. */
 bool storage_is_added_type(const StorageConfig *s);
 /* Whether storaged comes with a plugin for that type, installed or not. */
 bool type_has_package(const char *name);

@@ -72,7 +72,7 @@ static void check_run(Aside *work)
 {
         AUTO_JSON *options = NULL;
 
-        (void) options_read(work->core, &options, NULL); /* whoever needs them gets the error */
+        (void) options_read(work->core, &options, NULL); /* a later reader of the options reports the error */
 }
 
 static void on_file(Core *c, const BackgroundEvent *e)

@@ -6,9 +6,9 @@
 #include "core/job/background-task.h"
 #include "core/job/job.h"
 
-/* A missing file has no options. */
+/* Reads the options as a JSON object, which is empty if the file is missing. */
 int job_read_options(Job *j, json_object **ret, struct storaged_error *err);
-/* The same for work that is done aside: it blocks. */
+/* Like job_read_options(), but blocks. Use it in the I/O thread. */
 int options_read(Core *c, json_object **ret, struct storaged_error *err);
 /* Sets these options, and removes those whose value is NULL. Other lines stay. */
 int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs, struct storaged_error *err);

@@ -7,7 +7,7 @@
 
 #include "base/str.h"
 
-#define FILES_MAX 32 /* that are too large at the same time; further ones are not listed */
+#define FILES_MAX 32 /* how many oversized files can be listed at the same time */
 
 typedef struct Reading {
         char file[128];

@@ -10,5 +10,5 @@
  * that names the limit. Otherwise returns 0. `err` may be NULL.
  */
 int oversize_note(const char *file, int result, size_t limit, struct storaged_error *err);
-/* Calls `fn` with that message for each file that was too large when it was last read. */
+/* Calls `fn` with an error message for each file that was too large when it was last read. */
 void oversize_each(void (*fn)(void *userdata, const char *file, const char *message), void *userdata);

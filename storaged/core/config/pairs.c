@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 
 static void pair_free(const struct storaged_pair *pair)
@@ -18,12 +19,10 @@ static void pair_free(const struct storaged_pair *pair)
 
 int pairs_add(Pairs *p, const char *key, const char *value)
 {
-        struct storaged_pair pair = { strdup(key), value ? strdup(value) : NULL };
+        struct storaged_pair pair = { xstrdup(key), xstrdup(value) };
 
-        if (pair.key && (pair.value || !value) && VEC_PUSH(p, pair) >= 0)
-                return 0;
-        pair_free(&pair);
-        return -ENOMEM;
+        VEC_APPEND(p, pair);
+        return 0;
 }
 
 const char *pairs_get(const Pairs *p, const char *key)

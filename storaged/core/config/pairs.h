@@ -8,8 +8,8 @@
 /* With borrowed strings use VEC_PUSH() and VEC_DEINIT() instead of the functions. */
 typedef VEC(struct storaged_pair) Pairs;
 
-/* Copies both; value may be NULL. 0 or -ENOMEM. */
+/* Appends copies of the key and of the value, which may be NULL. Returns 0 or -ENOMEM. */
 int pairs_add(Pairs *p, const char *key, const char *value);
 const char *pairs_get(const Pairs *p, const char *key);
-/* Overwrites the values first: they may be secrets. */
+/* Frees the list. The values may be secrets, so they are overwritten first. */
 void pairs_deinit(Pairs *p);

@@ -23,7 +23,7 @@
 
 typedef struct Keyrings {
         char *user_path;
-        char *of_storage, *of_user; /* their texts; NULL: the file is missing */
+        char *of_storage, *of_user; /* the texts of the two keyrings; NULL if the file is missing */
 } Keyrings;
 
 static void free_wiped(char *text)
@@ -121,18 +121,14 @@ int pve_ceph_provide_keyrings(const Paths *p, const PveCephLogin *login, enum pv
 
         if (!uses_authentication(p))
                 return 0;
-        r = read_keyrings(p, login, &k, err);
-        if (r < 0)
-                return r;
+        TRY(read_keyrings(p, login, &k, err));
         needs_storage_keyring = !k.of_storage && has_user(k.of_user, login->user);
         if (!needs_storage_keyring && !needs_user_keyring(&k, login, action))
                 return 0;
         if (action == PVE_CEPH_CHECK)
                 return 1;
         if (needs_storage_keyring) {
-                r = secret_store(p, "rbd", login->storage, "keyring", k.of_user, fence, err);
-                if (r < 0)
-                        return r;
+                TRY(secret_store(p, "rbd", login->storage, "keyring", k.of_user, fence, err));
                 return 1;
         }
         r = fs_write_fenced(k.user_path, k.of_storage, strlen(k.of_storage), 0600, fence);

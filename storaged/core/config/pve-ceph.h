@@ -15,13 +15,16 @@ typedef struct PveCephLogin {
 enum pve_ceph_action {
         PVE_CEPH_CHECK,    /* changes nothing */
         PVE_CEPH_COMPLETE, /* writes the keyring that is missing */
-        PVE_CEPH_RENEW,    /* the storage has a new key, which also replaces that in the user's keyring */
+        PVE_CEPH_RENEW,    /* also writes the storage's new key into the user's keyring */
 };
 
 /* Whether Proxmox VE has set up a Ceph cluster. It does not block. */
 bool pve_ceph_exists(const Paths *p);
-/* False if the storage, which may be NULL, is of another type or on an external cluster. Pure. */
+/* Fills in the login of an RBD storage on Proxmox VE's own Ceph. Returns false for any other storage, and for NULL. */
 bool pve_ceph_get_login(const StorageConfig *s, PveCephLogin *ret);
-/* 1 if a keyring was or would be written, else 0. It blocks. A change needs the lock of storage.cfg. */
+/*
+ * Writes a missing or outdated keyring. Returns 1 if one was or would be written, else 0. The call blocks, and a write
+ * needs the lock of storage.cfg.
+ */
 int pve_ceph_provide_keyrings(const Paths *p, const PveCephLogin *login, enum pve_ceph_action action,
                               const Fence *fence, struct storaged_error *err);

@@ -7,7 +7,5 @@
 
 bool pve_manages_multipath(const Core *c)
 {
-        AUTO(freep) char *path = NULL;
-
-        return str_printf(&path, "%s" PVE_MULTIPATH_MODULE, c->paths.root) >= 0 && access(path, F_OK) == 0;
+        return core_has_file(c, PVE_MULTIPATH_MODULE);
 }

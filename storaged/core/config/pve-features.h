@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Features of Proxmox VE that change what storaged does. Each is known by its module, since they come in any update. */
+/* Detects features of Proxmox VE by their Perl modules, because a feature may arrive in any update. */
 #include "core/core.h"
 
 #define PVE_MULTIPATH_MODULE "/usr/share/perl5/PVE/Multipath/Config.pm"
-/* In the record of a node that has that module, and a storaged that leaves multipath to it. */
+/* A node announces this ability in its record if it leaves multipath to Proxmox VE. */
 #define PVE_MULTIPATH_ABILITY "pve-multipath"
 
 /* Whether Proxmox VE manages multipath on this node. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A type that declares no traits, or is unknown, has only those that follow from the standard properties. */
+/* A type that declares no traits, or is unknown, gets default traits that follow from the standard properties. */
 #include "core/config/traits.h"
 
 #include <ctype.h>
@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define QCOW2_TABLES_PART 7000 /* of its size, with clusters of 128 KiB and subclusters */
-#define THIN_STEP_MIB 1024     /* the default of the property */
+#define QCOW2_TABLES_PART 7000 /* the ratio of a thin disk's size to the size of its tables */
+#define THIN_STEP_MIB 1024     /* the default of the property `thin-step` */
 
 static const struct storaged_traits no_traits;
 static const struct storaged_traits directory_traits = { .location = "{path}" };
@@ -94,8 +94,8 @@ bool storage_can_hold_snapshots(const StorageConfig *s)
         return !storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY) || storage_has_chains(s);
 }
 
-/* Copies the next of the words and advances; false at the end. */
-static bool take_word(const char **words, char ret[static STORAGED_ERROR_PARAM])
+/* Copies the next word of a list, and advances `words`. Returns false at the end. */
+static bool read_word(const char **words, char ret[static STORAGED_ERROR_PARAM])
 {
         const char *word = *words ? *words + strspn(*words, " ") : "";
         size_t n = strcspn(word, " ");
@@ -110,7 +110,7 @@ bool storage_can_punch_holes(const StorageConfig *s)
         const char *words = storage_get_traits(s)->no_holes_options;
         char option[STORAGED_ERROR_PARAM];
 
-        while (take_word(&words, option))
+        while (read_word(&words, option))
                 if (strstr(storage_config_get(s, "options") ?: "", option))
                         return false;
         return true;
@@ -146,10 +146,10 @@ static bool overlaps_by(const StorageConfig *a, const StorageConfig *b, const ch
 {
         char key[STORAGED_ERROR_PARAM];
 
-        if (!take_word(&keys, key) || !(is_within(storage_config_get(a, key), storage_config_get(b, key)) ||
+        if (!read_word(&keys, key) || !(is_within(storage_config_get(a, key), storage_config_get(b, key)) ||
                                         is_within(storage_config_get(b, key), storage_config_get(a, key))))
                 return false;
-        while (take_word(&keys, key))
+        while (read_word(&keys, key))
                 if (!str_eq(storage_config_get(a, key), storage_config_get(b, key)))
                         return false;
         return true;
@@ -160,7 +160,7 @@ bool storage_overlaps(const StorageConfig *s, const StorageConfig *other)
         return s && other && (overlaps_by(s, other, "path") || overlaps_by(s, other, storage_get_traits(s)->source));
 }
 
-/* Leading, repeated and trailing slashes don't count. Nor does the case of a server's name. */
+/* Appends a path or name without leading, repeated and trailing slashes. A server's name is put into lower case. */
 static void add_normalized(StrBuf *b, const char *text, size_t len, bool is_server)
 {
         for (size_t i = strspn(text, "/"); i < len; i++)
@@ -169,7 +169,7 @@ static void add_normalized(StrBuf *b, const char *text, size_t len, bool is_serv
         strbuf_addc(b, '\n');
 }
 
-/* For the contents that guests need: images, iso and snippets. */
+/* Appends the subdirectory of a content that guests use: images, iso or snippets. */
 static void add_content_dir(StrBuf *b, const StorageConfig *s, const char *content)
 {
         const char *given, *dir;
@@ -177,7 +177,9 @@ static void add_content_dir(StrBuf *b, const StorageConfig *s, const char *conte
 
         (void) snprintf(key, sizeof(key), "%s=", content);
         given = strstr(storage_config_get(s, "content-dirs") ?: "", key);
-        dir = given ? given + strlen(key) : str_eq(content, "iso") ? "template/iso" : content;
+        dir = str_eq(content, "iso") ? "template/iso" : content;
+        if (given)
+                dir = given + strlen(key);
         add_normalized(b, dir, strcspn(dir, ",; "), false);
 }
 
@@ -187,10 +189,12 @@ const char *storage_get_source(const StorageConfig *s)
         const char *keys = storage_get_traits(s)->source;
         char key[STORAGED_ERROR_PARAM];
 
-        if (s->source[0] || s->broken || storage_has_whole_luns(s) || (!keys && !storage_config_get(s, "path")))
+        if (s->source[0] || s->broken || storage_has_whole_luns(s))
+                return s->source;
+        if (!keys && !storage_config_get(s, "path"))
                 return s->source;
         keys = keys ?: "path";
-        while (take_word(&keys, key)) {
+        while (read_word(&keys, key)) {
                 const char *value = storage_config_get(s, key) ?: "";
 
                 strbuf_addf(&b, "%s=", key);
@@ -216,7 +220,9 @@ bool storage_changes_place(const StorageConfig *now, const StorageConfig *next, 
         const char *location = storage_get_traits(next)->location;
         AUTO(freep) char *from = NULL, *to = NULL;
 
-        if (!now || now->broken || storage_expand(now, location, &from) < 0 || storage_expand(next, location, &to) < 0)
+        if (!now || now->broken)
+                return false;
+        if (storage_expand(now, location, &from) < 0 || storage_expand(next, location, &to) < 0)
                 return false;
         return !str_eq(from, to) || !storage_has_same_dir(now, next, content);
 }

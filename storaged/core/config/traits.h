@@ -12,52 +12,56 @@
 #define VOLUME_GROUP_PLUGIN "lvm"
 #define LUN_PLUGIN "multipath"
 #define VOLUME_GROUP_PROPERTY "vgname"
-#define CONFIG_LOCAL_TYPE "dir" /* of the storage `local` */
+#define CONFIG_LOCAL_TYPE "dir" /* the type of the storage `local` */
 
-/* Never NULL. They belong to the schema, so they stay valid across a wait. */
+/* Returns the storage's traits, never NULL. The traits belong to the schema, so they stay valid across a wait. */
 const struct storaged_traits *storage_get_traits(const StorageConfig *s);
 bool storage_has_trait(const StorageConfig *s, enum storaged_trait trait);
 
-/* The LVM volume group that it is on, or NULL. */
+/* Returns the name of the storage's LVM volume group, or NULL. */
 const char *storage_get_volume_group(const StorageConfig *s);
-/* Where the name of its data is valid, by the last property of the trait `source`; or NULL. */
+/* Returns the storage's server, which is the last property that the trait `source` names, or NULL. */
 const char *storage_get_server(const StorageConfig *s);
-/* Whether the kernel maps its images, which QEMU would otherwise open itself. */
+/* Tells whether the kernel maps the storage's RBD images, which QEMU would otherwise open itself. */
 bool storage_maps_images(const StorageConfig *s);
-/* Whether its new qcow2 volumes are thin disks (modules/thin/thin.h). */
+/* Tells whether the storage's new qcow2 volumes are thin disks (modules/thin/thin.h). */
 bool storage_is_thin(const StorageConfig *s);
-/* The least by which they grow, in bytes. */
+/* Returns the smallest step by which the storage's thin disks grow, in bytes. */
 uint64_t storage_get_thin_step(const StorageConfig *s);
-/* What a thin disk of that size takes there: its data, its tables, and the free room of its layers. */
+/* Estimates the bytes that a thin disk takes on the storage: its data, its tables, and free space in each layer. */
 uint64_t storage_count_thin(const StorageConfig *s, uint64_t size, uint64_t data, uint64_t n_layers);
-/* Whether the snapshots of its qcow2 volumes are a chain of volumes. */
+/* Tells whether the storage keeps the snapshots of qcow2 volumes as a chain of volumes. */
 bool storage_has_chains(const StorageConfig *s);
-/* False if its type needs chains for snapshots, and they are not enabled. */
+/* Returns false if the storage's type needs volume chains for snapshots, and chains are not enabled. */
 bool storage_can_hold_snapshots(const StorageConfig *s);
-/* False if its mount options rule that out. */
+/* Returns false if the storage's mount options rule out punching holes into files. */
 bool storage_can_punch_holes(const StorageConfig *s);
-/* The block driver with which QEMU opens that path of one of its volumes; NULL: unknown. */
+/* Returns the block driver with which QEMU opens the path of a volume, or NULL if the driver is unknown. */
 const char *storage_get_qemu_driver(const StorageConfig *s, const char *path);
-/* It logs the node in to a target, whose LUNs other storages may be on. */
+/* Tells whether the storage logs this node in to a SAN target, whose LUNs other storages may use. */
 bool storage_has_sessions(const StorageConfig *s);
 /*
- * Its calls may be repeated after a timeout, and are completed by the actions `purge` and `finish-rollback`. That is
- * not part of the contract, so other plugins may use these names for anything.
+ * Tells whether the plugin's calls may be repeated after a timeout, and are completed by the actions `purge` and
+ * `finish-rollback`. The plugin contract does not define these actions, so other plugins may use the names for
+ * anything.
  */
 bool storage_has_follow_ups(const StorageConfig *s);
-/* Its volumes are whole LUNs, named by their WWIDs. */
+/* Tells whether the storage's volumes are whole LUNs, named by their WWIDs. */
 bool storage_has_whole_luns(const StorageConfig *s);
-/* Fills in a template of its traits. -ENOENT: the template is NULL, or a property is not set. */
+/* Fills the storage's properties into a template. Returns -ENOENT if the template is NULL or a property is not set. */
 int storage_expand(const StorageConfig *s, const char *template, char **ret);
 /* Whether `other` has the same data as `s`, or one lies within the other, as far as the definitions show. */
 bool storage_overlaps(const StorageConfig *s, const StorageConfig *other);
-/* A digest of where the definition says that its disks are; "" if it does not say, or if they are whole LUNs. */
+/*
+ * Returns a digest of the properties that locate the storage's disks. The result is "" if the definition has no such
+ * properties, or if the disks are whole LUNs.
+ */
 const char *storage_get_source(const StorageConfig *s);
-/* Whether both keep that content in the same subdirectory: "images", "iso" or "snippets". */
+/* Tells whether two storages keep a content ("images", "iso" or "snippets") in the same subdirectory. */
 bool storage_has_same_dir(const StorageConfig *a, const StorageConfig *b, const char *content);
-/* Whether a change gives such content another pool, namespace or directory. `now` may be NULL. */
+/* Tells whether the next definition puts the content into another pool, namespace or directory. `now` may be NULL. */
 bool storage_changes_place(const StorageConfig *now, const StorageConfig *next, const char *content);
-/* Whether some node may have both. */
+/* Tells whether some node may use both storages. */
 bool storage_has_common_node(const StorageConfig *a, const StorageConfig *b);
-/* Stands for the place of a file that is on no storage. It has no type if that of directories is missing. */
+/* Returns a placeholder storage for a file that is on no storage. Its type is NULL if the schema lacks `dir`. */
 StorageConfig storage_of_plain_files(const Schema *schema);

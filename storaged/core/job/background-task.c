@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A BackgroundTask is constant. What changes is in a BackgroundTaskState, which is made when the background task is
- * first wanted, so an idle daemon has neither memory nor timers for it. Every run but those of background_task_begin()
- * and background_task_add() starts from the one timer.
+ * Runs background tasks. A BackgroundTask is constant. Its changing state is created when the task is first scheduled,
+ * so an idle daemon has neither memory nor a timer for the task.
  */
 #include "core/job/background-task.h"
 
@@ -10,8 +9,10 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/timer.h"
+#include "base/try.h"
 
 #define REFUSED_USEC USEC_PER_SEC
 #define PACE_FACTOR 5
@@ -22,16 +23,16 @@ typedef struct BackgroundTaskState {
         LIST_ENTRY(BackgroundTaskState) entry;
         Core *core;
         const BackgroundTask *background_task;
-        char *id; /* of its object, after background_task_add(); else NULL */
+        char *id; /* the object of background_task_add(); NULL for an ordinary task */
         void *data;
         sd_event_source *timer;
         uint64_t pause_usec;
         uint64_t begun_usec;
-        uint64_t paid_usec; /* if it is paced: when it has rested enough for all its runs */
+        uint64_t paid_usec; /* when a paced task will have rested enough for all its runs */
         char *logged;       /* the reason in the last warning */
         bool is_running;
-        bool is_refused;    /* its job has not begun: the node is at its limit of jobs */
-        bool is_wanted;     /* it became due during this run */
+        bool is_refused;    /* the job has not begun, because the node is at its limit of jobs */
+        bool is_wanted;     /* the task became due again during this run */
         bool is_unfinished; /* this run has returned BACKGROUND_E_AGAIN */
 } BackgroundTaskState;
 
@@ -47,11 +48,9 @@ static BackgroundTaskState *state_find(const Core *c, const BackgroundTask *d, c
 
 static BackgroundTaskState *state_new(Core *c, const BackgroundTask *d)
 {
-        BackgroundTaskState *s = calloc(1, sizeof(*s));
+        BackgroundTaskState *s = xcalloc(1, sizeof(*s));
 
         assert(d->run);
-        if (!s)
-                return NULL;
         *s = (BackgroundTaskState) { .core = c, .background_task = d };
         LIST_INSERT_HEAD(&c->background_task_states, s, entry);
         return s;
@@ -74,22 +73,22 @@ static bool may_run(const Core *c)
         return !c->is_stopping && !c->is_passive;
 }
 
-/* NULL: it can't run. */
+/* Finds or creates the task's state. Returns NULL if no background task may run now. */
 static BackgroundTaskState *state_get(Core *c, const BackgroundTask *d)
 {
         BackgroundTaskState *s;
 
         if (!may_run(c))
                 return NULL;
-        s = state_find(c, d, NULL) ?: state_new(c, d);
-        if (!s)
-                log_error("out of memory: can't start the background job '%s'", d->name);
-        return s;
+        s = state_find(c, d, NULL);
+        return s ?: state_new(c, d);
 }
 
 static const char *state_get_id(const BackgroundTaskState *s)
 {
-        return s->id ?: s->background_task->id ?: s->core->node;
+        if (s->id)
+                return s->id;
+        return s->background_task->id ?: s->core->node;
 }
 
 /* --- one run */
@@ -118,7 +117,9 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 
         (void) ret;
         s->is_refused = false;
-        r = job_check_stop(j, err) ?: s->background_task->run(j, s->data, err);
+        s->is_unfinished = false;
+        TRY(job_check_stop(j, err));
+        r = s->background_task->run(j, s->data, err);
         s->is_unfinished = r == BACKGROUND_E_AGAIN;
         return r;
 }
@@ -127,7 +128,9 @@ static void log_result(BackgroundTaskState *s, const struct storaged_error *err)
 {
         AUTO(freep) char *what = NULL;
 
-        if (!s->background_task->failure || (err && (err->code == -ECANCELED || str_eq(err->text, s->logged))))
+        if (!s->background_task->failure)
+                return;
+        if (err && (err->code == -ECANCELED || str_eq(err->text, s->logged)))
                 return;
         free(s->logged);
         s->logged = err ? strdup(err->text) : NULL;
@@ -148,7 +151,7 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
                 charge(s);
         if (!s->is_refused)
                 s->pause_usec = is_done ? 0 : MAX(d->retry_first_usec, MIN(2 * s->pause_usec, d->retry_max_usec));
-        if (s->is_refused) /* its event won't come again */
+        if (s->is_refused) /* the event that woke the task won't come again */
                 run_after(s, REFUSED_USEC);
         else if (s->is_wanted)
                 run_after(s, 0);
@@ -183,7 +186,7 @@ static int on_due(sd_event_source *timer, uint64_t usec, void *userdata)
         return 0;
 }
 
-/* --- for the rooms */
+/* --- scheduling */
 
 void background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec)
 {
@@ -247,15 +250,15 @@ bool background_task_is_running(const Core *c, const BackgroundTask *d)
 
 int background_task_add(Core *c, const BackgroundTask *d, const char *id, void *data)
 {
-        AUTO(freep) char *copy = strdup(id);
-        BackgroundTaskState *s = copy && may_run(c) ? state_new(c, d) : NULL;
+        BackgroundTaskState *s;
 
-        if (!s) {
+        if (!may_run(c)) {
                 if (d->free_data)
                         d->free_data(data);
-                return may_run(c) ? -ENOMEM : -ECANCELED;
+                return -ECANCELED;
         }
-        s->id = TAKE(copy);
+        s = state_new(c, d);
+        s->id = xstrdup(id);
         s->data = data;
         begin(s);
         return 0;

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A background task is background work: a job that runs when something has changed, and never twice at a time. A
+ * A background task is a job that runs when something has changed, and never twice at a time. A
  * wake-up that comes during a run leads to one more run. After a failure it runs again, with pauses that double.
  *
  * To add one, define a `const BackgroundTask` in its module, and list it in the module's descriptor:
  *
- *      const BackgroundTask quota_duty = {
+ *      const BackgroundTask quota_background_task = {
  *              .name = "apply", .id = "quotas",
  *              .wake_on = WAKE_ON_READY | WAKE_ON_CONFIG, .files = WATCHED_FILES("quota.cfg"),
  *              .run = apply_quotas, .failure = "can't apply the quotas",
@@ -31,15 +31,16 @@ enum background_task_trigger {
         WAKE_ON_DOMAINS = 1 << 8, /* this node has libvirt guests, and their definitions may have changed */
 };
 
-/* All of it is borrowed. Events may also come while the daemon starts or stops. */
+/* An event that wakes background tasks. Its members are borrowed. Events also come while the daemon starts or stops. */
 typedef struct BackgroundEvent {
         enum background_task_trigger trigger;
-        const char *path;    /* FILE: relative to the cluster directory; NULL: any file may have changed */
-        bool is_local;       /* FILE: this node's kernel reported it, so the file's size and time are current */
-        const char *storage; /* STATUS, VOLUME */
-        const char *action, *volname; /* VOLUME */
-        const char *snapshot;         /* VOLUME; or NULL */
-        json_object *inventory;       /* LUNS; NULL: outdated */
+        const char *path; /* WAKE_ON_FILE: the file below the cluster directory; NULL if any may have changed */
+        bool is_local; /* WAKE_ON_FILE: this node's kernel reported the change, so the file's size and time are current
+                        */
+        const char *storage;          /* set for WAKE_ON_STATUS and WAKE_ON_VOLUME */
+        const char *action, *volname; /* set for WAKE_ON_VOLUME */
+        const char *snapshot;         /* WAKE_ON_VOLUME: the snapshot that the action concerned, or NULL */
+        json_object *inventory;       /* WAKE_ON_LUNS: the new inventory, or NULL if the last one is outdated */
 } BackgroundEvent;
 
 #define WATCHED_FILES(...) ((const char *const[]) { __VA_ARGS__, NULL })
@@ -48,45 +49,49 @@ typedef struct BackgroundEvent {
 enum { BACKGROUND_E_AGAIN = 1000 };
 
 typedef struct BackgroundTask {
-        const char *name, *id; /* of its job, as in JobSpec; id NULL: this node's name */
+        const char *name, *id; /* name the task's job, as in JobSpec; a NULL id stands for this node's name */
 
-        unsigned wake_on;         /* enum background_task_trigger */
-        const char *const *files; /* in the cluster directory; "name*" matches all that begin with "name" */
-        uint64_t delay_usec;      /* from such an event to the run */
-        uint64_t period_usec;     /* from a successful run to the next one; 0: only events wake it */
+        unsigned wake_on; /* enum background_task_trigger */
+        /* Changes of these files in the cluster directory wake the task. A trailing "*" matches any ending. */
+        const char *const *files;
+        uint64_t delay_usec;  /* the time from an event to the run */
+        uint64_t period_usec; /* the time from a successful run to the next one; 0 if only events wake the task */
         /*
-         * If set, it gets those events instead, and calls background_task_schedule() if they matter. It must not wait.
-         * A background task that has nothing to wait for does its work here, and has no `run`.
+         * Optional: receives the events, and calls background_task_schedule() for those that matter. This function must
+         * not wait. A background task that has nothing to wait for does its work here, and has no `run`.
          */
         void (*on_event)(Core *c, const BackgroundEvent *e);
 
-        job_part run; /* 0, BACKGROUND_E_AGAIN or an error. `data` is NULL, except after background_task_add() */
-        void (*on_done)(Core *c);      /* after each run, when it no longer counts as running; or NULL */
-        void (*free_data)(void *data); /* for background_task_add(); or NULL */
+        /* Does the work, and returns 0, BACKGROUND_E_AGAIN or an error. `data` comes from background_task_add(). */
+        job_part run;
+        void (*on_done)(Core *c);      /* optional: is called after each run has ended */
+        void (*free_data)(void *data); /* optional: frees the data of background_task_add() */
 
-        uint64_t retry_first_usec, retry_max_usec; /* 0: a failure waits for the next event or period */
-        /* "FAILURE: reason" is logged as a warning, once while the reason stays. "%s" is the id. NULL: no warning. */
+        /* The first and the longest pause after a failure. With 0, the task waits for the next event or period. */
+        uint64_t retry_first_usec, retry_max_usec;
+        /*
+         * Optional: begins the warning "FAILURE: reason", which is logged once for each reason. "%s" stands for the id.
+         */
         const char *failure;
         /*
-         * For a background task that rereads many files on each event. In a long burst of events it runs only a fifth
-         * of the time, so that the work which causes them gets done. That delays a run by a second at most.
+         * Limits a task that rereads many files to a fifth of the time during a long burst of events, so that the work
+         * which causes the events gets done. A run is delayed by a second at most.
          */
         bool is_paced;
-        /* Gets each event before the other background tasks, because it restores operation locks that they must
-         * respect. */
+        /* The task gets each event before the others, because it restores operation locks that they must respect. */
         bool is_first;
         bool is_vital; /* as in JobSpec */
 } BackgroundTask;
 
 /* Runs the background task after `usec`, unless it is due earlier. */
 void background_task_schedule(Core *c, const BackgroundTask *d, uint64_t usec);
-/* Begins its job before this returns, or after the run that is under way. */
+/* Begins the task's job before this call returns, or after the run that is under way. */
 void background_task_begin(Core *c, const BackgroundTask *d);
-/* Drops the run that is due. One that is under way continues. */
+/* Cancels the scheduled run. A run that is under way continues. */
 void background_task_cancel(Core *c, const BackgroundTask *d);
-/* For a paced background task, at the end of a run: the next one is urgent, and does not wait. */
+/* Lets the next run of a paced task begin without a pause. Call this at the end of a run. */
 void background_task_hurry(Core *c, const BackgroundTask *d);
-/* The next pause is the first one again. */
+/* Resets the pause between retries to its first value. */
 void background_task_reset_pause(Core *c, const BackgroundTask *d);
 /* The pause after the last run; 0 if that succeeded, or after background_task_reset_pause(). */
 uint64_t background_task_get_pause(const Core *c, const BackgroundTask *d);
@@ -94,14 +99,14 @@ uint64_t background_task_get_pause(const Core *c, const BackgroundTask *d);
 bool background_task_is_running(const Core *c, const BackgroundTask *d);
 
 /*
- * For a background task that runs once for each of several objects, independently: begins it for the object `id`, and
- * repeats it until `run` returns 0. Takes `data` in any case. 0, -ENOMEM or -ECANCELED (storaged ends).
+ * Begins the task for the object `id`, independently of other objects, and repeats it until `run` returns 0. Takes
+ * `data` in any case. Returns 0, -ENOMEM, or -ECANCELED if storaged is ending.
  */
 int background_task_add(Core *c, const BackgroundTask *d, const char *id, void *data);
-/* Whether that object's work has not ended yet. */
+/* Tells whether the work that background_task_add() began for the object `id` is still unfinished. */
 bool background_task_has(const Core *c, const BackgroundTask *d, const char *id);
 
-/* Passes an event to the background tasks in Core.background tasks that ask for it, in their order. */
+/* Passes an event to each background task that asks for it. */
 void background_tasks_notify(Core *c, const BackgroundEvent *e);
-/* After jobs_end(). */
+/* Frees the state of all background tasks. Call this after jobs_end(). */
 void background_tasks_end(Core *c);

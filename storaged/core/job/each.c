@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The job is halved until there are enough lanes. Each lane takes the next item that nobody has begun. */
+/* Splits the job in halves until there are enough concurrent lanes. Each lane takes the next item that is left. */
 #include "base/try.h"
 #include "core/job/each.h"
 

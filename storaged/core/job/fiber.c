@@ -204,7 +204,7 @@ int fiber_new(Fiber **ret, sd_event *event, void (*run)(void *userdata), void (*
         f->userdata = userdata;
         f->is_woken = true;
         TRY(stack_new(f));
-        TRY(sd_event_add_defer(event, &f->turn, on_turn, f)); /* is enabled: it starts in the next iteration */
+        TRY(sd_event_add_defer(event, &f->turn, on_turn, f)); /* the fiber starts in the loop's next iteration */
         if (getcontext(&f->self) < 0)
                 return -errno;
         f->self.uc_stack.ss_sp = f->map + GUARD_SIZE;

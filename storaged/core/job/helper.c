@@ -7,7 +7,8 @@
 #include "base/try.h"
 #include "wire/json.h"
 
-#define INLINE_ARGS_MAX (64u << 10) /* longer ones, such as the definition of a large guest, are passed in a file */
+/* Longer arguments, such as the definition of a large guest, are passed in a file. */
+#define INLINE_ARGS_MAX (64u << 10)
 
 int helper_init(Helper *h, sd_event *event, const char *program, const WorkerLimits *limits, uint64_t idle_usec)
 {
@@ -68,11 +69,12 @@ static enum job_stop kill_at_end(void *data, bool is_end)
         return is_end ? kill_process(data, is_end) : JOB_STOP_FOLLOW;
 }
 
-/* Afterwards *w is NULL, or ready for another call. */
+/* Sends the call to the process and waits. Afterwards *w is NULL, or ready for another call. */
 static int ask(Job *j, Worker **w, const HelperCall *call, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        const char *args = call->args ? json_text(call->args) ?: "" : "";
+        const char *text = call->args ? json_text(call->args) : NULL;
+        const char *args = text ?: "";
         const bool is_long = strlen(args) > INLINE_ARGS_MAX;
         AUTO(closep) int file = is_long ? fs_open_memory(args, strlen(args)) : -EBADF;
         WorkerCall request = { .op = call->op,
@@ -106,11 +108,12 @@ int job_helper_call(Job *j, Helper *h, const HelperCall *call, json_object **ret
         Worker **w = call->hold ?: &own;
         int r;
 
-        TRY(*w ? 0 : take_process(h, call, w, err));
+        if (!*w)
+                TRY(take_process(h, call, w, err));
         r = ask(j, w, call, ret, err);
         if (own && !call->needs_new_process && !h->spare) {
                 h->spare = TAKE(own);
-                h->idle_timer = sd_event_source_disable_unref(h->idle_timer); /* it may be due earlier */
+                h->idle_timer = sd_event_source_disable_unref(h->idle_timer); /* the old timer may be due too early */
                 timer_arm(job_get_core(j)->event, &h->idle_timer, h->idle_usec, on_idle, h);
         }
         return r;

@@ -7,7 +7,7 @@
 #include "core/job/job.h"
 #include "host/worker.h"
 
-/* Zeroed is safe to deinit. It must not move. */
+/* The processes of one helper program. A zeroed Helper is safe to deinit. The struct must not move in memory. */
 typedef struct Helper {
         WorkerPool *pool;
         uint64_t idle_usec;
@@ -16,22 +16,22 @@ typedef struct Helper {
 } Helper;
 
 typedef struct HelperCall {
-        const char *label; /* of the process, for logs and errors */
+        const char *label; /* names the process in logs and errors */
         const char *step;  /* what the job is doing meanwhile */
         const char *op;
         json_object *args; /* borrowed */
         uint64_t timeout_usec;
         const char *subject; /* an error of the operation begins with "SUBJECT: "; or NULL */
-        /* Keeps the process here for the caller's next call, unless it fails. The caller frees it. May be NULL. */
+        /* Optional: receives the process for the caller's next call, unless the process fails. The caller frees it. */
         Worker **hold;
-        bool needs_new_process; /* and that is not kept */
+        bool needs_new_process; /* the call gets a new process, which ends afterwards */
         bool is_essential;      /* as in WorkerSpec */
         bool is_stoppable;      /* a stopped task kills the process; otherwise it waits for the answer */
 } HelperCall;
 
-/* Starts no process yet. The spare one ends after `idle_usec`. */
+/* Prepares a Helper without starting a process. An idle process will end after `idle_usec`. */
 int helper_init(Helper *h, sd_event *event, const char *program, const WorkerLimits *limits, uint64_t idle_usec);
-/* After all jobs have ended. */
+/* Ends the helper's processes. Call this after all jobs have ended. */
 void helper_deinit(Helper *h);
-/* *ret, unless ret is NULL, is a new reference to the answer. -EAGAIN: too many processes are running. */
+/* Makes one call. The optional *ret gets a new reference to the answer. Returns -EAGAIN if too many processes run. */
 int job_helper_call(Job *j, Helper *h, const HelperCall *call, json_object **ret, struct storaged_error *err);

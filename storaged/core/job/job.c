@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A job opens its task, takes its lock, and runs its function on a stack of its own (core/job/fiber.c). Then it
- * releases the lock, frees its data, and ends the task or replies. Cancelling a job only sets a mark and wakes it;
+ * releases the lock, frees its data, and ends the task or replies. Cancelling a job only sets a flag and wakes it;
  * everything else happens in its own function.
  *
  * A JobCall stands between a job that waits and whoever answers. Both hold it, and the last one frees it, because the
@@ -13,23 +13,25 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/job/fiber.h"
 #include "core/job/task.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 typedef struct Two Two;
 
 struct Job {
-        LIST_ENTRY(Job) entry; /* of Core.jobs; a part is not in it */
+        LIST_ENTRY(Job) entry; /* links the job into Core.jobs, unless it is a part of job_both() */
         Core *core;
         Job *whole; /* the job that this is a part of, or NULL */
-        Two *two;   /* both parts */
-        char *name; /* as shown: "add c2" */
+        Two *two;   /* the pair to which this part of job_both() belongs */
+        char *name; /* the name and object, such as "add c2" */
         Fiber *fiber;
-        JobSpec spec; /* its strings but `lock` are valid only in job_begin() */
+        JobSpec spec; /* except for `lock`, the spec's strings may be gone after job_begin() */
         job_part part;
         void *data;
         ClusterLock *lock;
@@ -40,7 +42,7 @@ struct Job {
         json_object *result;
         StrBuf text;
         struct storaged_error err;
-        char step[160]; /* what it is doing; for a part, the whole job's */
+        char step[160]; /* what the job is doing; a part uses the step of its whole job */
         uint64_t step_usec;
 };
 
@@ -99,11 +101,8 @@ JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...)
         job_set_step(j, step);
         log_full(LOG_DEBUG, 0, &(LogContext) { .task = whole->task ? task_get_upid(whole->task) : NULL }, "%s: %s",
                  whole->name, whole->step);
-        call = calloc(1, sizeof(*call));
-        if (call)
-                *call = (JobCall) { .job = j, .err = STORAGED_ERROR_INIT };
-        else
-                (void) error_set(err, -ENOMEM, "%s: out of memory", whole->name);
+        call = xcalloc(1, sizeof(*call));
+        *call = (JobCall) { .job = j, .err = STORAGED_ERROR_INIT };
         return call;
 }
 
@@ -225,7 +224,7 @@ int job_call_wait(JobCall *call, job_stop_fn stop, void *stop_data, json_object 
 
 struct Two {
         Job parts[2];
-        const Job *failed; /* the first part that did */
+        const Job *failed; /* the part that failed first */
 };
 
 static void part_stop(Job *part)
@@ -242,7 +241,7 @@ static void part_run(void *userdata)
 
         if (r >= 0 && strbuf_error(&j->text) < 0)
                 r = error_set(&j->err, -ENOMEM, "out of memory");
-        j->err.code = r < 0 ? r : 0;
+        j->err.code = r > 0 ? 0 : r;
 }
 
 static void part_ended(void *userdata)
@@ -313,7 +312,7 @@ static void job_run(void *userdata)
 
         if (r >= 0)
                 r = j->spec.run(j, j->spec.data, &j->result, &j->err);
-        j->err.code = r < 0 ? r : 0;
+        j->err.code = r > 0 ? 0 : r;
 }
 
 static void job_answer(Job *j, json_object *data, const struct storaged_error *err)
@@ -325,7 +324,7 @@ static void job_answer(Job *j, json_object *data, const struct storaged_error *e
                 fn(j->userdata, err ? NULL : &(Reply) { data, j->text.data, j->text.len }, err);
 }
 
-/* Called on the event loop's stack. */
+/* Releases what a job holds, and sends its reply. This runs on the event loop's stack. */
 static void job_ended(void *userdata)
 {
         Job *j = userdata;
@@ -369,10 +368,10 @@ static int job_init(Job *j, struct storaged_error *err)
 {
         const JobSpec *spec = &j->spec;
         Core *c = j->core;
-        int r = str_printf(&j->name, "%s%s%s", spec->name, str_eq(spec->id, "") ? "" : " ", spec->id);
+        int r;
 
-        if (r >= 0)
-                r = fiber_new(&j->fiber, c->event, job_run, job_ended, j);
+        j->name = xasprintf("%s%s%s", spec->name, str_eq(spec->id, "") ? "" : " ", spec->id);
+        r = fiber_new(&j->fiber, c->event, job_run, job_ended, j);
         if (r < 0)
                 return error_set(err, r, "%s %s: out of memory", spec->name, spec->id);
         job_set_step(j, "starting");
@@ -405,31 +404,28 @@ int job_become_task(Job *j, const char *user, struct storaged_error *err)
         return 0;
 }
 
+static int job_start(Job *j, struct storaged_error *err)
+{
+        TRY(check_limits(j->core, &j->spec, err));
+        if (j->spec.has_task)
+                TRY(job_open_task(j, err));
+        return job_init(j, err);
+}
+
 void job_begin(Core *c, const JobSpec *spec, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO_JSON *upid = NULL;
-        Job *j = NULL;
-        int r = check_limits(c, spec, &err);
+        Job *j = xcalloc(1, sizeof(*j));
 
-        if (r >= 0) {
-                j = calloc(1, sizeof(*j));
-                r = j ? 0 : error_set(&err, -ENOMEM, "%s %s: out of memory", spec->name, spec->id);
-        }
-        if (j)
-                *j = (Job) { .core = c, .spec = *spec, .fn = fn, .userdata = userdata, .err = STORAGED_ERROR_INIT };
-        if (r >= 0 && spec->has_task)
-                r = job_open_task(j, &err);
-        if (r >= 0)
-                r = job_init(j, &err);
-        if (r < 0) {
-                if (j && j->task)
+        *j = (Job) { .core = c, .spec = *spec, .fn = fn, .userdata = userdata, .err = STORAGED_ERROR_INIT };
+        if (job_start(j, &err) < 0) {
+                if (j->task)
                         task_finish(j->task, &err);
                 if (spec->free_data)
                         spec->free_data(spec->data);
                 fn(userdata, NULL, &err);
-                if (j)
-                        free(j->name);
+                free(j->name);
                 free(j);
                 return;
         }
@@ -452,23 +448,13 @@ void jobs_end(Core *c)
 
 json_object *jobs_to_json(const Core *c)
 {
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? 0 : -ENOMEM;
+        json_object *rows = json_array();
         const Job *j;
 
-        LIST_FOREACH (j, &c->jobs, entry) {
-                AUTO_JSON *row = json_object_new_object();
-
-                if (r >= 0)
-                        r = json_add_string(row, "name", j->name);
-                if (r >= 0)
-                        r = json_add_string(row, "step", j->step);
-                if (r >= 0)
-                        r = json_add_uint(row, "seconds", (now_usec() - j->step_usec) / USEC_PER_SEC);
-                if (r >= 0)
-                        r = json_push(rows, TAKE(row));
-        }
-        return r < 0 ? NULL : TAKE(rows);
+        LIST_FOREACH (j, &c->jobs, entry)
+                json_array_append(rows, JSON_OBJECT(J_STRING("name", j->name), J_STRING("step", j->step),
+                                                    J_UINT("seconds", (now_usec() - j->step_usec) / USEC_PER_SEC)));
+        return rows;
 }
 
 /* --- without waiting */

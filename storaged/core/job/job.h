@@ -25,7 +25,7 @@
  *   a guest, PAM, a directory server     job_helper_call() (job/helper.h): a helper process, likewise
  *   the cluster directory                job_in_io_thread(), or aside_begin() outside a job: one thread, in order
  *   a program, a name lookup             job_run(), job_thread() (job/thread.h): a thread of its own, with a time limit
- *   local files that must keep an order  an Offload (base/offload.h) of the room's own
+ *   local files that must keep an order  an Offload (base/offload.h) of the module's own
  * job_write_config() has a thread to itself (Core.writes), so that a write that hangs delays no read.
  *
  * Work that nobody has requested, and that starts on an event or a timer, is a background task (job/background-task.h).
@@ -35,28 +35,28 @@
 #include "cluster/lock.h"
 #include "core/core.h"
 
-#define JOBS_MAX 1024 /* more are refused with -EAGAIN */
+#define JOBS_MAX 1024 /* further jobs are refused with -EAGAIN */
 
 typedef struct JobSpec {
-        const char *name;              /* "add", "vgcreate": what it does, and the type of its task */
-        const char *id;                /* what it works on */
-        const char *storage, *volname; /* the object of its task, if that is a storage or a volume; or NULL */
-        bool has_task;                 /* it replies with a UPID at once; without a task, with its result at the end */
-        bool is_sync;                  /* with a task, too, it replies with its result at the end */
-        bool is_vital;                 /* the node counts as dead if it is late: see job_is_vital() */
-        const char *user;              /* who owns the task; NULL: root@pam */
-        const char *lock;              /* a string literal: the cluster lock that `run` is called under; NULL: none */
+        const char *name;              /* what the job does, and the type of its task: "add", "vgcreate" */
+        const char *id;                /* the object that the job works on */
+        const char *storage, *volname; /* the task's object, if that is a storage or a volume; else NULL */
+        bool has_task;                 /* the job replies with a UPID at once, instead of with its result at the end */
+        bool is_sync;                  /* the job replies with its result at the end, although it has a task */
+        bool is_vital;                 /* the node counts as dead if this job is late: see job_is_vital() */
+        const char *user;              /* the task's owner; NULL for root@pam */
+        const char *lock;              /* optional: a string literal that names the cluster lock held around `run` */
         uint64_t lock_wait_usec;
         int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err);
         void *data;
-        void (*free_data)(void *data); /* called once in any case, before the reply; NULL: the data is the caller's */
+        void (*free_data)(void *data); /* optional: frees `data` before the reply, in any case */
 } JobSpec;
 
-/* fn is called once, maybe before this returns. */
+/* Starts a job. `fn` gets the reply exactly once, maybe before this call returns. */
 void job_begin(Core *c, const JobSpec *spec, reply_fn fn, void *userdata);
-/* storaged ends: makes each job's function return, so that every job has replied. */
+/* Cancels all jobs when storaged ends, and runs them until each has replied. */
 void jobs_end(Core *c);
-/* [{"name", "step": what it is doing, "seconds": since when}]; new reference, NULL: out of memory. */
+/* Lists the running jobs as [{"name", "step", "seconds" in that step}]. Returns a new reference. */
 json_object *jobs_to_json(const Core *c);
 
 /* --- these do not wait */
@@ -67,22 +67,25 @@ json_object *jobs_to_json(const Core *c);
  */
 int job_become_task(Job *j, const char *user, struct storaged_error *err);
 Core *job_get_core(const Job *j);
-const char *job_get_name(const Job *j);  /* "add c2" */
+const char *job_get_name(const Job *j);  /* the job's name and object, such as "add c2" */
 const char *job_get_upid(const Job *j);  /* NULL without a task */
-struct Task *job_get_task(const Job *j); /* likewise */
+struct Task *job_get_task(const Job *j); /* NULL without a task */
 const ClusterLock *job_get_lock(const Job *j);
-/* Such a job is exempt from JOBS_MAX, and its job_in_io_thread() has a thread apart. It may access only a few small
- * files. */
+/*
+ * Tells whether the job is vital. A vital job is exempt from JOBS_MAX and has an I/O thread of its own, in which it may
+ * access only a few small files.
+ */
 bool job_is_vital(const Job *j);
-/* For a long answer, instead of a tree in *ret: the job writes JSON text into this. Not for tasks. */
+/* Returns a buffer into which a job without a task may write a long answer as JSON text, instead of setting *ret. */
 struct StrBuf *job_get_text(Job *j);
-/* A line in the log of its task, if it has one; the task's progress. */
+/* These write a line to the log of the job's task, and set the task's progress. Without a task they do nothing. */
 void job_log(const Job *j, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void job_progress(const Job *j, uint64_t done, uint64_t total);
-/* The steps that its task shows (NULL ends), of which the first begins now; the step that begins now. */
+/* Announces the steps that the job's task shows, and begins the first step. `steps` ends with NULL. */
 void job_plan(const Job *j, const char *const *steps);
+/* Begins one of the announced steps. */
 void job_reach(const Job *j, const char *step);
-/* What `pvesm task status` and gdb show. Every wait sets it. */
+/* Sets the text by which `pvesm task status` and gdb show what the job is doing. Every wait sets this text. */
 void job_set_step(Job *j, const char *step);
 /* -ECANCELED if the job has to end. */
 int job_check_stop(const Job *j, struct storaged_error *err);
@@ -92,10 +95,13 @@ void job_undo(Job *j);
 /* --- these wait */
 
 int job_sleep(Job *j, uint64_t usec, struct storaged_error *err);
-/* A sleep that job_rouse(*timer) ends early. *timer is NULL before and after it; job_rouse() then does nothing. */
+/*
+ * Sleeps until the time is up, or until job_rouse(*timer). Outside the sleep, *timer is NULL, which job_rouse()
+ * ignores.
+ */
 int job_doze(Job *j, uint64_t usec, sd_event_source **timer, struct storaged_error *err);
 void job_rouse(sd_event_source *timer);
-/* Takes one more lock; is_local: only for this node. Release it with cluster_lock_release(). */
+/* Takes a cluster lock, or with `is_local` a lock of this node. Release the lock with cluster_lock_release(). */
 int job_lock(Job *j, const char *name, bool is_local, uint64_t wait_usec, ClusterLock **ret,
              struct storaged_error *err);
 /*
@@ -140,8 +146,8 @@ typedef enum job_stop (*job_stop_fn)(void *data, bool is_end);
 enum job_stop job_stop_at_end(void *data, bool is_end);
 
 /*
- * The text says what the job is doing ("reading storage.cfg"), for `pvesm task status` and errors. NULL with `err`: the
- * job has to end, or out of memory.
+ * Creates a call to wait for. The text says what the job is doing, such as "reading storage.cfg", for `pvesm task
+ * status` and errors. Returns NULL and sets `err` if the job has to end.
  */
 JobCall *job_call_new(Job *j, struct storaged_error *err, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /* Call one of these once, with the answer; then the call must not be used again. data is borrowed. */
@@ -152,5 +158,8 @@ void job_call_fail(JobCall *call, int code, const char *fmt, ...) __attribute__(
 /* Pass log lines and progress on to the job's task. */
 void job_call_on_log(void *call, int level, const char *text);
 void job_call_on_progress(void *call, uint64_t done, uint64_t total);
-/* Returns the answer's code. *ret is a new reference, and may be set even with an error. stop NULL: JOB_STOP_LEAVE. */
+/*
+ * Waits for the answer, and returns its code. *ret is a new reference, and may be set even with an error. Without
+ * `stop`, a cancelled job stops waiting at once.
+ */
 int job_call_wait(JobCall *call, job_stop_fn stop, void *stop_data, json_object **ret, struct storaged_error *err);

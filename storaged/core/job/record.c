@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Names, reads, writes and lists records. The functions for jobs run the blocking ones aside. */
+/* Names, reads, writes and lists records. The functions for jobs run the blocking functions in the I/O thread. */
 #include "core/job/record.h"
 
 #include <assert.h>
@@ -11,6 +11,7 @@
 #include "base/digest.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
+#include "wire/json-literal.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
 
@@ -20,12 +21,17 @@
 
 /* --- names */
 
+static bool is_plain_character(char c, bool is_first)
+{
+        return isalnum((unsigned char) c) || c == '-' || c == '_' || (c == '.' && !is_first);
+}
+
 int record_name(const char *text, char **ret)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         for (const char *s = text; *s; s++)
-                if (isalnum((unsigned char) *s) || *s == '-' || *s == '_' || (*s == '.' && s != text))
+                if (is_plain_character(*s, s == text))
                         strbuf_addc(&b, *s);
                 else
                         strbuf_addf(&b, "%%%02X", (unsigned) (unsigned char) *s);
@@ -44,7 +50,9 @@ int record_name(const char *text, char **ret)
 
 static const char *get_place(const Paths *p, const RecordKind *k)
 {
-        return k->place == RECORD_IN_CLUSTER ? p->cluster : k->place == RECORD_ON_NODE ? p->lib : p->run;
+        if (k->place == RECORD_IN_CLUSTER)
+                return p->cluster;
+        return k->place == RECORD_ON_NODE ? p->lib : p->run;
 }
 
 static bool is_name(const RecordKind *k, const char *name)
@@ -65,12 +73,8 @@ int record_path(const Paths *p, const RecordKind *kind, const char *name, char *
         if (!star)
                 return str_printf(ret, "%s/%s", get_place(p, kind), kind->path);
         if ((kind->flags & RECORD_BY_VOLUME) && strchr(name, ':')) {
-                int r = volid_canonical(name, &volid);
-
-                if (r >= 0)
-                        r = record_name(volid, &escaped);
-                if (r < 0)
-                        return r;
+                TRY(volid_canonical(name, &volid));
+                TRY(record_name(volid, &escaped));
                 name = escaped;
         }
         if (!is_name(kind, name))
@@ -101,11 +105,15 @@ void record_expand(StrBuf *b, const char *text, const char *name, const char *pa
         while (*text) {
                 const char *after_name = str_skip(text, "{name}"), *after_path = str_skip(text, "{path}");
 
-                if (after_name || after_path)
-                        strbuf_adds(b, (after_name ? name : path) ?: "");
-                else
-                        strbuf_addc(b, *text);
-                text = after_name ?: after_path ?: text + 1;
+                if (after_name) {
+                        strbuf_adds(b, name ?: "");
+                        text = after_name;
+                } else if (after_path) {
+                        strbuf_adds(b, path ?: "");
+                        text = after_path;
+                } else {
+                        strbuf_addc(b, *text++);
+                }
         }
 }
 
@@ -153,10 +161,12 @@ int record_parse(const RecordKind *kind, const char *name, const char *text, siz
         AUTO(strbuf_deinit) StrBuf repaired = STRBUF_INIT;
         AUTO_JSON *o = NULL;
         int r = json_parse(text, len, &o);
+        const bool may_have_cut_message = r == -EINVAL && (kind->flags & RECORD_HAS_MESSAGES);
 
-        if (r == -EINVAL && (kind->flags & RECORD_HAS_MESSAGES) && len > 0 && !memchr(text, '\0', len)) {
+        if (may_have_cut_message && len > 0 && !memchr(text, '\0', len)) {
                 jsonw_repaired(&repaired, (Slice) { text, len });
-                r = strbuf_error(&repaired) ?: json_parse(repaired.data, repaired.len, &o);
+                TRY(strbuf_error(&repaired));
+                r = json_parse(repaired.data, repaired.len, &o);
         }
         if (r < 0 || !is_valid(kind, name, o))
                 return r == -ENOMEM ? r : -EBADMSG;
@@ -189,7 +199,7 @@ int record_load_file(const RecordKind *kind, const char *path, json_object **ret
         return load_file(kind, NULL, path, ret);
 }
 
-/* Into one of the two. */
+/* Reads a record as JSON into *ret, or, if `ret` is NULL, as text into *ret_text. */
 static int load(const Paths *p, const RecordKind *kind, const char *name, json_object **ret, char **ret_text,
                 struct storaged_error *err)
 {
@@ -234,21 +244,20 @@ static int write_file(const char *path, const char *text, const Fence *fence)
 
         if (r != -ENOENT)
                 return r;
-        dir = strndup(path, (size_t) (strrchr(path, '/') - path)); /* the first record in this directory */
-        r = dir ? fs_mkdir_p(dir, 0700) : -ENOMEM;
-        if (r < 0)
-                return r;
+        dir = xstrndup(path, (size_t) (strrchr(path, '/') - path)); /* this is the directory's first record */
+        TRY(fs_mkdir_p(dir, 0700));
         return fs_write_fenced(path, text, len, 0600, fence);
 }
 
-/* NULL: out of memory. */
+/* Returns the text of the record's file, or NULL if memory is short. */
 static char *format(const RecordKind *kind, json_object *record)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
-        if (!record ||
-            (kind->version && !json_get(record, "version") && json_add_int(record, "version", kind->version) < 0))
+        if (!record)
                 return NULL;
+        if (kind->version && !json_get(record, "version"))
+                JSON_SET(record, J_INT("version", kind->version));
         jsonw_tree(&b, record);
         if (kind->flags & RECORD_NEWLINE)
                 strbuf_addc(&b, '\n');
@@ -296,14 +305,15 @@ int record_remove(const Paths *p, const RecordKind *kind, const char *name, cons
 
 /* --- listing */
 
-/* The name of the record in a file of its kind's directory. 0 adds nothing if the file is something else. */
+/* Appends the name of the record that a file holds. Appends nothing if the file is no record of this kind. */
 static int add_name(const RecordKind *k, const char *file, StrList *ret)
 {
         const char *pattern = strrchr(k->path, '/') ? strrchr(k->path, '/') + 1 : k->path;
         size_t head = strcspn(pattern, "*"), tail = strlen(pattern + head + 1);
 
-        if (fnmatch(pattern, file, 0) != 0 || strlen(file) == head + tail || !is_name(k, file + head) ||
-            (tail == 0 && !(k->flags & RECORD_ANY_NAME) && strstr(file, ".tmp.")))
+        if (fnmatch(pattern, file, 0) != 0 || strlen(file) == head + tail || !is_name(k, file + head))
+                return 0;
+        if (tail == 0 && !(k->flags & RECORD_ANY_NAME) && strstr(file, ".tmp."))
                 return 0;
         return strlist_add(ret, file + head, strlen(file) - head - tail);
 }
@@ -318,24 +328,26 @@ static int list_dir(const char *dir, StrList *ret)
 static int add_nested(const RecordKind *k, const char *dir, const char *part, StrList *ret)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/%s", dir, part) ?: list_dir(path, &files);
+        AUTO(freep) char *path = xasprintf("%s/%s", dir, part);
 
-        for (size_t i = 0; r >= 0 && i < files.n; i++) {
-                AUTO(freep) char *file = NULL;
+        TRY(list_dir(path, &files));
+        for (size_t i = 0; i < files.n; i++) {
+                AUTO(freep) char *file = xasprintf("%s/%s", part, files.items[i]);
 
-                r = str_printf(&file, "%s/%s", part, files.items[i]) ?: add_name(k, file, ret);
+                TRY(add_name(k, file, ret));
         }
-        return r;
+        return 0;
 }
 
 int record_list_names(const Paths *p, const RecordKind *kind, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
-        int r = record_directory(p, kind, &dir) ?: list_dir(dir, &files);
+        int r;
 
         assert(strchr(kind->path, '*'));
+        TRY(record_directory(p, kind, &dir));
+        r = list_dir(dir, &files);
         for (size_t i = 0; r >= 0 && i < files.n; i++)
                 r = kind->flags & RECORD_NESTED ? add_nested(kind, dir, files.items[i], ret)
                                                 : add_name(kind, files.items[i], ret);
@@ -368,8 +380,8 @@ void record_list_deinit(RecordList *list)
 static int add_record(const Paths *p, const RecordKind *kind, const char *name, RecordList *ret,
                       struct storaged_error *err)
 {
-        AUTO(record_deinit) RecordEntry record = { .name = name ? strdup(name) : NULL };
-        int r = name && !record.name ? -ENOMEM : record_path(p, kind, name, &record.path);
+        AUTO(record_deinit) RecordEntry record = { .name = xstrdup(name) };
+        int r = record_path(p, kind, name, &record.path);
 
         if (r >= 0 && !(kind->flags & RECORD_OPAQUE))
                 r = load_file(kind, name, record.path, &record.data);
@@ -406,8 +418,10 @@ int record_list_below(const Paths *p, const RecordKind *kind, const char *direct
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(file_scan_end) FileScan scan = begin_scan(kind);
         AUTO(freep) char *dir = NULL;
-        int r = record_directory(p, kind, &dir) ?: add_nested(kind, dir, directory, &names);
+        int r;
 
+        TRY(record_directory(p, kind, &dir));
+        r = add_nested(kind, dir, directory, &names);
         strlist_sort(&names);
         TRY(report(r, "list", dir ?: "", NULL, err));
         return add_records(p, kind, &names, ret, err);
@@ -429,14 +443,14 @@ int record_list(const Paths *p, const RecordKind *kind, RecordList *ret, struct 
 typedef struct RecordAccess {
         const RecordKind *kind;
         const char *name;
-        json_object **ret; /* a read has one of these three */
+        json_object **ret; /* a read sets one of `ret`, `ret_text` and `list` */
         char **ret_text;
         RecordList *list;
-        const char *text; /* a change writes this; NULL: it removes the record */
+        const char *text; /* the text that a change writes; NULL removes the record */
         Fence fence;
 } RecordAccess;
 
-static int read_aside(Core *c, void *data, struct storaged_error *err)
+static int read_in_thread(Core *c, void *data, struct storaged_error *err)
 {
         const RecordAccess *a = data;
 
@@ -448,20 +462,21 @@ static int read_aside(Core *c, void *data, struct storaged_error *err)
 
 int job_record_read(Job *j, const RecordKind *kind, const char *name, json_object **ret, struct storaged_error *err)
 {
-        return job_in_io_thread(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret = ret }, err);
+        return job_in_io_thread(j, read_in_thread, &(RecordAccess) { .kind = kind, .name = name, .ret = ret }, err);
 }
 
 int job_record_read_text(Job *j, const RecordKind *kind, const char *name, char **ret, struct storaged_error *err)
 {
-        return job_in_io_thread(j, read_aside, &(RecordAccess) { .kind = kind, .name = name, .ret_text = ret }, err);
+        return job_in_io_thread(j, read_in_thread, &(RecordAccess) { .kind = kind, .name = name, .ret_text = ret },
+                                err);
 }
 
 int job_record_list(Job *j, const RecordKind *kind, RecordList *ret, struct storaged_error *err)
 {
-        return job_in_io_thread(j, read_aside, &(RecordAccess) { .kind = kind, .list = ret }, err);
+        return job_in_io_thread(j, read_in_thread, &(RecordAccess) { .kind = kind, .list = ret }, err);
 }
 
-static int change_aside(Core *c, void *data, struct storaged_error *err)
+static int change_in_thread(Core *c, void *data, struct storaged_error *err)
 {
         const RecordAccess *a = data;
 
@@ -469,8 +484,8 @@ static int change_aside(Core *c, void *data, struct storaged_error *err)
                        : record_remove(&c->paths, a->kind, a->name, &a->fence, err);
 }
 
-/* A file system that hangs has delayed the caller enough, so only a patient kind tries again then. */
-static bool may_pass(const RecordKind *k, int r)
+/* Tells whether a failed change is worth a retry. After a timeout, only a kind with `patience_s` tries again. */
+static bool is_transient(const RecordKind *k, int r)
 {
         return k->place == RECORD_IN_CLUSTER &&
                (r == -EACCES || r == -EROFS || r == -EAGAIN || (r == -ETIMEDOUT && k->patience_s > 0));
@@ -486,13 +501,11 @@ static int change(Job *j, const RecordKind *kind, const char *name, const char *
                 int r = cluster_lock_prove(lock, &a.fence, err);
 
                 if (r >= 0)
-                        r = job_in_io_thread(j, change_aside, &a, err);
+                        r = job_in_io_thread(j, change_in_thread, &a, err);
                 fence_deinit(&a.fence);
-                if (!may_pass(kind, r) || now_usec() > end)
+                if (!is_transient(kind, r) || now_usec() > end)
                         return r;
-                r = job_sleep(j, PAUSE_USEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, PAUSE_USEC, err));
         }
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/fault.h"
+#include "base/try.h"
 
 const Step *steps_find(const Procedure *p, const char *name)
 {
@@ -63,9 +64,7 @@ int job_steps_run(Job *j, StepRun *run, struct storaged_error *err)
                 r = p->save ? p->save(j, run, err) : 0;
                 if (r < 0 || !run->step->run)
                         return r;
-                r = perform(j, run, run->step->run, p->fault_before, p->fault_after, err);
-                if (r < 0)
-                        return r;
+                TRY(perform(j, run, run->step->run, p->fault_before, p->fault_after, err));
         }
         run->step = NULL;
         return 0;

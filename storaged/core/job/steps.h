@@ -16,12 +16,12 @@
 #include "core/job/job.h"
 
 typedef struct Step {
-        const char *name;  /* unique in its table; journals and fault points have it. NULL ends the table */
-        const char *title; /* for people; may be NULL */
-        job_part run;      /* NULL: the work waits here for someone else. The step is saved, and the run ends */
+        const char *name;  /* names the step in journals and fault points; NULL ends the table */
+        const char *title; /* optional: describes the step for people */
+        job_part run;      /* if NULL, the step is saved and the run ends, to wait for someone else */
         job_part undo;     /* NULL: there is nothing to undo */
         bool is_final;     /* the point of no return: once this step has begun, no step is undone */
-        unsigned flags;    /* these two are for the hooks of the procedure */
+        unsigned flags;    /* `flags` and `detail` are for the procedure's own functions */
         const void *detail;
 } Step;
 
@@ -32,13 +32,15 @@ typedef struct Procedure {
         const Step *steps;
         /* The names of the fault points, with `*` for the name of the step: "separate.*.before" */
         const char *fault_before, *fault_after, *fault_undo;
-        /* Leaves the step out: it is done, or not for this command; in an undo, it has never begun. */
+        /*
+         * Tells whether to leave the step out: it is done or not for this command, or, in an undo, it has never begun.
+         */
         bool (*is_skipped)(const StepRun *run);
         /* Notes in the journal that the step begins. If this fails, the step has failed, and `ended` is not called. */
         int (*save)(Job *j, StepRun *run, struct storaged_error *err);
         /* Calls `fn`, the step's `run` or `undo`, in its own way: on another node, or several times. */
         int (*call)(Job *j, StepRun *run, job_part fn, struct storaged_error *err);
-        /* The step or its undo has ended with `r`, also if there was nothing to undo. Returns `r`, or a new error. */
+        /* Is called with the result `r` of a step or its undo, even an empty undo. Returns `r`, or a new error. */
         int (*ended)(Job *j, StepRun *run, int r, struct storaged_error *err);
 } Procedure;
 
@@ -51,7 +53,7 @@ struct StepRun {
 
 /* The step of that name, or NULL. */
 const Step *steps_find(const Procedure *p, const char *name);
-/* Whether undoing from run->step (NULL: from the last step) would not meet the point of no return. */
+/* Tells whether the steps up to run->step (or all, if that is NULL) can be undone, because none of them is final. */
 bool steps_can_undo(const StepRun *run);
 
 /*

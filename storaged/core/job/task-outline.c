@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a task works on, its steps, and whether it can be stopped. If memory runs out, these are only not shown. */
+/* Describes a task for clients: its object, its steps, and whether it can be stopped. */
+#include "base/alloc.h"
 #include "core/job/task-record.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 /* Tasks whose id is their object. */
@@ -15,17 +17,15 @@ static const struct {
 
 static json_object *object_new(const char *type, const char *id)
 {
-        AUTO_JSON *o = json_object_new_object();
-
-        return json_add_string(o, "type", type) < 0 || json_add_string(o, "id", id) < 0 ? NULL : TAKE(o);
+        return JSON_OBJECT(J_STRING("type", type), J_STRING("id", id));
 }
 
 void task_set_storage(Task *t, const char *storage, const char *volname)
 {
         AUTO(freep) char *volid = NULL;
 
-        if (volname && *volname && str_printf(&volid, "%s:%s", storage, volname) < 0)
-                return;
+        if (volname && *volname)
+                volid = xasprintf("%s:%s", storage, volname);
         json_object_put(t->object);
         t->object = volid ? object_new("volume", volid) : object_new("storage", storage);
 }
@@ -72,17 +72,13 @@ void task_set_unstoppable(Task *t)
 int task_add_outline(const Task *t, json_object *o)
 {
         json_object *object = json_object_get(t->object);
-        int r;
 
         for (size_t i = 0; !object && i < sizeof(objects) / sizeof(objects[0]); i++)
                 if (str_eq(objects[i].task, t->fields.type))
                         object = object_new(objects[i].object, t->fields.id);
-        r = object ? json_add(o, "object", object) : 0;
-        if (r >= 0 && t->steps)
-                r = json_add(o, "steps", json_object_get(t->steps));
-        if (r >= 0 && t->change_bwlimit)
-                r = json_add_uint(o, "bwlimit", t->bwlimit);
-        if (r >= 0 && str_eq(t->exit_status, TASK_STOPPED))
-                r = json_add_bool01(o, "stopped", true);
-        return r < 0 ? r : json_add_bool01(o, "can_stop", t->is_running && !t->is_stopping && !t->is_unstoppable);
+        JSON_SET(o, J_VALUE("object", object), J_VALUE("steps", json_object_get(t->steps)),
+                 J_IF(t->change_bwlimit, J_UINT("bwlimit", t->bwlimit)),
+                 J_IF(str_eq(t->exit_status, TASK_STOPPED), J_BOOL01("stopped", true)),
+                 J_BOOL01("can_stop", t->is_running && !t->is_stopping && !t->is_unstoppable));
+        return 0;
 }

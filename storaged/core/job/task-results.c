@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The caller of a task that ends just before a restart asks the next daemon for its result, such as the name of a new
- * volume. The file is {UPID: result}, in the runtime directory: no caller outlives a reboot.
+ * Keeps the results of tasks, such as the name of a new volume, across a restart of the daemon, because a caller may
+ * ask the next daemon for them. The file is {UPID: result}. It lies in the runtime directory, as no caller outlives a
+ * reboot.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Blocking work of a job that does not concern a storage: other programs, name lookups. Each call has its own thread.
- */
+/* Runs a job's blocking work, such as another program or a name lookup, in a thread of its own. */
 #include <stdatomic.h>
 
 #include "base/proc.h"
 #include "core/job/job.h"
 
-/* May use only `data`. It must have a time limit, and should return soon after `is_ending` is set: storaged waits. */
+/*
+ * The function that a thread runs. It may use only `data`, and must have a time limit. It should return soon after
+ * `is_ending` is set, because the end of storaged waits for it.
+ */
 typedef int (*job_thread_fn)(void *data, atomic_bool *is_ending, struct storaged_error *err);
 
-/* A stopped task still waits for the result. */
+/* Calls `run` in a new thread and waits for the result, even if the job's task is stopped. */
 int job_thread(Job *j, const char *what, job_thread_fn run, void *data, struct storaged_error *err);
 /* Runs a program. With `ret`, the caller checks its exit status; without, any status but 0 is an error. */
 int job_run(Job *j, const char *const *argv, unsigned timeout_s, ProcResult *ret, struct storaged_error *err);

@@ -130,20 +130,19 @@ static const RecordKind *find_next_kind(unsigned order)
 int work_list_load(WorkList *list, const Paths *p, enum record_place place, const char *here,
                    struct storaged_error *err)
 {
-        int r = 0;
-
-        for (const RecordKind *kind = find_next_kind(0); r >= 0 && kind; kind = find_next_kind(kind->work_order)) {
+        for (const RecordKind *kind = find_next_kind(0); kind; kind = find_next_kind(kind->work_order)) {
                 AUTO(record_list_deinit) RecordList records = { 0 };
 
                 if (kind->place == place)
-                        r = record_list(p, kind, &records, err);
-                for (size_t i = 0; r >= 0 && i < records.n; i++) {
-                        r = add_record(list, p, kind, &records.items[i], here);
+                        TRY(record_list(p, kind, &records, err));
+                VEC_EACH (record, &records) {
+                        int r = add_record(list, p, kind, record, here);
+
                         if (r < 0)
-                                (void) error_set(err, r, "can't read %s: %s", records.items[i].path, fs_strerror(r));
+                                return error_set(err, r, "can't read %s: %s", record->path, fs_strerror(r));
                 }
         }
-        return r;
+        return 0;
 }
 
 void work_take_task(json_object *record, Work *w)

@@ -7,9 +7,9 @@
 #include "core/job/record.h"
 
 enum work_state {
-        WORK_PENDING, /* storaged is at it, or tries again by itself */
+        WORK_PENDING, /* storaged is working on it, or will retry by itself */
         WORK_RUNNING, /* its task runs, as far as the record knows */
-        WORK_WAITING, /* for the next command, as planned */
+        WORK_WAITING, /* the work waits for the administrator's next command, as planned */
         WORK_STOPPED, /* it has failed or was interrupted */
         WORK_DAMAGED,
         WORK_UNKNOWN, /* its node can't be asked */
@@ -20,7 +20,7 @@ typedef struct Work {
         enum work_state state;
         int64_t since;
         char *upid, *error;
-        char *resume, *undo; /* commands */
+        char *resume, *undo; /* the commands that continue and undo the work */
 } Work;
 
 typedef struct WorkList {
@@ -37,9 +37,9 @@ void work_list_deinit(WorkList *list);
 int work_list_add(WorkList *list, const Work *work);
 /* Appends the rows that another node has sent; those that make no sense are left out. 0 or -ENOMEM. */
 int work_list_parse(WorkList *list, json_object *rows);
-/* New reference; NULL: out of memory. */
+/* Returns the list as a new JSON array, or NULL if memory is short. */
 json_object *work_list_to_json(const WorkList *list);
-/* Appends what the records in that place describe. Work on the node belongs to `here`. Blocks. */
+/* Appends the work that the records in one place describe. Local records belong to the node `here`. Blocks. */
 int work_list_load(WorkList *list, const Paths *p, enum record_place place, const char *here,
                    struct storaged_error *err);
 

@@ -5,14 +5,15 @@
 #include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
+#include "wire/json-literal.h"
 
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *file = NULL;
 
         TRY(record_load(p, &fenced_record_kind, NULL, &file, err));
-        *ret = file ? json_object_get(json_get(file, "nodes")) : json_object_new_object();
-        return *ret ? 0 : error_oom(err);
+        *ret = file ? json_object_get(json_get(file, "nodes")) : json_empty_object();
+        return 0;
 }
 
 bool fenced_has(json_object *nodes, const char *node)

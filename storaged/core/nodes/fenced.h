@@ -14,15 +14,15 @@
 
 #include <storaged/error.h>
 
-/* Reads its member "nodes"; empty without a file. Blocks. */
+/* Reads the record's member "nodes", which is empty if there is no record. Blocks. */
 int fenced_load(const Paths *p, json_object **ret, struct storaged_error *err);
 /* Whether `pvesm fence` was run for the node, with whatever result. */
 bool fenced_has(json_object *nodes, const char *node);
-/* Borrowed, or NULL. */
+/* Returns the borrowed row that describes the node's fence on one storage, or NULL. */
 json_object *fenced_get_row(json_object *nodes, const char *node, const char *storage);
 /* Whether the node is fenced, and this storage has proved it. */
 bool fenced_is_proven(json_object *nodes, const char *node, const char *storage);
-/* Whether it was fenced in another boot than this one, which may be "" if it is unknown. */
+/* Tells whether the node has rebooted since it was fenced. `boot` is its current boot id, or "" if unknown. */
 bool fenced_has_rebooted(json_object *nodes, const char *node, const char *boot);
 /* Whether the node is fenced by HA, and no administrator has fenced it since. */
 bool fenced_is_automatic(json_object *nodes, const char *node);

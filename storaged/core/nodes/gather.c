@@ -18,14 +18,14 @@
 #define GRACE_USEC (700 * USEC_PER_MSEC)
 
 /* One question to one node. Freed only at the end of the daemon, as there are few. */
-typedef struct Seen {
-        Gather *gather; /* NULL: the daemon ends, and the answer that is still to come frees this */
+typedef struct Question {
+        Gather *gather; /* NULL after the daemon's end; the pending answer then frees this struct */
         const GatherSpec *spec;
         char node[256];
         Gathered answer;
         bool is_asked;  /* an answer is still to come */
-        bool is_silent; /* it is not waited for */
-} Seen;
+        bool is_silent; /* queries do not wait for this node */
+} Question;
 
 typedef struct Query {
         Gather *gather;
@@ -37,22 +37,19 @@ typedef struct Query {
 
 struct Gather {
         Core *core;
-        VEC(Seen *) seen;
+        VEC(Question *) seen;
         VEC(Query *) queries;
 };
 
-static Seen *gather_see(Gather *g, const GatherSpec *spec, const char *node)
+static Question *get_question(Gather *g, const GatherSpec *spec, const char *node)
 {
-        Seen *s;
+        Question *s;
 
         for (size_t i = 0; i < g->seen.n; i++)
                 if (str_eq(g->seen.items[i]->node, node) && str_eq(g->seen.items[i]->spec->path, spec->path))
                         return g->seen.items[i];
-        s = calloc(1, sizeof(*s));
-        if (!s || VEC_PUSH(&g->seen, s) < 0) {
-                free(s);
-                return NULL;
-        }
+        s = xcalloc(1, sizeof(*s));
+        VEC_APPEND(&g->seen, s);
         s->gather = g;
         s->spec = spec;
         (void) snprintf(s->node, sizeof(s->node), "%s", node);
@@ -61,10 +58,8 @@ static Seen *gather_see(Gather *g, const GatherSpec *spec, const char *node)
 
 static int add_node(json_object *rows, Gather *g, const GatherSpec *spec, const Member *m)
 {
-        Seen *s = gather_see(g, spec, m->name);
+        Question *s = get_question(g, spec, m->name);
 
-        if (!s)
-                return -ENOMEM;
         s->is_silent = s->is_asked && !m->is_local;
         if (!m->is_online)
                 (void) error_set(&s->answer.err, -EHOSTDOWN, "node '%s' is offline", m->name);
@@ -101,7 +96,7 @@ static void query_end(Query *query)
 static bool query_is_waiting(const Query *q)
 {
         for (size_t i = 0; i < q->gather->seen.n; i++) {
-                const Seen *s = q->gather->seen.items[i];
+                const Question *s = q->gather->seen.items[i];
 
                 for (const GatherSpec *spec = q->specs; s->is_asked && !s->is_silent && spec->path; spec++)
                         if (str_eq(spec->path, s->spec->path))
@@ -110,7 +105,7 @@ static bool query_is_waiting(const Query *q)
         return false;
 }
 
-/* A query without a timer is still being asked; gather_query() ends it. */
+/* Finds a query that has all its answers. A query without a timer is still inside gather_query(), which ends it. */
 static Query *find_complete(const Gather *g)
 {
         for (size_t i = 0; i < g->queries.n; i++)
@@ -122,7 +117,7 @@ static Query *find_complete(const Gather *g)
 static void on_answer(void *userdata, const NodeAnswer *answers, size_t n)
 {
         const NodeAnswer *a = n > 0 ? &answers[0] : NULL;
-        Seen *s = userdata;
+        Question *s = userdata;
         Query *q;
 
         if (!s->gather) {
@@ -155,13 +150,13 @@ static void gather_ask(Gather *g, const GatherSpec *spec)
         const Member *members = membership_get_members(g->core->members, &n);
 
         for (size_t i = 0; i < n; i++) {
-                Seen *s = gather_see(g, spec, members[i].name);
+                Question *s = get_question(g, spec, members[i].name);
                 const char *const nodes[] = { members[i].name, NULL };
                 EverywhereCall call = {
                         .nodes = nodes, .method = "GET", .path = spec->path, .fn = on_answer, .userdata = s
                 };
 
-                if (!s || s->is_asked || !members[i].is_online)
+                if (s->is_asked || !members[i].is_online)
                         continue;
                 s->is_asked = true;
                 if (everywhere_ask(g->core, &call) < 0)
@@ -206,7 +201,7 @@ Gather *gather_free(Gather *g)
         while (g->queries.n > 0)
                 query_end(g->queries.items[0]);
         for (size_t i = 0; i < g->seen.n; i++) {
-                Seen *s = g->seen.items[i];
+                Question *s = g->seen.items[i];
 
                 json_object_put(s->answer.data);
                 s->gather = NULL;

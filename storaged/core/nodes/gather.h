@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Lists with rows from all nodes, which a node that does not answer can't hold up. */
+/* Builds lists with rows from all nodes. A node that does not answer can't hold up such a list. */
 #include "cluster/membership.h"
 #include "core/core.h"
 
 /* A node's last answer. */
 typedef struct Gathered {
-        json_object *data;         /* NULL: it has never answered */
-        uint64_t usec;             /* when that arrived, CLOCK_MONOTONIC */
-        struct storaged_error err; /* why there is no newer one; code 0: it is current */
+        json_object *data;         /* NULL if the node has never answered */
+        uint64_t usec;             /* when the answer arrived, on CLOCK_MONOTONIC */
+        struct storaged_error err; /* why there is no newer answer; the code is 0 if the answer is current */
 } Gathered;
 
 typedef struct GatherSpec {
-        const char *path; /* follows /nodes/{node}; asked as root@pam */
-        json_type type;   /* of the answer */
+        const char *path; /* the path after /nodes/{node}, which is requested as root@pam */
+        json_type type;   /* the JSON type that an answer must have */
         int (*add_rows)(json_object *rows, const Core *c, const Member *m, const Gathered *answer);
 } GatherSpec;
 

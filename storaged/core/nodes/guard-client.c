@@ -3,11 +3,12 @@
 
 #include <sys/inotify.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "wire/protocol/frame.h"
 
 #define ANSWER_USEC (3 * USEC_PER_SEC)
-/* For a guard that restarts, or has yet to get its first pulse. */
+/* How long a call is retried while the guard restarts, or waits for its first quorum check. */
 #define PATIENCE_USEC (3 * USEC_PER_SEC)
 #define RETRY_USEC (40 * USEC_PER_MSEC)
 
@@ -33,12 +34,10 @@ static int on_change(sd_event_source *source, const struct inotify_event *event,
 
 int guard_watch(Core *c, const BackgroundTask *d, sd_event_source **ret, struct storaged_error *err)
 {
-        AUTO(freep) Watch *w = malloc(sizeof(*w));
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) Watch *w = xcalloc(1, sizeof(*w));
+        AUTO(freep) char *path = xasprintf("%s" GUARD_DIRECTORY, c->paths.root);
         int r;
 
-        if (!w || str_printf(&path, "%s" GUARD_DIRECTORY, c->paths.root) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
         *w = (Watch) { c, d };
         r = fs_mkdir_p(path, 0700);
         if (r >= 0)
@@ -114,7 +113,7 @@ static int call_once(Job *j, const GuardRequest *q, int passed, json_object **re
         r = sd_event_add_io(c->event, &x.io, fd, EPOLLIN, on_answer, &x);
         if (r >= 0)
                 r = sd_event_add_time_relative(c->event, &x.timer, CLOCK_MONOTONIC, ANSWER_USEC, 0, on_silence, &x);
-        if (r >= 0) /* if storaged itself has stalled, the answer is there as well */
+        if (r >= 0) /* if storaged itself has stalled, a waiting answer must win over the timer */
                 r = sd_event_source_set_priority(x.timer, SD_EVENT_PRIORITY_NORMAL + 1);
         if (r < 0)
                 job_call_fail(x.call, r, "can't wait for storaged-guard: %s", strerror(-r));
@@ -128,10 +127,11 @@ int job_guard_call(Job *j, const GuardRequest *q, int fd, json_object **ret, str
         for (uint64_t end_usec = now_usec() + PATIENCE_USEC;;) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 int r = call_once(j, q, fd, ret, &why);
+                const bool is_transient = r == -ENOTCONN || r == -EAGAIN;
 
                 if (r >= 0)
                         return 0;
-                if ((r != -ENOTCONN && r != -EAGAIN) || q->op == GUARD_OP_PING || now_usec() >= end_usec)
+                if (!is_transient || q->op == GUARD_OP_PING || now_usec() >= end_usec)
                         return error_set(err, r, "%s", why.text);
                 r = job_sleep(j, RETRY_USEC, err);
                 if (r < 0)

@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "base/try.h"
 #include "core/nodes/https-cert.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static json_object *names_to_json(gnutls_x509_crt_t cert)
@@ -30,17 +31,15 @@ static json_object *names_to_json(gnutls_x509_crt_t cert)
         return TAKE(names);
 }
 
-/* `result`: of the call that has filled `text`. A certificate may have no subject. */
-static int add_datum(json_object *row, const char *key, int result, gnutls_datum_t *text)
+/* Adds and frees a text that a call of GnuTLS has returned with `result`. A failure, such as no subject, adds "". */
+static void add_datum(json_object *row, const char *key, int result, gnutls_datum_t *text)
 {
-        int r = json_add_string(row, key, result < 0 ? "" : (const char *) text->data);
-
+        JSON_SET(row, J_STRING(key, result < 0 ? "" : (const char *) text->data));
         if (result >= 0)
                 gnutls_free(text->data);
-        return r;
 }
 
-/* NULL if the file has no certificate, too. */
+/* Describes the certificate in a file. Returns NULL if the file has none. */
 static json_object *file_to_json(const Core *c, const char *dir, const char *name)
 {
         AUTO(https_file_deinit) HttpsFile f = { 0 };
@@ -52,17 +51,15 @@ static json_object *file_to_json(const Core *c, const char *dir, const char *nam
         if (https_file_read(&f, dir, name) < 0)
                 return NULL;
         cert = f.pair.cert;
-        if (json_add_string(row, "filename", name) < 0 || json_add_string(row, "fingerprint", f.fingerprint) < 0 ||
-            json_add_bool01(row, "active", str_eq(f.fingerprint, https_cert_get_fingerprint(c->https_cert))) < 0 ||
-            add_datum(row, "subject", gnutls_x509_crt_get_dn3(cert, &text, 0), &text) < 0 ||
-            add_datum(row, "issuer", gnutls_x509_crt_get_issuer_dn3(cert, &text, 0), &text) < 0 ||
-            json_add_int(row, "notbefore", gnutls_x509_crt_get_activation_time(cert)) < 0 ||
-            json_add_int(row, "notafter", gnutls_x509_crt_get_expiration_time(cert)) < 0 ||
-            json_add_string(row, "public-key-type", gnutls_pk_get_name(gnutls_x509_crt_get_pk_algorithm(cert, &bits))) <
-                    0 ||
-            json_add_uint(row, "public-key-bits", bits) < 0 || json_add_new(row, "san", names_to_json(cert)) < 0 ||
-            add_datum(row, "pem", gnutls_x509_crt_export2(cert, GNUTLS_X509_FMT_PEM, &text), &text) < 0)
-                return NULL;
+        JSON_SET(row, J_STRING("filename", name), J_STRING("fingerprint", f.fingerprint),
+                 J_BOOL01("active", str_eq(f.fingerprint, https_cert_get_fingerprint(c->https_cert))));
+        add_datum(row, "subject", gnutls_x509_crt_get_dn3(cert, &text, 0), &text);
+        add_datum(row, "issuer", gnutls_x509_crt_get_issuer_dn3(cert, &text, 0), &text);
+        JSON_SET(row, J_INT("notbefore", gnutls_x509_crt_get_activation_time(cert)),
+                 J_INT("notafter", gnutls_x509_crt_get_expiration_time(cert)),
+                 J_STRING("public-key-type", gnutls_pk_get_name(gnutls_x509_crt_get_pk_algorithm(cert, &bits))));
+        JSON_SET(row, J_UINT("public-key-bits", bits), J_VALUE("san", names_to_json(cert)));
+        add_datum(row, "pem", gnutls_x509_crt_export2(cert, GNUTLS_X509_FMT_PEM, &text), &text);
         return TAKE(row);
 }
 

@@ -3,9 +3,9 @@
 /* Lists, sets and removes the certificates of the HTTPS port, also while the port is off. */
 #include "core/core.h"
 
-/* A row for each file. New reference, or NULL if out of memory. */
+/* Returns a new array with a row for each certificate file. */
 json_object *https_admin_list(const Core *c);
-/* *ret: the new certificate's row, or NULL if out of memory. */
+/* Installs a custom certificate, and sets *ret to its row. */
 int https_admin_set(Core *c, const char *chain, const char *key, bool may_replace, json_object **ret,
                     struct storaged_error *err);
 int https_admin_remove(Core *c, struct storaged_error *err);

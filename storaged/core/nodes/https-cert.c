@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The files are on the local disk and are read on the event loop. Renewal needs the cluster's authority, so it runs
- * aside: after each change of the files, the members or the authority, and once a day. It also publishes the
- * fingerprint for the other nodes. Only this node writes that file, so it needs no lock.
+ * The certificate files are on the local disk, and are read on the event loop. Renewal needs the cluster's authority,
+ * so it runs in the I/O thread: after each change of the files, the members or the authority, and once a day. Renewal
+ * also publishes the fingerprint for the other nodes. Only this node writes that file, so it needs no lock.
  */
 #include "core/nodes/https-cert.h"
 
 #include <errno.h>
 #include <sys/inotify.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "cluster/https-files.h"
 #include "cluster/membership.h"
@@ -17,17 +18,17 @@
 #include "core/record-kinds.h"
 #include "wire/json.h"
 
-#define LOOK_USEC (24 * 60 * 60 * USEC_PER_SEC)
+#define CHECK_USEC (24 * 60 * 60 * USEC_PER_SEC)
 #define RETRY_USEC (60 * USEC_PER_SEC)
 
 struct HttpsCert {
         Core *core;
         char *dir, *shared, *published;
-        StrList names; /* that the node's own certificate must have */
+        StrList names; /* the names that the node's own certificate must have */
         int (*show)(const char *pem);
         HttpsFile shown;
         sd_event_source *watch;
-        bool is_working; /* a thread uses this */
+        bool is_working; /* the I/O thread is using this struct */
         char to_publish[HTTPS_FINGERPRINT_SIZE];
 };
 
@@ -48,11 +49,11 @@ static int load_file(HttpsCert *h, const char *name)
         https_file_deinit(&h->shown);
         h->shown = f;
         f = (HttpsFile) { 0 };
-        background_task_schedule(h->core, &certificate_background_task, 0); /* to publish it */
+        background_task_schedule(h->core, &certificate_background_task, 0); /* publishes the new fingerprint */
         return 0;
 }
 
-/* A damaged file leaves the current certificate in use. */
+/* Loads the custom certificate, or else the node's own. A damaged file leaves the current certificate in use. */
 static void load(HttpsCert *h)
 {
         int r = load_file(h, HTTPS_CUSTOM);
@@ -97,7 +98,7 @@ static int renew(Job *j, void *data, struct storaged_error *err)
 static const BackgroundTask certificate_background_task = {
         .name = "renew",
         .id = "https-certificate",
-        .period_usec = LOOK_USEC,
+        .period_usec = CHECK_USEC,
         .run = renew,
         .retry_first_usec = RETRY_USEC,
         .retry_max_usec = RETRY_USEC,
@@ -114,24 +115,27 @@ void https_cert_reload(HttpsCert *h)
 static int on_file(sd_event_source *source, const struct inotify_event *event, void *userdata)
 {
         (void) source;
-        if (event->len > 0 &&
-            (str_eq(event->name, HTTPS_CUSTOM) || (str_eq(event->name, HTTPS_OWN) && (event->mask & IN_DELETE))))
+        if (event->len == 0)
+                return 0;
+        if (str_eq(event->name, HTTPS_CUSTOM) || (str_eq(event->name, HTTPS_OWN) && (event->mask & IN_DELETE)))
                 https_cert_reload(userdata);
         return 0;
 }
 
 int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)(const char *pem))
 {
-        AUTO(https_cert_freep) HttpsCert *h = calloc(1, sizeof(*h));
+        AUTO(https_cert_freep) HttpsCert *h = xcalloc(1, sizeof(*h));
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool is_specific = address[strspn(address, "0.:")] != '\0';
         int r;
 
-        if (!h || str_printf(&h->dir, HTTPS_CERT_DIR, core->paths.lib) < 0 ||
-            str_printf(&h->shared, "%s/storaged", core->paths.priv) < 0 ||
-            record_path(&core->paths, &https_fingerprint_record_kind, core->node, &h->published) < 0 ||
-            strlist_adds(&h->names, core->node) < 0 || (is_specific && strlist_adds(&h->names, address) < 0))
+        h->dir = xasprintf(HTTPS_CERT_DIR, core->paths.lib);
+        h->shared = xasprintf("%s/storaged", core->paths.priv);
+        if (record_path(&core->paths, &https_fingerprint_record_kind, core->node, &h->published) < 0)
                 return -ENOMEM;
+        strlist_append(&h->names, core->node);
+        if (is_specific)
+                strlist_append(&h->names, address);
         h->core = core;
         h->show = show;
         load(h);
@@ -153,7 +157,7 @@ HttpsCert *https_cert_free(HttpsCert *h)
                 return NULL;
         (void) sd_event_source_disable_unref(h->watch);
         if (h->is_working)
-                return NULL; /* its thread hangs in the cluster file system */
+                return NULL; /* a thread that hangs in the cluster file system still uses the struct */
         https_file_deinit(&h->shown);
         strlist_deinit(&h->names);
         free(h->published);

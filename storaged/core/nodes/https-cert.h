@@ -1,20 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Keeps the certificate of the HTTPS port current. core->https_cert is NULL if the port is off; all functions allow it.
- */
+/* Keeps the HTTPS port's certificate current. All functions accept NULL, which means that the port is off. */
 #include "cluster/https-files.h"
 #include "core/core.h"
 
 #define HTTPS_CERT_DIR "%s/https" /* below paths.lib */
 
-/* `show` gets the chain and key, now and after each change. `address`: where the port listens, or "". */
+/* Loads the certificate. `show` gets the chain and key, now and after each change. `address` is the port's, or "". */
 int https_cert_new(HttpsCert **ret, Core *core, const char *address, int (*show)(const char *pem));
 HttpsCert *https_cert_free(HttpsCert *h);
 DEFINE_CLEANUP(HttpsCert *, https_cert_free)
 
 /* Reads the files again at once, and checks soon whether a new certificate is due. */
 void https_cert_reload(HttpsCert *h);
-/* Of the certificate in use. NULL or -ENOENT: there is none. */
+/* These return the fingerprint and the expiry time of the certificate in use, or NULL and -ENOENT without one. */
 const char *https_cert_get_fingerprint(const HttpsCert *h);
 int https_cert_get_end(const HttpsCert *h, int64_t *ret);
 /* Adds `ssl_fingerprint` to a row if it is known for that member. */

@@ -37,7 +37,7 @@ static uint64_t read_number(const char *path, const char *key)
         return text ? strtoull(text, NULL, 10) : 0;
 }
 
-/* Averages since the previous sample, so that an idle daemon needs no timer; the first ones are since the boot. */
+/* Writes the CPU usage, averaged since the previous call or since the boot. So an idle daemon needs no timer. */
 static void add_cpu_usage(StrBuf *b)
 {
         enum { IDLE = 3, IOWAIT = 4, N_COLUMNS = 8 };

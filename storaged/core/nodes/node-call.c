@@ -121,7 +121,7 @@ static int task_status_from_json(json_object *o, TaskStatus *s)
         return exit_status && !s->exit_status ? -ENOMEM : 0;
 }
 
-/* `call` has the method and the query; `part` follows the task in the path, or is NULL. */
+/* Calls a route of a task. `call` has the method and the query. The optional `part` follows the UPID in the path. */
 static int call_task(Job *j, const NodeTask *task, const char *part, NodeCall *call, json_object **ret,
                      struct storaged_error *err)
 {
@@ -181,7 +181,7 @@ int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err)
         return 0;
 }
 
-/* A failure does not matter: the log is still on that node. */
+/* Copies a task's log into the job's log. A failure does not matter, because the task's node still has the log. */
 static void copy_log(Job *j, const NodeTask *task)
 {
         NodeCall call = { .method = "GET", .query = { { "limit", LOG_LINES_MAX } } };
@@ -203,10 +203,7 @@ static int watch(Job *j, const NodeTask *task, const TaskFollow *how, TaskStatus
         uint64_t most = 0; /* a share never shrinks */
 
         while (status->state == TASK_RUNNING) {
-                int r = next_status(j, task, how->wait_s ?: WAIT_S, status, err);
-
-                if (r < 0)
-                        return r;
+                TRY(next_status(j, task, how->wait_s ?: WAIT_S, status, err));
                 if (share && share->total > 0 && is_measurable(status)) {
                         most = MAX(most, task_status_scale(status, share->size));
                         job_progress(j, share->before + most, share->total);
@@ -227,7 +224,8 @@ int job_task_follow(Job *j, const NodeTask *task, const TaskFollow *how, TaskSta
 
         if (is_stopped) {
                 job_undo(j);
-                (void) job_task_stop(j, task, &(struct storaged_error) STORAGED_ERROR_INIT); /* it may have ended */
+                /* the task may have ended */
+                (void) job_task_stop(j, task, &(struct storaged_error) STORAGED_ERROR_INIT);
                 if (how->outlasts_stop)
                         r = watch(j, task, how, status, &why);
         }

@@ -12,17 +12,20 @@ typedef struct NodeCall {
         const char *node, *method;
         const char *path[6];                    /* the segments after /nodes/{node}, not encoded */
         struct storaged_pair query[6], form[8]; /* not encoded; a pair whose value is NULL is left out */
-        const char *user;                       /* NULL: root@pam */
-        /* For a list: the text member that each row has. Any other answer is -EPROTO, and so is not taken as empty. */
+        const char *user;                       /* the user on whose behalf the call is made; NULL for root@pam */
+        /*
+         * Optional: the answer must be a list whose rows all have this string member. Otherwise the call fails with
+         * -EPROTO.
+         */
         const char *row_key;
 } NodeCall;
 
 /*
- * *ret, unless ret is NULL, is a new reference to the answer. A stopped task still waits for the answer, unless the
- * method is GET. The call is not repeated: after -ETIMEDOUT or -EHOSTDOWN it may have been carried out or not.
+ * Calls a node. The optional *ret gets a new reference to the answer. A stopped task still waits for the answer, unless
+ * the method is GET. The call is not repeated: after -ETIMEDOUT or -EHOSTDOWN it may or may not have been carried out.
  */
 int job_node_call(Job *j, const NodeCall *call, json_object **ret, struct storaged_error *err);
-/* The same for a call that starts a task. The caller frees *ret_upid. -EPROTO: the answer is not a UPID. */
+/* Makes a call that starts a task. The caller frees *ret_upid. Returns -EPROTO if the answer is not a UPID. */
 int job_task_start(Job *j, const NodeCall *call, char **ret_upid, struct storaged_error *err);
 
 typedef struct NodeTask {
@@ -35,9 +38,9 @@ typedef struct TaskStatus {
         uint64_t seq; /* grows with each change */
         bool has_progress;
         uint64_t done, total;
-        char phase[24];      /* of the progress, or ""; `done` may start again with each phase */
-        char *exit_status;   /* "OK", or why it failed; NULL: it runs, or ended without one */
-        json_object *result; /* or NULL */
+        char phase[24];      /* the phase of the progress, or ""; `done` may start again with each phase */
+        char *exit_status;   /* "OK", or why the task failed; NULL while it runs, or if it gave no status */
+        json_object *result; /* the task's result, or NULL */
 } TaskStatus;
 
 /* Frees the members and zeroes the status. */
@@ -47,11 +50,11 @@ uint64_t task_status_scale(const TaskStatus *s, uint64_t size);
 
 /* Replaces *status, which is zeroed or an earlier status, with the current one. */
 int job_task_status(Job *j, const NodeTask *task, TaskStatus *status, struct storaged_error *err);
-/* Changes its bandwidth limit, in KiB/s; 0: none. */
+/* Changes a task's bandwidth limit, in KiB/s. 0 removes the limit. */
 int job_task_limit(Job *j, const NodeTask *task, uint64_t kib, struct storaged_error *err);
-/* Asks it to stop. If the job itself was stopped, call job_undo() first. */
+/* Asks a task to stop. If the calling job was stopped itself, call job_undo() first. */
 int job_task_stop(Job *j, const NodeTask *task, struct storaged_error *err);
-/* Waits until it has ended, with whatever result. */
+/* Waits until a task has ended, with whatever result. */
 int job_task_wait(Job *j, const NodeTask *task, struct storaged_error *err);
 
 /* A task's share of the job's progress: it begins at `before` and counts for `size` of `total`. */
@@ -60,10 +63,11 @@ typedef struct TaskShare {
 } TaskShare;
 
 typedef struct TaskFollow {
-        const TaskShare *share; /* the job also shows the task's phase; NULL: the task's progress is the job's */
-        unsigned wait_s;        /* how long the node holds back an answer without news, up to 30; 0: 10 */
-        bool copies_log;        /* once the task has ended, into the job's log */
-        bool outlasts_stop;     /* a stopped job waits for the task's end, and succeeds if the task still does */
+        /* The task's part of the job's progress. If NULL, the job shows the task's progress as its own. */
+        const TaskShare *share;
+        unsigned wait_s;    /* how long the node may delay an answer without news: up to 30, and 10 by default */
+        bool copies_log;    /* copies the task's log into the job's log when the task has ended */
+        bool outlasts_stop; /* a stopped job waits for the task's end, and succeeds if the task still does */
 } TaskFollow;
 
 /*

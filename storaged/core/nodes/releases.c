@@ -3,12 +3,14 @@
 
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "base/vec.h"
 #include "cluster/membership.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/node-call.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 /* {NODE: version} of the nodes whose last answer was that of a release that is too old. */
@@ -75,7 +77,7 @@ int releases_check(const Core *c, struct storaged_error *err)
         return 0;
 }
 
-/* `answer` is that of GET /clock, which has the version in every release. NULL: the node has not answered. */
+/* Remembers whether a node is too old. `answer` is the node's answer to GET /clock, or NULL if it gave none. */
 static int note_answer(const char *node, json_object *answer, struct storaged_error *err)
 {
         const char *version = json_get_string(answer, "version");
@@ -86,8 +88,8 @@ static int note_answer(const char *node, json_object *answer, struct storaged_er
                 return 0;
         }
         if (!old_versions)
-                old_versions = json_object_new_object();
-        if (!old_versions || json_add_string(old_versions, node, version) < 0)
+                old_versions = json_empty_object();
+        if (json_add_string(old_versions, node, version) < 0)
                 return error_oom(err);
         return 0;
 }
@@ -120,8 +122,8 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         for (const Member *m = members; m < members + n; m++)
-                if (needs_asking(c, m) && strlist_adds(&nodes, m->name) < 0)
-                        return error_oom(err);
+                if (needs_asking(c, m))
+                        strlist_append(&nodes, m->name);
         if (nodes.n == 0)
                 return 0;
 
@@ -133,7 +135,7 @@ static int ask_members(Job *j, void *data, struct storaged_error *err)
         return BACKGROUND_E_AGAIN;
 }
 
-/* It repeats because nothing tells when storaged starts or stops on such a node. Changed records wake it, too. */
+/* This task polls, because no event tells when storaged starts or stops on a node that is not announced. */
 const BackgroundTask releases_background_task = {
         .name = "ask",
         .id = "releases",

@@ -14,7 +14,7 @@
 
 #define RELEASE_PREVIOUS "0.4.0"
 
-/* Whether storaged of that version is older than the previous release. NULL is not. */
+/* Tells whether a version is older than the previous release. Returns false for NULL. */
 bool release_is_too_old(const char *version);
 
 bool release_is_announced(const Core *c, const char *node);
@@ -26,9 +26,9 @@ bool releases_are_announced(const Core *c);
 /* A member that has last run a release before this one, or none yet; else NULL. */
 const char *releases_find_older(const Core *c);
 
-/* -EOPNOTSUPP, with the way to upgrade it, if the node was too old when it was last asked. `err` may be NULL. */
+/* Returns -EOPNOTSUPP, with advice on the upgrade, if the node was too old when last asked. `err` may be NULL. */
 int release_check(const Core *c, const char *node, struct storaged_error *err);
-/* The same for all members. */
+/* Runs release_check() for all members. */
 int releases_check(const Core *c, struct storaged_error *err);
 /* Asks the node now. Returns the error of release_check(), or that of the call if the node does not answer. */
 int job_release_check(Job *j, const char *node, struct storaged_error *err);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/parse.h"
 #include "base/try.h"
@@ -19,15 +20,15 @@ void removed_deinit(RemovedNodes *list)
 
 static int add_line(RemovedNodes *list, const char *line)
 {
-        char id[12], mark[8] = "";
+        char id[12], flag[8] = "";
         RemovedNode node = { 0 };
         uint64_t number;
 
-        if (sscanf(line, "%11s %*s %255s %7s", id, node.name, mark) < 2 || parse_u64(id, &number) < 0 ||
+        if (sscanf(line, "%11s %*s %255s %7s", id, node.name, flag) < 2 || parse_u64(id, &number) < 0 ||
             number > UINT32_MAX)
                 return 0;
         node.id = (uint32_t) number;
-        node.is_clean = str_eq(mark, REMOVED_CLEAN);
+        node.is_clean = str_eq(flag, REMOVED_CLEAN);
         return VEC_PUSH(list, node);
 }
 
@@ -36,27 +37,35 @@ typedef int (*read_fn)(const char *path, size_t max, char **ret, size_t *ret_len
 static int add_file(RemovedNodes *list, read_fn read_file, const Paths *p, const RecordKind *kind, const char *name)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
-        int r = record_path(p, kind, name, &path) ?: read_file(path, RECORD_SIZE_MAX, &text, NULL);
+        int r;
 
+        TRY(record_path(p, kind, name, &path));
+        r = read_file(path, RECORD_SIZE_MAX, &text, NULL);
         for (char *rest = text; r >= 0 && rest;)
                 r = add_line(list, strsep(&rest, "\n"));
         return r == -ENOENT ? 0 : r;
 }
 
-int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
+static int read_removed_nodes(const Paths *p, RemovedNodes *ret)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked(); /* only the listing comes from memory */
         AUTO(removed_deinit) RemovedNodes leaving = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        int r = record_list_names(p, &leaving_record_kind, &names,
-                                  NULL); /* first, because a line may be moving from there */
 
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
-                r = add_file(&leaving, fs_read_file, p, &leaving_record_kind, names.items[i]);
-        if (r >= 0)
-                r = add_file(ret, fs_read_file, p, &removed_nodes_record_kind, NULL);
-        for (size_t i = 0; r >= 0 && i < leaving.n; i++)
-                r = VEC_PUSH(ret, leaving.items[i]);
+        /* The leaving nodes are read first, because a line may be moving from their records to the final one. */
+        TRY(record_list_names(p, &leaving_record_kind, &names, NULL));
+        VEC_EACH (name, &names)
+                TRY(add_file(&leaving, fs_read_file, p, &leaving_record_kind, *name));
+        TRY(add_file(ret, fs_read_file, p, &removed_nodes_record_kind, NULL));
+        VEC_EACH (node, &leaving)
+                VEC_APPEND(ret, *node);
+        return 0;
+}
+
+int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err)
+{
+        int r = read_removed_nodes(p, ret);
+
         return r < 0 ? error_set(err, r, "can't read the removed nodes in %s: %s", p->cluster, fs_strerror(r)) : 0;
 }
 

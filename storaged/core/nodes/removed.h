@@ -17,15 +17,18 @@
 typedef struct RemovedNode {
         uint32_t id;
         char name[256];
-        bool is_clean; /* it held no volume and was in no lockspace when it was made to leave Corosync */
+        bool is_clean; /* the node held no volume and was in no lockspace when it left Corosync */
 } RemovedNode;
 
 typedef VEC(RemovedNode) RemovedNodes; /* the oldest first */
 
 void removed_deinit(RemovedNodes *list);
-/* Includes removals that have only begun: check that the id is no member's. Blocks. */
+/* Reads the removed nodes, and blocks. A removal may only have begun, so check that an id is no member's. */
 int removed_load(const Paths *p, RemovedNodes *ret, struct storaged_error *err);
-/* The last one of that name, or NULL. */
+/* Returns the most recently removed node of that name, or NULL. */
 const RemovedNode *removed_find(const RemovedNodes *list, const char *name);
-/* 1: a node of that name was removed; 0; -errno. For the event loop: it waits only for a moment. */
+/*
+ * Returns 1 if a node of that name was removed, 0 if not, or an error. Waits only briefly, so the event loop may call
+ * it.
+ */
 int removed_glance(const Paths *p, const char *name);

@@ -3,6 +3,7 @@
  * booted or upgraded. */
 #include "core/nodes/running.h"
 
+#include "base/alloc.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
@@ -33,7 +34,9 @@ bool running_is_late(const Core *c, const char *node)
         return background_task_has(c, &late_background_task, node);
 }
 
-/* A release that is too old leaves the record as it is, although its guests change. */
+/*
+ * Tells whether a node has written its record since its last boot. A release that is too old never updates the record.
+ */
 static bool is_current(const Core *c, const char *node, json_object *record)
 {
         const char *boot = json_get_string(json_get(c->node_records, node), "boot");
@@ -46,23 +49,21 @@ json_object *job_running_stand_in(Job *j, const char *node, int error)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *record = NULL;
         Core *c = job_get_core(j);
-        char *name;
 
-        /* With any other error its storaged runs, and may be unable to see its guests. */
+        /* After any other error, the node's storaged runs, and may be unable to see its guests. */
         if (error != -ETIMEDOUT && error != -EHOSTDOWN)
                 return NULL;
         if (job_record_read(j, &running_record_kind, node, &record, &ignored) < 0 || !is_current(c, node, record))
                 return NULL;
-        if (error == -ETIMEDOUT && !running_is_late(c, node) && (name = strdup(node)))
-                (void) background_task_add(c, &late_background_task, node,
-                                           name); /* else the next question waits, too */
+        if (error == -ETIMEDOUT && !running_is_late(c, node))
+                (void) background_task_add(c, &late_background_task, node, xstrdup(node));
         return json_object_get(json_get(record, "guests"));
 }
 
 static bool has_name(json_object *guest, const char *volume)
 {
-        JSON_EACH (need, json_get(guest, "needs"))
-                if (str_eq(volid_get_file_name(json_get_string(need, "volume") ?: ""), volid_get_file_name(volume)))
+        JSON_EACH (disk_ref, json_get(guest, "needs"))
+                if (str_eq(volid_get_file_name(json_get_string(disk_ref, "volume") ?: ""), volid_get_file_name(volume)))
                         return true;
         return false;
 }
@@ -90,7 +91,8 @@ static int read_ahead(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         if (watch_is_told(job_get_core(j)->watch))
-                (void) job_in_io_thread(j, list_records, &records, &ignored); /* else the next start reads them */
+                /* after a failure, the next guest's start reads the records */
+                (void) job_in_io_thread(j, list_records, &records, &ignored);
         return job_check_stop(j, err);
 }
 
@@ -111,9 +113,10 @@ int job_running_find_nodes(Job *j, const char *volume, StrList *ret, struct stor
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(job_get_core(j)->members, record->name);
 
-                if (m && m->is_online && !m->is_local &&
-                    running_has_name(json_get(record->data, "guests"), volume, false) && strlist_adds(ret, m->name) < 0)
-                        return error_oom(err);
+                if (!m || !m->is_online || m->is_local)
+                        continue;
+                if (running_has_name(json_get(record->data, "guests"), volume, false))
+                        strlist_append(ret, m->name);
         }
         return job_check_stop(j, err);
 }

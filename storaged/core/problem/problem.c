@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/alloc.h"
+#include "wire/json-literal.h"
 #include "wire/message-codes.h"
 #include "wire/json.h"
 
@@ -27,7 +29,7 @@ int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_er
         return list->has_failed ? error_set(err, -ENOMEM, "out of memory") : 0;
 }
 
-/* JSON must stay valid, whatever bytes a server or a file name has put into a sentence. */
+/* Replaces invalid UTF-8 and control characters, which a server or a file name may have put into a sentence. */
 static void clean(char *text)
 {
         for (size_t i = 0, len = strlen(text), n; i < len; i += n ? n : 1) {
@@ -41,10 +43,7 @@ static const char *keep(Problems *list, const char *text)
 {
         if (!text)
                 return NULL;
-        if (strlist_adds(&list->texts, text) < 0) {
-                list->has_failed = true;
-                return "";
-        }
+        strlist_append(&list->texts, text);
         clean(list->texts.items[list->texts.n - 1]);
         return list->texts.items[list->texts.n - 1];
 }
@@ -68,6 +67,13 @@ const char *problem_text(Problems *list, const char *fmt, ...)
         return text;
 }
 
+static const char *get_default_object(const Problem *p)
+{
+        if (p->storage)
+                return p->storage;
+        return p->lun ?: p->member;
+}
+
 void problem_add(Problems *list, const Problem *p, const char *fmt, ...)
 {
         Problem copy = *p;
@@ -80,12 +86,12 @@ void problem_add(Problems *list, const Problem *p, const char *fmt, ...)
                 return;
         for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
                 *texts[i] = keep(list, *texts[i]);
-        copy.object = copy.object ?: copy.storage ?: copy.lun ?: copy.member;
+        copy.object = copy.object ?: get_default_object(&copy);
         copy.check = list->check;
         va_start(ap, fmt);
         copy.summary = keep_formatted(list, fmt, ap);
         va_end(ap);
-        list->has_failed |= VEC_PUSH(&list->found, copy) < 0;
+        VEC_APPEND(&list->found, copy);
 }
 
 static void set_add(Problems *list, json_object **set, const char *alarm, const char *object)
@@ -117,7 +123,9 @@ const char *severity_to_string(enum severity severity)
 
 static const char *get_own_object(const Problem *p)
 {
-        return p->alarm.is_of_node ? NULL : p->alarm.object ?: p->object;
+        if (p->alarm.is_of_node)
+                return NULL;
+        return p->alarm.object ?: p->object;
 }
 
 const char *problem_get_alarm_object(const Problem *p, const char *node)
@@ -137,20 +145,16 @@ void problem_format_alarm_id(const Problem *p, const char *node, char ret[static
 json_object *problem_to_json(const Problem *p, const char *node)
 {
         char id[ALARM_ID_SIZE];
-        const char *const pairs[][2] = {
-                { "node", node },    { "check", p->check },   { "severity", severity_to_string(p->severity) },
-                { "code", p->code }, { "object", p->object }, { "storage", p->storage },
-                { "lun", p->lun },   { "member", p->member }, { "alarm", p->alarm.name ? id : NULL }
-        };
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = NULL;
 
         if (p->alarm.name)
                 problem_format_alarm_id(p, node, id);
-        for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
-                if (!row || json_add_string(row, pairs[i][0], pairs[i][1]) < 0)
-                        return NULL;
-        if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0 ||
-            (p->since && json_add_uint(row, "since", p->since) < 0))
+        row = JSON_OBJECT(J_STRING("node", node), J_STRING("check", p->check),
+                          J_STRING("severity", severity_to_string(p->severity)), J_STRING("code", p->code),
+                          J_STRING("object", p->object), J_STRING("storage", p->storage), J_STRING("lun", p->lun),
+                          J_STRING("member", p->member), J_IF(p->alarm.name, J_STRING("alarm", id)));
+        if (message_code_add(row, "summary", p->summary) < 0 || message_code_add(row, "action", p->remedy) < 0)
                 return NULL;
+        JSON_SET(row, J_IF(p->since, J_UINT("since", p->since)));
         return TAKE(row);
 }

@@ -19,33 +19,33 @@ enum severity {
 };
 
 typedef struct ProblemAlarm {
-        const char *name;   /* NULL: the problem raises none */
-        const char *object; /* NULL: that of the problem, else this node */
-        const char *detail; /* tells alarms of one name and object apart; or NULL */
-        const char *text;   /* NULL: the problem's summary */
+        const char *name;   /* NULL if the problem raises no alarm */
+        const char *object; /* defaults to the problem's object, and then to this node */
+        const char *detail; /* optional: tells alarms of one name and object apart */
+        const char *text;   /* defaults to the problem's summary */
         bool is_of_node;    /* this node has one such alarm, whatever the problem's object is */
-        bool is_error;      /* even if the problem is a warning */
+        bool is_error;      /* the alarm is an error, even if the problem is a warning */
         bool is_shared;     /* other nodes may see the very same problem */
-        bool is_immediate;  /* it is raised at first sight, without the delay */
-        bool is_isolated;   /* it keeps this node from writing the cluster's ledger */
+        bool is_immediate;  /* the alarm is raised without the usual delay */
+        bool is_isolated;   /* the problem keeps this node from writing the cluster's list of alarms */
 } ProblemAlarm;
 
 typedef struct Problem {
         const char *code; /* a word in capitals that never changes its meaning */
         enum severity severity;
-        const char *storage, *lun, *member; /* what it is about; each may be NULL */
-        const char *object;                 /* what the doctor names; NULL: the first of those three */
-        const char *remedy;                 /* must be safe to follow as it stands; or NULL */
-        uint64_t since;                     /* seconds since 1970; 0: not known */
-        bool is_cached;                     /* found earlier by a test that the doctor makes itself */
-        const char *reason;                 /* for the status of its storage, which is degraded at best; or NULL */
+        const char *storage, *lun, *member; /* what the problem is about; each may be NULL */
+        const char *object;                 /* what the doctor names; defaults to the storage, LUN or member */
+        const char *remedy;                 /* optional advice, which must be safe to follow as it stands */
+        uint64_t since;                     /* when the problem began, in seconds since 1970; 0 if unknown */
+        bool is_cached;                     /* an earlier run of one of the doctor's own checks has found the problem */
+        const char *reason;                 /* optional: marks the storage as degraded, with this reason */
         ProblemAlarm alarm;
         const char *check, *summary; /* set by problem_add() */
 } Problem;
 
 enum problems_use {
-        PROBLEMS_SHOWN,    /* to any user who may see their storages */
-        PROBLEMS_EXAMINED, /* by the doctor, so without those that are cached */
+        PROBLEMS_SHOWN,    /* the list is for users, who see the problems of their storages */
+        PROBLEMS_EXAMINED, /* the list is for the doctor, and so leaves out cached problems */
         PROBLEMS_ALARMED,
 };
 
@@ -53,9 +53,9 @@ typedef struct Problems {
         Core *core;
         Job *job; /* NULL for the status of a storage, which must not wait */
         enum problems_use use;
-        const char *check; /* that is running */
+        const char *check; /* the name of the running check */
         VEC(Problem) found;
-        json_object *unknown, *elsewhere; /* for the alarms; as in monitor/ledger.h */
+        json_object *unknown, *elsewhere; /* the alarms of problem_undecided() and problem_elsewhere() */
         StrList texts;
         bool has_failed; /* out of memory */
 } Problems;
@@ -71,22 +71,22 @@ typedef struct ProblemCheck {
              p++)
 
 void problems_deinit(Problems *list);
-/* Runs the checks; name NULL ends them. -ECANCELED, -ENOMEM. */
+/* Runs the checks, up to the first one without a name. Returns 0, -ECANCELED or -ENOMEM. */
 int problems_find(Problems *list, const ProblemCheck *checks, struct storaged_error *err);
 
-/* Copies the problem with all its texts. */
+/* Adds a copy of the problem to the list, with the formatted text as its summary. */
 void problem_add(Problems *list, const Problem *p, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /* A text that lives as long as the list, for a remedy or the like. */
 const char *problem_text(Problems *list, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-/* The alarm is neither raised nor ended. `object` NULL: all of that name. */
+/* Reports that an alarm must be neither raised nor ended. A NULL `object` means all alarms of that name. */
 void problem_undecided(Problems *list, const char *alarm, const char *object);
-/* This node does not have the object, so it can't end what other nodes report. */
+/* Reports that this node lacks the object, and so must not end the alarm that other nodes raise for it. */
 void problem_elsewhere(Problems *list, const char *alarm, const char *object);
 
 #define ALARM_ID_SIZE 512
 const char *severity_to_string(enum severity severity);
-/* Of a problem that has an alarm, as seen by `node`. */
+/* Returns the object of the problem's alarm, as `node` reports it. */
 const char *problem_get_alarm_object(const Problem *p, const char *node);
 void problem_format_alarm_id(const Problem *p, const char *node, char ret[static ALARM_ID_SIZE]);
-/* A DoctorFinding of docs/api.md. New reference; NULL: out of memory. */
+/* Returns the problem as a new DoctorFinding (docs/api.md), or NULL if memory is short. */
 json_object *problem_to_json(const Problem *p, const char *node);

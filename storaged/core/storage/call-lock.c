@@ -4,12 +4,14 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/lock.h"
 #include "core/config/config.h"
 #include "core/storage/group.h"
 
-#define WAIT_USEC (600 * USEC_PER_SEC) /* only the stream waits, and nobody else */
+#define WAIT_USEC (600 * USEC_PER_SEC) /* the wait may be long, because only the import's stream waits */
 
 static void on_lock(void *userdata, ClusterLock *lock, const struct storaged_error *err)
 {
@@ -50,7 +52,7 @@ static int ask_for_group(CallLock *l, Core *c, const char *storage, struct stora
         return 0;
 }
 
-static int ask_for_it(CallLock *l, Core *c, const char *storage, struct storaged_error *err)
+static int ask_for_storage(CallLock *l, Core *c, const char *storage, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);
         AUTO(freep) char *name = NULL;
@@ -65,7 +67,6 @@ static int ask_for_it(CallLock *l, Core *c, const char *storage, struct storaged
 int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_question question, json_object *ret,
                      struct storaged_error *err)
 {
-        int r = 0;
 
         if (question == WORKER_RETURNS_LOCK) {
                 call_lock_deinit(l);
@@ -77,15 +78,15 @@ int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_ques
                 return err->code;
         }
         if (question == WORKER_WANTS_LOCK && !l->lock)
-                r = ask_for_it(l, c, storage, err);
-        if (r >= 0 && l->is_held && !l->is_group_asked)
-                r = ask_for_group(l, c, storage, err);
-        if (r < 0 || !l->lock)
-                return r;
+                TRY(ask_for_storage(l, c, storage, err));
+        if (l->is_held && !l->is_group_asked)
+                TRY(ask_for_group(l, c, storage, err));
+        if (!l->lock)
+                return 0;
         if (!l->is_held)
                 return error_set(err, -EINPROGRESS, "storage '%s': waiting for its lock", storage);
-        r = cluster_lock_check(l->lock, err);
-        return r < 0 ? r : cluster_lock_identify(l->lock, ret);
+        TRY(cluster_lock_check(l->lock, err));
+        return cluster_lock_identify(l->lock, ret);
 }
 
 void call_lock_deinit(CallLock *l)
@@ -100,7 +101,6 @@ int job_lock_storage(Job *j, const char *storage, uint64_t wait_usec, ClusterLoc
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
         AUTO(freep) char *name = NULL;
 
-        if (str_printf(&name, "storage-%s", storage) < 0)
-                return error_set(err, -ENOMEM, "storage '%s': out of memory", storage);
+        name = xasprintf("storage-%s", storage);
         return job_lock(j, name, !s || !s->is_shared, wait_usec, ret, err);
 }

@@ -12,11 +12,11 @@
 #include "core/job/job.h"
 #include "host/worker.h"
 
-/* All zero: nothing is held. It must not move while it waits for the lock. */
+/* The lock of one call. A zeroed CallLock holds nothing. The struct must not move while it waits for the lock. */
 typedef struct CallLock {
         ClusterLock *lock; /* held, or to be waited for */
         bool is_held;
-        bool is_group_asked; /* group_name_lock() */
+        bool is_group_asked; /* the second lock, of group_name_lock(), has been requested */
         struct storaged_error failure;
 } CallLock;
 
@@ -26,5 +26,5 @@ int call_lock_answer(CallLock *l, Core *c, const char *storage, enum worker_ques
 /* Releases the lock. */
 void call_lock_deinit(CallLock *l);
 
-/* For jobs: the same lock. Release it with cluster_lock_release(). */
+/* Takes a storage's lock in a job. Release the lock with cluster_lock_release(). */
 int job_lock_storage(Job *j, const char *storage, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err);

@@ -7,7 +7,7 @@
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 
-/* If the cluster file system is slow, the storage counts as open: a drain also moves what arrives late. */
+/* While the cluster file system is slow, new volumes are allowed, because a drain also moves what arrives late. */
 int draining_check(const Core *c, const char *storage, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;

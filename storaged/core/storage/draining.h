@@ -5,5 +5,5 @@
 
 /* -EBUSY if the storage is being drained. */
 int draining_check(const Core *c, const char *storage, struct storaged_error *err);
-/* Removes the record; this blocks. */
+/* Removes the record of the storage's drain. Blocks. */
 int draining_remove(const Core *c, const char *storage, const Fence *fence);

@@ -10,6 +10,7 @@
 #include "core/storage/identity.h"
 #include "core/storage/storage.h"
 #include "core/storage/dry-run.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define TIMEOUT_USEC (30 * USEC_PER_SEC)
@@ -42,7 +43,6 @@ static const char *fix_for(int code)
 
 static json_object *failure_to_json(const char *storage, const struct storaged_error *why)
 {
-        AUTO_JSON *o = json_object_new_object();
         char fix[128] = "remove the cause, or leave this node out", prefix[300];
         const char *rest;
 
@@ -50,10 +50,8 @@ static json_object *failure_to_json(const char *storage, const struct storaged_e
         rest = str_skip(why->text, prefix);
         if (why->param[0])
                 (void) snprintf(fix, sizeof(fix), "correct '%s', or leave this node out", why->param);
-        if (json_add_string(o, "reason", rest ? rest : why->text) < 0 || json_add_text(o, "field", why->param) < 0 ||
-            json_add_string(o, "fix", fix_for(why->code) ? fix_for(why->code) : fix) < 0)
-                return NULL;
-        return TAKE(o);
+        return JSON_OBJECT(J_STRING("reason", rest ?: why->text), J_TEXT("field", why->param),
+                           J_STRING("fix", fix_for(why->code) ?: fix));
 }
 
 static int attempt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -84,7 +82,7 @@ static int attempt_init(Attempt *a, Core *c, const DryRunCall *call, struct stor
 {
         AUTO(config_freep) Config *parsed = NULL;
         AUTO_JSON *secrets = NULL;
-        char own_name[STREAM_TOKEN_SIZE]; /* all nodes write at the same time */
+        char own_name[STREAM_TOKEN_SIZE]; /* each node needs its own probe file, as all write at once */
         const StorageConfig *s;
 
         if (json_parse(call->secrets, strlen(call->secrets), &secrets) < 0)

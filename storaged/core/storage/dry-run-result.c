@@ -2,18 +2,14 @@
 /* A verdict is only advice: the real call checks again. So a member that is lost for lack of memory is not an error. */
 #include "core/storage/dry-run-result.h"
 
+#include "wire/json-literal.h"
 #include "wire/message-codes.h"
 #include "wire/json-rows.h"
 
 json_object *dry_run_result_new(void)
 {
-        AUTO_JSON *o = json_object_new_object();
-
-        if (json_add_bool01(o, "ok", false) < 0 || json_add_new(o, "errors", json_object_new_object()) < 0 ||
-            json_add_new(o, "errors_msg", json_object_new_object()) < 0 ||
-            json_add_new(o, "nodes", json_object_new_array()) < 0)
-                return NULL;
-        return TAKE(o);
+        return JSON_OBJECT(J_BOOL01("ok", false), J_VALUE("errors", json_empty_object()),
+                           J_VALUE("errors_msg", json_empty_object()), J_VALUE("nodes", json_array()));
 }
 
 void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err)

@@ -6,12 +6,12 @@
 #include <json-c/json.h>
 #include <storaged/error.h>
 
-/* NULL: out of memory. */
+/* Creates a result without errors or nodes. */
 json_object *dry_run_result_new(void);
 /* Notes the first error of the field err->param. */
 void dry_run_result_refuse_field(void *verdict, const struct storaged_error *err);
 bool dry_run_result_has_errors(json_object *verdict);
-/* The node's row, borrowed; a new one is ok. NULL: out of memory. */
+/* Returns the node's borrowed row. A missing row is added with "ok" set. */
 json_object *dry_run_result_get_node(json_object *verdict, const char *node);
 /* Notes the first reason against a node. `fix` may be NULL. */
 void dry_run_result_refuse_node(json_object *row, const char *reason, const char *fix);

@@ -2,7 +2,7 @@
 /*
  * A dry run takes no lock and writes nothing to the cluster directory:
  *
- *   check all fields → all nodes try it → the first that could writes a mark → the others look → it removes the mark
+ *   check all fields → all nodes try it → the first that could writes a probe file → the others read it → remove it
  *
  * Unlike the check before a storage is added (preflight.c), it activates nothing and goes on after a failure.
  */
@@ -10,7 +10,9 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/pairs.h"
@@ -23,21 +25,22 @@
 #include "core/storage/storage.h"
 #include "core/storage/discard.h"
 #include "core/storage/dry-run-result.h"
+#include "wire/json-literal.h"
 #include "wire/message-codes.h"
 #include "wire/json-rows.h"
 #include "wire/trial.h"
 
 #define CHECK_TIMEOUT_USEC (10 * USEC_PER_SEC)
 #define NO_ID "new-storage"
-#define TWIN_TEXT "storage '%s' already keeps the same content in %s"
+#define ALIAS_TEXT "storage '%s' already keeps the same content in %s"
 
 typedef struct DryRun {
         Config *after;                /* storage.cfg as it would be */
-        const StorageConfig *storage; /* in it; NULL: a field is wrong */
+        const StorageConfig *storage; /* the new storage in `after`; NULL if a field is wrong */
         json_object *secrets, *verdict;
-        char mark[STREAM_TOKEN_SIZE];
+        char probe[STREAM_TOKEN_SIZE];
         Sharing sharing;
-        Pairs given; /* without the secrets */
+        Pairs given; /* the properties that the caller gave, without the secrets */
         bool is_forced;
 } DryRun;
 
@@ -70,7 +73,7 @@ static void check_members(const Core *c, const DryRun *t, const char *list)
                 }
 }
 
-/* Repeated and trailing slashes don't count. Both may be NULL. */
+/* Compares two names, ignoring repeated and trailing slashes. Either name may be NULL. */
 static bool is_same_name(const char *a, const char *b)
 {
         if (!a || !b)
@@ -86,17 +89,17 @@ static bool is_same_name(const char *a, const char *b)
         return true;
 }
 
-/* Another storage with the same content and the same values for `keys`. Each volume would be listed twice. */
-static const StorageConfig *find_twin(const DryRun *t, const char *const *keys)
+/* Finds another storage with the same content and the same values for `keys`, which would list the same volumes. */
+static const StorageConfig *find_alias(const DryRun *t, const char *const *keys)
 {
         for (size_t i = 0; i < t->after->n_storages; i++) {
                 const StorageConfig *other = t->after->storages[i];
-                bool is_twin = other != t->storage && (other->contents & t->storage->contents) &&
-                               storage_has_common_node(other, t->storage);
+                bool is_alias = other != t->storage && (other->contents & t->storage->contents) &&
+                                storage_has_common_node(other, t->storage);
 
-                for (const char *const *key = keys; is_twin && *key; key++)
-                        is_twin = is_same_name(storage_config_get(other, *key), storage_config_get(t->storage, *key));
-                if (is_twin)
+                for (const char *const *key = keys; is_alias && *key; key++)
+                        is_alias = is_same_name(storage_config_get(other, *key), storage_config_get(t->storage, *key));
+                if (is_alias)
                         return other;
         }
         return NULL;
@@ -106,26 +109,26 @@ static void check_path(const DryRun *t)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const char *path = storage_config_get(t->storage, "path");
-        const StorageConfig *twin = path ? find_twin(t, (const char *const[]) { "path", NULL }) : NULL;
+        const StorageConfig *alias = path ? find_alias(t, (const char *const[]) { "path", NULL }) : NULL;
 
-        if (!twin)
+        if (!alias)
                 return;
-        (void) error_set_param(&why, -EEXIST, "path", TWIN_TEXT, twin->id, path);
+        (void) error_set_param(&why, -EEXIST, "path", ALIAS_TEXT, alias->id, path);
         dry_run_result_refuse_field(t->verdict, &why);
 }
 
-/* Only a warning: two storages on one pool or export may be meant to differ in their options. */
-static void warn_of_twin(const DryRun *t, json_object *row)
+/* Warns of another storage on the same pool or export. That is no error, as the two may differ in their options. */
+static void warn_of_alias(const DryRun *t, json_object *row)
 {
         AUTO(strlist_deinit) StrList keys = STRLIST_INIT;
         int r = strlist_split(&keys, storage_get_traits(t->storage)->source ?: "", " ");
         const char *name = r >= 0 && keys.n > 0 ? storage_config_get(t->storage, keys.items[0]) : NULL;
-        const StorageConfig *twin = name ? find_twin(t, (const char *const *) keys.items) : NULL;
+        const StorageConfig *alias = name ? find_alias(t, (const char *const *) keys.items) : NULL;
         char text[600];
 
-        if (!twin)
+        if (!alias)
                 return;
-        (void) snprintf(text, sizeof(text), TWIN_TEXT, twin->id, name);
+        (void) snprintf(text, sizeof(text), ALIAS_TEXT, alias->id, name);
         (void) json_add_string(row, "warning", text);
 }
 
@@ -165,7 +168,7 @@ static int dry_run_init(DryRun *t, const Core *c, const DefinitionChange *change
         const char *id = change->id;
         int r;
 
-        stream_make_token(t->mark);
+        stream_make_token(t->probe);
         t->is_forced = change->is_forced;
         t->secrets = json_object_new_object();
         t->verdict = dry_run_result_new();
@@ -197,14 +200,14 @@ static int check_by_plugin(Job *j, const DryRun *t, struct storaged_error *err)
         return take_error(t, job_worker(j, t->storage->type, NULL, &call, NULL, err), err);
 }
 
-/* As when it is added: a storage that is meant to be shared becomes so, unless the caller objects. */
+/* Applies the rule of `pvesm add`: a storage that is meant to be shared becomes shared, unless the caller objects. */
 static int check_sharing(Job *j, DryRun *t, struct storaged_error *err)
 {
-        int r = t->storage->is_shared ? 0 : job_ask_sharing(j, t->storage, &t->sharing, err);
-
-        if (r < 0 || !t->sharing.is_meant || (!t->sharing.locking[0] && storage_config_get(t->storage, "shared")))
-                return r;
-        if (!t->sharing.locking[0]) /* it would be about a storage that is not shared */
+        if (!t->storage->is_shared)
+                TRY(job_ask_sharing(j, t->storage, &t->sharing, err));
+        if (!t->sharing.is_meant || (!t->sharing.locking[0] && storage_config_get(t->storage, "shared")))
+                return 0;
+        if (!t->sharing.locking[0]) /* the warning applies only to a storage that is not shared */
                 t->sharing.warning[0] = '\0';
         if (json_add_string(t->verdict, "locking", t->sharing.locking[0] ? t->sharing.locking : "none") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -231,8 +234,8 @@ static int check_by_event(Job *j, DryRun *t, struct storaged_error *err)
 
 /* --- the nodes */
 
-/* 0: there are answers, each of which may be an error. */
-static int ask(Job *j, const DryRun *t, char *const *nodes, const char *mark, Answers *ret, struct storaged_error *err)
+/* Asks the nodes to try the storage. Returns 0 if there are answers, each of which may be an error. */
+static int ask(Job *j, const DryRun *t, char *const *nodes, const char *probe, Answers *ret, struct storaged_error *err)
 {
         AUTO(freep) char *section = identity_section(t->storage);
         const char *secrets = json_text(t->secrets);
@@ -245,8 +248,8 @@ static int ask(Job *j, const DryRun *t, char *const *nodes, const char *mark, An
         everywhere_add_param(&form, "storage", t->storage->id);
         everywhere_add_param(&form, "config", section);
         everywhere_add_param(&form, "secrets", secrets);
-        everywhere_add_param(&form, "mark", mark);
-        everywhere_add_param(&form, "name", t->mark);
+        everywhere_add_param(&form, "mark", probe);
+        everywhere_add_param(&form, "name", t->probe);
         if (strbuf_error(&form) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         all.form = form.data;
@@ -274,14 +277,14 @@ static bool is_equal(json_object *a, json_object *b, const char *key)
 
 static void compare(const DryRun *t, const NodeAnswer *reference, const NodeAnswer *a)
 {
-        bool is_marked = str_eq(json_get_string(reference->data, "mark"), "write");
+        bool has_probe_file = str_eq(json_get_string(reference->data, "mark"), "write");
         bool is_same = is_equal(reference->data, a->data, "kind") && is_equal(reference->data, a->data, "id") &&
-                       (!is_marked || str_eq(json_get_string(a->data, "mark"), "look"));
-        const char *id = json_get_string(a->data, "id");
+                       (!has_probe_file || str_eq(json_get_string(a->data, "mark"), "look"));
+        const char *id = json_get_string(a->data, "id") ?: "";
         json_object *row = dry_run_result_get_node(t->verdict, a->node);
         char text[400];
 
-        if (is_same && !is_marked && (!id || !*id))
+        if (is_same && !has_probe_file && !*id)
                 return;
         (void) json_add_string(dry_run_result_get_node(t->verdict, reference->node), "identity", "same");
         (void) json_add_string(row, "identity", is_same ? "same" : "differs");
@@ -305,14 +308,16 @@ static int prove(Job *j, const DryRun *t, const StrList *nodes, struct storaged_
         for (size_t i = 0; i < seen.n; i++)
                 if (has_worked(t, &seen.items[i]))
                         compare(t, written.items, &seen.items[i]);
-        /* Also after a failure: only the answer may have been lost. */
+        /* The probe file is removed even after a failed write, because only the answer may have been lost. */
         if (!str_eq(json_get_string(written.items[0].data, "mark"), "none") &&
             ask(j, t, reference, "remove", &removed, err) >= 0)
                 (void) has_worked(t, removed.items);
         return r;
 }
 
-/* `disable` does not count: whoever asks for a dry run wants to know whether the storage works. */
+/*
+ * Lists the storage's online nodes. `disable` is ignored, because the caller wants to know whether the storage works.
+ */
 static int choose_nodes(const Core *c, const DryRun *t, StrList *ret)
 {
         size_t n = 0;
@@ -348,35 +353,41 @@ static int try_on_nodes(Job *j, const DryRun *t, struct storaged_error *err)
         for (size_t i = 0; i < answers.n; i++) {
                 const NodeAnswer *a = &answers.items[i];
                 json_object *row = dry_run_result_get_node(t->verdict, a->node);
+                const bool has_sharing_warning = !t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0];
 
-                if (json_copy_members(row, a->data, shown) < 0 ||
-                    (has_worked(t, a) &&
-                     (strlist_adds(&able, a->node) < 0 || json_add_string(row, "identity", "unproved") < 0)))
-                        return error_set(err, -ENOMEM, "out of memory");
-                if (!t->storage->is_shared && t->sharing.is_known && t->sharing.warning[0] &&
-                    !str_skip(json_get_string(row, "warning") ?: "", TRIAL_QEMU_DENIED))
+                if (json_copy_members(row, a->data, shown) < 0)
+                        return error_oom(err);
+                if (has_worked(t, a)) {
+                        strlist_append(&able, a->node);
+                        JSON_SET(row, J_STRING("identity", "unproved"));
+                }
+                if (has_sharing_warning && !str_skip(json_get_string(row, "warning") ?: "", TRIAL_QEMU_DENIED))
                         (void) json_add_string(row, "warning", t->sharing.warning);
-                warn_of_twin(t, row);
+                warn_of_alias(t, row);
                 message_code_annotate(row, "warning");
         }
         return able.n > 1 && t->storage->type->sharing != STORAGED_SHARED_NO ? prove(j, t, &able, err) : r;
 }
 
+static bool has_valid_fields(const DryRun *t)
+{
+        return t->storage && !dry_run_result_has_errors(t->verdict);
+}
+
 static int dry_run_job(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         DryRun *t = data;
-        int r = t->storage && t->storage->type->has_check_config ? check_by_plugin(j, t, err) : 0;
 
-        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
-                r = check_sharing(j, t, err);
-        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
-                r = take_error(t, job_check_discard(j, t->storage, err), err);
-        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
-                r = check_by_event(j, t, err);
-        if (r >= 0 && t->storage && !dry_run_result_has_errors(t->verdict))
-                r = try_on_nodes(j, t, err);
-        if (r < 0)
-                return r;
+        if (t->storage && t->storage->type->has_check_config)
+                TRY(check_by_plugin(j, t, err));
+        if (has_valid_fields(t))
+                TRY(check_sharing(j, t, err));
+        if (has_valid_fields(t))
+                TRY(take_error(t, job_check_discard(j, t->storage, err), err));
+        if (has_valid_fields(t))
+                TRY(check_by_event(j, t, err));
+        if (has_valid_fields(t))
+                TRY(try_on_nodes(j, t, err));
         dry_run_result_finish(t->verdict);
         *ret = json_object_get(t->verdict);
         return 0;
@@ -385,14 +396,14 @@ static int dry_run_job(Job *j, void *data, json_object **ret, struct storaged_er
 void dry_run_start(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        DryRun *t = calloc(1, sizeof(*t));
+        DryRun *t = xcalloc(1, sizeof(*t));
         JobSpec spec = {
                 .name = "trial", .id = change->type, .run = dry_run_job, .data = t, .free_data = dry_run_free
         };
         int r = membership_check_quorum(c->members, &err);
 
         if (r >= 0)
-                r = t ? dry_run_init(t, c, change, &err) : -ENOMEM;
+                r = dry_run_init(t, c, change, &err);
         if (r >= 0) {
                 job_begin(c, &spec, fn, userdata);
                 return;

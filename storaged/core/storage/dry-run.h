@@ -9,12 +9,15 @@
  */
 void dry_run_start(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
 
-/* One node's part. */
+/* The request for one node's part of a dry run. */
 typedef struct DryRunCall {
         const char *storage, *section; /* as identity_section() writes it */
         const char *secrets;           /* JSON: {property: text of its file} */
-        const char *mark, *name;       /* as in IdentityCall */
+        const char *mark, *name;       /* what to do with the probe file, and that file's name */
 } DryRunCall;
 
-/* Reply: that of the worker's "try", or {"reason", "fix", "field"?}; both with "ms". Copies everything. */
+/*
+ * Tries the storage on this node. Replies with the worker's answer to "try", or with {"reason", "fix", "field"?}; both
+ * have the duration in "ms". Copies the call.
+ */
 void dry_run_here(Core *c, const DryRunCall *call, reply_fn fn, void *userdata);

@@ -67,7 +67,7 @@ static int remove_in(const Core *c, const RecordKind *kind, const char *storage)
         return r > 0 ? record_remove(&c->paths, kind, storage, FENCE_NONE, NULL) : r;
 }
 
-/* The storage may be added again while only a snapshot of its LUN is there. */
+/* Keeps the record of a removed storage's group, to recognize a snapshot of its LUN if the storage is added again. */
 static int keep_former(const Core *c, const char *storage)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
@@ -78,13 +78,14 @@ static int keep_former(const Core *c, const char *storage)
         size_t len = 0;
 
         if (record_path(&c->paths, &local_vg_record_kind, storage, &from) < 0 ||
-            fs_read_file(from, VG_RECORD_BYTES_MAX, &text, &len) < 0 || vg_record_parse(text, len, &record) < 0 ||
-            strchr(record.uuid, '/'))
+            fs_read_file(from, VG_RECORD_BYTES_MAX, &text, &len) < 0)
+                return 0;
+        if (vg_record_parse(text, len, &record) < 0 || strchr(record.uuid, '/'))
                 return 0;
         if (record_directory(&c->paths, &former_vg_record_kind, &dir) < 0 ||
             record_path(&c->paths, &former_vg_record_kind, record.uuid, &to) < 0)
                 return -ENOMEM;
-        (void) mkdir(dir, 0700); /* if this fails, so does the rest */
+        (void) mkdir(dir, 0700); /* rename() reports a failure */
         return rename(from, to) < 0 ? -errno : 0;
 }
 
@@ -129,8 +130,9 @@ static void on_config(Core *c, const BackgroundEvent *e)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
 
         (void) e;
-        if (c->is_passive || c->is_stopping || c->is_config_unknown || !c->storages ||
-            record_list_names(&c->paths, &local_vg_record_kind, &names, NULL) < 0)
+        if (c->is_passive || c->is_stopping || c->is_config_unknown)
+                return;
+        if (!c->storages || record_list_names(&c->paths, &local_vg_record_kind, &names, NULL) < 0)
                 return;
         for (size_t i = 0; i < names.n; i++) {
                 const char *id = names.items[i];
@@ -157,15 +159,16 @@ bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b
         return vg_record_exists(&x) && vg_record_exists(&y) && !str_eq(x.uuid, y.uuid);
 }
 
-/* Whether the group has no lock manager, and another storage, and one of the two is shared. */
+/* Tells whether a second storage uses the group, either storage is shared, and the group has no lock manager. */
 static bool needs_lock(const Core *c, const StorageConfig *s)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
 
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *other = c->config->storages[i];
+                const bool is_either_shared = s->is_shared || other->is_shared;
 
-                if (other != s && (s->is_shared || other->is_shared) && !group_differs(c, s, other)) {
+                if (other != s && is_either_shared && !group_differs(c, s, other)) {
                         group_read_record(c, s, &record);
                         return !record.has_locks;
                 }
@@ -173,7 +176,7 @@ static bool needs_lock(const Core *c, const StorageConfig *s)
         return false;
 }
 
-/* Two objects whose names differ only in what a lock's name can't contain share the lock, which is harmless. */
+/* Builds a lock's name, replacing invalid characters. Two objects may then share one lock, which is harmless. */
 static int name_lock(const char *kind, const char *object, char **ret)
 {
         *ret = xasprintf("storaged-%s-%.100s", kind, object);

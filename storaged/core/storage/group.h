@@ -7,7 +7,7 @@
 #include "core/nodes/everywhere.h"
 #include "wire/vg-record.h"
 
-/* Waits only for a moment. *ret stays empty if there is no record, or if it can't be read. */
+/* Reads the record of the storage's group, and waits only briefly. *ret stays empty if there is no readable record. */
 void group_read_record(const Core *c, const StorageConfig *s, VgRecord *ret);
 /* -EBUSY if the volume, a whole LUN, has the volume group of a storage. */
 int group_check_lun_is_free(const Core *c, const char *volid, struct storaged_error *err);
@@ -16,11 +16,11 @@ void job_group_forget(Job *j, const char *storage);
 /* Removes the records of storages that are no longer defined. */
 extern const BackgroundTask group_background_task;
 
-/* Whether the names or the UUIDs of their groups show that those are two. */
+/* Tells whether two storages are known to be on different volume groups, by the groups' names or UUIDs. */
 bool group_differs(const Core *c, const StorageConfig *a, const StorageConfig *b);
 /*
- * A storage's lock excludes only Proxmox VE and that storage. So a group that has several storages needs a second lock,
- * and so does a whole LUN, which other storages may offer too. *ret stays NULL if there is none. `volname` may be "".
+ * Names the second lock that a change needs beside the storage's own. A volume group with several storages has such a
+ * lock, and so does a whole LUN, which other storages may offer too. Otherwise *ret stays NULL. `volname` may be "".
  */
 int group_name_lock(const Core *c, const char *storage, const char *volname, char **ret);
 

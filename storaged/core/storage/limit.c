@@ -43,7 +43,10 @@ static uint64_t stricter(uint64_t a, uint64_t b)
         return a == 0 || (b > 0 && b < a) ? b : a;
 }
 
-/* Whoever may change a limit may also exceed it, but only by asking for a rate. storage NULL: the datacenter's. */
+/*
+ * Tells whether the user may exceed the limit of a storage, or of the datacenter if `storage` is NULL. Whoever may
+ * change a limit may exceed it, but only by asking for a rate.
+ */
 static bool is_exempt(const Limit *l, const char *storage)
 {
         return l->requested != LIMIT_UNSET && l->core->events->may_change_limit(l->core, l->user, storage);
@@ -98,10 +101,8 @@ static void update(Limit *l)
 static int on_request(void *userdata, const char *user, uint64_t kib)
 {
         Limit *l = userdata;
-        char *copy = xstrdup(user);
 
-        free(l->user);
-        l->user = copy;
+        str_assign(&l->user, user);
         l->requested = (int64_t) kib;
         update(l);
         return 0;
@@ -109,7 +110,9 @@ static int on_request(void *userdata, const char *user, uint64_t kib)
 
 /* --- following the configuration */
 
-/* A transfer between local storages must not fail, or wait, because the cluster file system hangs. */
+/*
+ * Reads datacenter.cfg, unless the cluster file system hangs: a transfer between local storages must not wait for that.
+ */
 static void read_run(Aside *work)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -162,10 +165,8 @@ static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
 
 int limit_new(Core *c, Task *task, const LimitSpec *spec, void (*ready)(void *userdata), void *userdata, Limit **ret)
 {
-        AUTO(limit_freep) Limit *l = calloc(1, sizeof(*l));
+        AUTO(limit_freep) Limit *l = xcalloc(1, sizeof(*l));
 
-        if (!l)
-                return -ENOMEM;
         *l = (Limit) { .core = c,
                        .task = task,
                        .operation = spec->operation,
@@ -194,7 +195,7 @@ Limit *limit_free(Limit *l)
         l->timer = sd_event_source_disable_unref(l->timer);
         l->is_dropped = true;
         if (l->is_reading)
-                return NULL; /* read_done() frees it */
+                return NULL; /* read_done() frees the limit */
         json_object_put(l->options);
         free(l->user);
         free(l);

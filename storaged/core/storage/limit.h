@@ -13,24 +13,24 @@ typedef struct Limit Limit;
 
 typedef struct LimitSpec {
         const char *operation;   /* a string literal: "move", "clone", "migration" */
-        const char *storages[2]; /* the second one may be NULL; both, for a guest's memory */
+        const char *storages[2]; /* source and optional target; both are NULL for a guest's memory */
         const char *user;        /* NULL: root@pam */
         int64_t requested;       /* KiB/s; 0: no limit; or LIMIT_UNSET */
 } LimitSpec;
 
 /*
- * `task` may be NULL; else free the limit before the task ends. *ret is set before `ready` is called, which happens
- * once, when the rate is known: maybe before this returns, and never after limit_free().
+ * Creates a limit, which must be freed before the optional `task` ends. `ready` is called once, when the rate is known:
+ * after *ret is set, maybe before this call returns, and never after limit_free().
  */
 int limit_new(Core *c, Task *task, const LimitSpec *spec, void (*ready)(void *userdata), void *userdata, Limit **ret);
-/* The same for a job's task; waits until the rate is known. */
+/* Creates a limit for a job's task, and waits until the rate is known. */
 int job_limit(Job *j, const LimitSpec *spec, Limit **ret, struct storaged_error *err);
 Limit *limit_free(Limit *l);
 DEFINE_CLEANUP(Limit *, limit_free)
 
-/* Bytes a second; 0: no limit. */
+/* Returns the rate in bytes a second, or 0 for no limit. */
 uint64_t limit_get_rate(const Limit *l);
-/* The same if `target` were the second storage. */
+/* Returns the rate that would apply if `target` were the second storage. */
 uint64_t limit_get_rate_to(Limit *l, const char *target);
 int64_t limit_get_requested(const Limit *l);
 /* Calls `fn` when the rate changes. There is one such function; NULL removes it. */

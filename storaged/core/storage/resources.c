@@ -93,17 +93,17 @@ void resources_query(Core *c, const char *type, reply_fn fn, void *userdata)
         static const GatherSpec all[] = { NODES, STORAGES, { 0 } }, none[] = { { 0 } };
         static const GatherSpec nodes[] = { NODES, { 0 } }, storages[] = { STORAGES, { 0 } };
 
-        gather_query(c,
-                     !type                     ? all
-                     : str_eq(type, "node")    ? nodes
-                     : str_eq(type, "storage") ? storages
-                                               : none,
-                     fn, userdata);
+        if (!type)
+                gather_query(c, all, fn, userdata);
+        else if (str_eq(type, "node"))
+                gather_query(c, nodes, fn, userdata);
+        else
+                gather_query(c, str_eq(type, "storage") ? storages : none, fn, userdata);
 }
 
 /* --- tasks */
 
-/* A task that has ended stays true when its node dies; nothing is known about one that was running. */
+/* Adds a node's latest tasks. Of an outdated answer, only the tasks that had ended are still valid. */
 static int add_latest(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
         (void) c;
@@ -117,7 +117,7 @@ static int add_latest(json_object *rows, const Core *c, const Member *m, const G
         return 0;
 }
 
-/* Those that began before the latest ones. */
+/* Adds a node's running tasks that are too old to be among its latest ones. */
 static int add_running(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
         (void) c;

@@ -8,11 +8,13 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
+#include "wire/json-literal.h"
 
 static int add_revision(json_object *o, const StorageConfig *s)
 {
@@ -32,13 +34,14 @@ void job_note_revision(Job *j, const char *storage, const StorageConfig *s, cons
         AUTO_JSON *note = json_object_new_object();
         int r;
 
-        if (!s)
+        if (!s) {
                 r = job_record_remove(j, &change_record_kind, storage, job_get_lock(j), &why);
-        else if (add_revision(note, s) < 0 || json_add_string(note, "user", user) < 0 ||
-                 json_add_string(note, "node", job_get_core(j)->node) < 0 || json_add_int(note, "time", time(NULL)) < 0)
-                r = error_oom(&why);
-        else
+        } else {
+                alloc_check(add_revision(note, s) >= 0);
+                JSON_SET(note, J_STRING("user", user), J_STRING("node", job_get_core(j)->node),
+                         J_INT("time", time(NULL)));
                 r = job_record_write(j, &change_record_kind, storage, note, job_get_lock(j), &why);
+        }
         if (r < 0)
                 log_warning("storage '%s': can't note who changed it: %s", storage, why.text);
 }
@@ -53,7 +56,8 @@ static int describe(Job *j, const char *storage, json_object **ret, struct stora
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", storage);
         if (add_revision(o, s) < 0 || json_add_new(o, "config", storage_config_to_api(s, config->digest)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        (void) job_record_read(j, &change_record_kind, storage, &note, err); /* without it the author is unknown */
+        /* without the record, the author stays unknown */
+        (void) job_record_read(j, &change_record_kind, storage, &note, err);
         if (str_eq(json_get_string(note, "revision"), json_get_string(o, "revision")))
                 (void) json_copy_members(o, note, (const char *const[]) { "user", "node", "time", NULL });
         *ret = TAKE(o);
@@ -67,7 +71,7 @@ int job_check_revision(Job *j, const char *storage, const char *revision, struct
         AUTO_JSON *theirs = NULL;
 
         if (s && add_revision(now, s) >= 0 && str_eq(json_get_string(now, "revision"), revision))
-                return 0; /* without a wait, so that the caller changes what was compared */
+                return 0; /* nothing has waited, so the caller changes the revision that was compared */
         TRY(describe(j, storage, &theirs, err));
         if (!json_get_string(theirs, "user"))
                 return error_set(err, -EBUSY, "storage '%s' was changed meanwhile: read it again", storage);

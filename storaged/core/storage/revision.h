@@ -7,6 +7,8 @@
 void revision_query(Core *c, const char *storage, reply_fn fn, void *userdata);
 /* -EBUSY if the storage has another revision by now. */
 int job_check_revision(Job *j, const char *storage, const char *revision, struct storaged_error *err);
-/* Under the job's lock: notes that `user` has made the definition `s`; NULL: has removed it. A failure is only logged.
+/*
+ * Records, under the job's lock, that `user` has written the definition `s`. If `s` is NULL, the storage was removed
+ * and its record goes. A failure is only logged.
  */
 void job_note_revision(Job *j, const char *storage, const StorageConfig *s, const char *user);

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/storage/action.h"
@@ -28,9 +29,8 @@ int sharing_list_nodes(const Core *c, const StorageConfig *s, StrList *ret)
         const Member *members = membership_get_members(c->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
-                if (m->is_online && (s->nodes.n == 0 || strlist_has(&s->nodes, m->name)) &&
-                    strlist_adds(ret, m->name) < 0)
-                        return -ENOMEM;
+                if (m->is_online && (s->nodes.n == 0 || strlist_has(&s->nodes, m->name)))
+                        strlist_append(ret, m->name);
         return 0;
 }
 
@@ -67,10 +67,10 @@ enum likeness {
 
 static enum likeness compare(const NodeAnswer *a, const NodeAnswer *b)
 {
-        const char *id_a = json_get_string(a->data, "id"), *id_b = json_get_string(b->data, "id");
+        const char *id_a = json_get_string(a->data, "id") ?: "", *id_b = json_get_string(b->data, "id") ?: "";
         const char *luns_a = json_get_string(a->data, "luns"), *luns_b = json_get_string(b->data, "luns");
 
-        if (!id_a || !id_a[0] || !id_b || !id_b[0])
+        if (!id_a[0] || !id_b[0])
                 return LIKENESS_UNKNOWN;
         if (!str_eq(id_a, id_b))
                 return LIKENESS_DIFFERENT;
@@ -88,7 +88,7 @@ static const NodeAnswer *find_same(const Answers *answers, const NodeAnswer *a)
         return NULL;
 }
 
-/* False as soon as two nodes have different data under the storage's name: each must keep its own. */
+/* Tells whether the storage is on a SAN. Returns false if two nodes have different data under the storage's name. */
 static bool is_on_shared_luns(const Answers *answers)
 {
         bool is_shared = false;

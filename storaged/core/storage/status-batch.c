@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A survey is only a shortcut, and never reports a failure: if a call fails or is late, we can't tell which storage is
- * to blame. Then every entry is handed back, to be asked alone with a deadline of its own, and no new ones are accepted
- * until that call has ended.
+ * A batch is only a shortcut, and never reports a failure, because a failed or late call does not show which storage is
+ * to blame. Every entry is then handed back, to be asked alone with its own deadline. No new entries are accepted until
+ * that call has ended.
  */
 #include "core/storage/status-batch.h"
 
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "wire/json.h"
@@ -16,39 +17,39 @@
 #define LATE_USEC (100 * USEC_PER_MSEC)
 #define TIMEOUT_USEC (1 * USEC_PER_SEC)
 
-struct Survey {
-        Survey *next;
+struct StatusBatch {
+        StatusBatch *next;
         const Type *type;
         SharedPool *shared_pool;
         PoolClient pool_client;
-        TAILQ_HEAD(, SurveyEntry) entries; /* those of the running call come first */
+        TAILQ_HEAD(, StatusBatchEntry) entries; /* the entries of the running call come first */
         sd_event_source *soon, *late;
         bool is_running, is_held_up;
 };
 
-bool status_batch_cancel(SurveyEntry *e)
+bool status_batch_cancel(StatusBatchEntry *e)
 {
-        if (!e->survey)
+        if (!e->batch)
                 return false;
-        TAILQ_REMOVE(&e->survey->entries, e, link);
-        e->survey = NULL;
+        TAILQ_REMOVE(&e->batch->entries, e, link);
+        e->batch = NULL;
         return true;
 }
 
-static void entry_finish(SurveyEntry *e, json_object *status)
+static void entry_finish(StatusBatchEntry *e, json_object *status)
 {
         (void) status_batch_cancel(e);
         e->done(e->userdata, status);
 }
 
-static void hand_back(Survey *s)
+static void hand_back(StatusBatch *s)
 {
         s->is_held_up = true;
         while (!TAILQ_EMPTY(&s->entries))
                 entry_finish(TAILQ_FIRST(&s->entries), NULL);
 }
 
-static void survey_end(Survey *s)
+static void batch_end(StatusBatch *s)
 {
         hand_back(s);
         s->is_running = s->is_held_up = false;
@@ -56,24 +57,24 @@ static void survey_end(Survey *s)
         pool_client_rest(&s->pool_client);
 }
 
-static void survey_advance(Survey *s);
+static void batch_advance(StatusBatch *s);
 
 static void on_reply(void *userdata, const char *body, size_t len, const struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
-        Survey *s = userdata;
-        SurveyEntry *e;
+        StatusBatch *s = userdata;
+        StatusBatchEntry *e;
 
         if (err || json_parse(body, len, &rows) < 0 || !json_object_is_type(rows, json_type_array)) {
-                survey_end(s);
+                batch_end(s);
                 return;
         }
         while ((e = TAILQ_FIRST(&s->entries)) && e->index >= 0)
                 entry_finish(e, json_object_array_get_idx(rows, (size_t) e->index));
-        survey_advance(s);
+        batch_advance(s);
 }
 
-static int send_batch(Survey *s, struct storaged_error *err)
+static int send_batch(StatusBatch *s, struct storaged_error *err)
 {
         AUTO_JSON *starts = json_object_new_array();
         WorkerCall call = {
@@ -81,7 +82,7 @@ static int send_batch(Survey *s, struct storaged_error *err)
         };
         int n = 0;
 
-        for (SurveyEntry *e = TAILQ_FIRST(&s->entries); e && n < BATCH_MAX; e = TAILQ_NEXT(e, link)) {
+        for (StatusBatchEntry *e = TAILQ_FIRST(&s->entries); e && n < BATCH_MAX; e = TAILQ_NEXT(e, link)) {
                 if (json_push(starts, json_object_get(e->start)) < 0)
                         return -ENOMEM;
                 e->index = n++;
@@ -89,13 +90,13 @@ static int send_batch(Survey *s, struct storaged_error *err)
         return worker_call(s->pool_client.worker, &call, err);
 }
 
-static void survey_advance(Survey *s)
+static void batch_advance(StatusBatch *s)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r;
 
         if (TAILQ_EMPTY(&s->entries)) {
-                survey_end(s);
+                batch_end(s);
                 return;
         }
         (void) sd_event_source_set_time_relative(s->late, LATE_USEC);
@@ -104,13 +105,13 @@ static void survey_advance(Survey *s)
         if (r == 0)
                 r = send_batch(s, &ignored);
         if (r < 0)
-                survey_end(s);
+                batch_end(s);
 }
 
 static int on_soon(sd_event_source *source, void *userdata)
 {
         (void) source;
-        survey_advance(userdata);
+        batch_advance(userdata);
         return 0;
 }
 
@@ -125,23 +126,23 @@ static int on_late(sd_event_source *source, uint64_t usec, void *userdata)
 static void on_served(void *userdata, const struct storaged_error *err)
 {
         if (err)
-                survey_end(userdata);
+                batch_end(userdata);
         else
-                survey_advance(userdata);
+                batch_advance(userdata);
 }
 
 static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
 {
         bool is_unanswered = worker_is_reassigning(w);
-        Survey *s = userdata;
+        StatusBatch *s = userdata;
 
         log_warning("%s", why->text);
         pool_client_drop(&s->pool_client);
         if (is_unanswered)
-                survey_end(s);
+                batch_end(s);
 }
 
-bool status_batch_add(Survey *s, SurveyEntry *e)
+bool status_batch_add(StatusBatch *s, StatusBatchEntry *e)
 {
         if (!s || s->is_held_up)
                 return false;
@@ -149,16 +150,16 @@ bool status_batch_add(Survey *s, SurveyEntry *e)
         if (!s->is_running && sd_event_source_set_enabled(s->soon, SD_EVENT_ONESHOT) < 0)
                 return false;
         s->is_running = true;
-        e->survey = s;
+        e->batch = s;
         e->index = -1;
         TAILQ_INSERT_TAIL(&s->entries, e, link);
         return true;
 }
 
-void status_batch_free_all(Survey **list)
+void status_batch_free_all(StatusBatch **list)
 {
         while (*list) {
-                Survey *s = *list;
+                StatusBatch *s = *list;
 
                 *list = s->next;
                 pool_client_drop(&s->pool_client);
@@ -169,19 +170,17 @@ void status_batch_free_all(Survey **list)
         }
 }
 
-Survey *survey_get(Survey **list, Core *c, SharedPool *shared_pool, const Type *type)
+StatusBatch *status_batch_get(StatusBatch **list, Core *c, SharedPool *shared_pool, const Type *type)
 {
-        Survey *s;
+        StatusBatch *s;
 
         for (s = *list; s; s = s->next)
                 if (s->type == type)
                         return s;
-        s = malloc(sizeof(*s));
-        if (!s)
-                return NULL;
-        *s = (Survey) { .type = type,
-                        .shared_pool = shared_pool,
-                        .pool_client = { .is_pooled = true, .served = on_served } };
+        s = xcalloc(1, sizeof(*s));
+        *s = (StatusBatch) { .type = type,
+                             .shared_pool = shared_pool,
+                             .pool_client = { .is_pooled = true, .served = on_served } };
         s->pool_client.spec = (WorkerSpec) { .plugin_path = type->plugin_path,
                                              .label = type->name,
                                              .is_lasting = true,

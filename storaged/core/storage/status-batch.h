@@ -4,26 +4,26 @@
 #include "core/storage/storage.h"
 #include "host/shared-pool.h"
 
-typedef struct Survey Survey;
+typedef struct StatusBatch StatusBatch;
 
-/* One storage; embedded in its owner, who fills in the first part. */
-typedef struct SurveyEntry {
+/* One storage's request for its status. The owner embeds the entry, and sets `start`, `done` and `userdata`. */
+typedef struct StatusBatchEntry {
         json_object *start; /* storage_start_args(); borrowed */
-        /* `status` is the worker's reply, borrowed. NULL: there is none, so ask this storage alone. */
+        /* Receives the borrowed status. If `status` is NULL, the owner must ask this storage alone. */
         void (*done)(void *userdata, json_object *status);
         void *userdata;
 
-        Survey *survey; /* NULL: not waiting for an answer */
-        TAILQ_ENTRY(SurveyEntry) link;
-        int index; /* in the running call; -1: not sent yet */
-} SurveyEntry;
+        StatusBatch *batch; /* NULL: not waiting for an answer */
+        TAILQ_ENTRY(StatusBatchEntry) link;
+        int index; /* the entry's position in the running call, or -1 if it is not sent yet */
+} StatusBatchEntry;
 
-/* The survey for this type in `*list`, which is added if necessary. NULL: out of memory. */
-Survey *survey_get(Survey **list, Core *c, SharedPool *shared_pool, const Type *type);
-/* All entries must have been answered or cancelled. */
-void status_batch_free_all(Survey **list);
+/* Finds or adds the batch for this type in `*list`. Returns NULL if it can't be created. */
+StatusBatch *status_batch_get(StatusBatch **list, Core *c, SharedPool *shared_pool, const Type *type);
+/* Frees all batches. Their entries must have been answered or cancelled. */
+void status_batch_free_all(StatusBatch **list);
 
-/* True: `done` is called later. False: the survey is held up, or `s` is NULL. */
-bool status_batch_add(Survey *s, SurveyEntry *e);
-/* Returns whether the entry was waiting. Its `done` is not called. */
-bool status_batch_cancel(SurveyEntry *e);
+/* Queues an entry, whose `done` is called later. Returns false instead if the batch is held up or NULL. */
+bool status_batch_add(StatusBatch *s, StatusBatchEntry *e);
+/* Removes an entry without calling its `done`. Returns whether the entry was waiting. */
+bool status_batch_cancel(StatusBatchEntry *e);

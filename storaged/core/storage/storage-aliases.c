@@ -12,6 +12,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -35,7 +36,7 @@ typedef struct PairName {
 
 /* --- the record */
 
-/* A damaged record is written anew. */
+/* Parses the record. A damaged record counts as empty, and so is written anew. */
 static int parse(const char *text, size_t len, void **ret)
 {
         AUTO_JSON *o = NULL;
@@ -74,7 +75,7 @@ static bool is_known_pair(json_object *same, const char *a, const char *b)
         return same && json_object_object_length(same) > 0 && json_get(same, name_pair(a, b).text);
 }
 
-/* The storage's row, unless it is that of an earlier storage with this id. */
+/* Returns the storage's row, or NULL if the row belongs to an earlier storage with the same id. */
 static json_object *find_row(json_object *rows, const StorageConfig *s)
 {
         json_object *row = json_get(rows, s->id);
@@ -82,14 +83,20 @@ static json_object *find_row(json_object *rows, const StorageConfig *s)
         return str_eq(json_get_string(row, "source"), storage_get_source(s)) ? row : NULL;
 }
 
-/* --- which storages are twins */
+/* --- which storages are aliases */
 
-/* One name may mean different data: a path on nodes that have nothing in common, or two groups with one name. */
+/* Tells whether equal definitions mean different data: a path on separate nodes, or two groups with one name. */
 static bool are_name_conflicts(const Core *c, const StorageConfig *a, const StorageConfig *b)
 {
         if (storage_get_volume_group(a))
                 return group_differs(c, a, b);
         return !storage_get_server(a) && !storage_has_common_node(a, b);
+}
+
+/* Tells whether `other` has the data of `source`. `s` is the storage with that source, or NULL if it was removed. */
+static bool is_defined_alike(const Core *c, const StorageConfig *s, const char *source, const StorageConfig *other)
+{
+        return str_eq(source, storage_get_source(other)) && !(s && are_name_conflicts(c, s, other));
 }
 
 int storage_aliases_list(Core *c, const char *storage, StrList *ret)
@@ -98,27 +105,26 @@ int storage_aliases_list(Core *c, const char *storage, StrList *ret)
         bool is_recorded = !s || s->is_shared;
         json_object *rows = is_recorded ? get_part(c, "storages") : NULL, *same = rows ? get_part(c, "same") : NULL;
         const char *source = s ? storage_get_source(s) : json_get_string(json_get(rows, storage), "source");
-        int r = 0;
 
         if (!source || !*source)
                 return strlist_adds(ret, storage);
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *other = c->config->storages[i];
-                const char *its = storage_get_source(other);
+                const char *other_source = storage_get_source(other);
 
-                if (other == s || is_known_pair(same, source, its) ||
-                    (str_eq(source, its) && !(s && are_name_conflicts(c, s, other))))
-                        r = strlist_adds(ret, other->id);
+                if (other == s || is_known_pair(same, source, other_source) || is_defined_alike(c, s, source, other))
+                        strlist_append(ret, other->id);
         }
         if (!rows)
-                return r;
+                return 0;
         json_object_object_foreach (rows, id, row) {
-                const char *its = json_get_string(row, "source") ?: "";
+                const char *other_source = json_get_string(row, "source") ?: "";
 
-                if (r >= 0 && !config_find(c->config, id) && (str_eq(source, its) || is_known_pair(same, source, its)))
-                        r = strlist_adds(ret, id);
+                if (!config_find(c->config, id) &&
+                    (str_eq(source, other_source) || is_known_pair(same, source, other_source)))
+                        strlist_append(ret, id);
         }
-        return r;
+        return 0;
 }
 
 const char *storage_aliases_find_successor(Core *c, const char *storage)
@@ -140,13 +146,13 @@ const char *storage_aliases_find_successor(Core *c, const char *storage)
 
 typedef struct Candidate {
         const StorageConfig *storage;
-        bool is_new, is_marked, has_answered, has_volumes;
+        bool is_new, has_probe_file, has_answered, has_volumes;
 } Candidate;
 
 typedef struct Comparison {
         Config *config; /* a copy, which survives a wait */
         VEC(Candidate) all;
-        json_object *pairs; /* {PAIR: whether it is one directory} */
+        json_object *pairs; /* for each compared pair, whether both are one directory */
 } Comparison;
 
 static void comparison_deinit(Comparison *k)
@@ -168,7 +174,7 @@ static bool can_compare(const Core *c, const StorageConfig *s)
                (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR));
 }
 
-/* Takes `args`. It does not wait for a storage that is known to be down. */
+/* Calls the storage's worker, and takes `args`. Fails at once for a storage that is known to be down. */
 static int ask(Job *j, const Candidate *one, const char *op, json_object *args, json_object **ret)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -181,8 +187,8 @@ static int ask(Job *j, const Candidate *one, const char *op, json_object *args, 
         return job_storage(j, s, &call, ret, &why);
 }
 
-/* 1: the mark was written, found or removed; 0: it was not; -errno: the storage can't tell. */
-static int use_mark(Job *j, const Candidate *one, const char *how, const char *name)
+/* Writes, finds or removes a probe file. Returns 1 if that worked, 0 if not, or an error if the storage can't tell. */
+static int use_probe_file(Job *j, const Candidate *one, const char *how, const char *name)
 {
         AUTO_JSON *answer = NULL;
 
@@ -197,11 +203,16 @@ static bool has_volumes(Job *j, const Candidate *one)
         return ask(j, one, "list", json_object_new_object(), &rows) >= 0 && json_count_rows(rows) > 0;
 }
 
-/* Compares one storage with all others, or only with its known twins. */
+static bool both_have_volumes(Job *j, const Candidate *a, const Candidate *b)
+{
+        return has_volumes(j, a) && has_volumes(j, b);
+}
+
+/* Compares one storage with all others, or only with its known aliases. */
 static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with_all)
 {
         const char *source = storage_get_source(one->storage);
-        char mark[IDENTITY_MARK_SIZE] = "";
+        char probe[IDENTITY_MARK_SIZE] = "";
         int r = 0;
 
         VEC_EACH (other, &k->all) {
@@ -209,62 +220,67 @@ static int compare_one(Job *j, Comparison *k, const Candidate *one, bool is_with
                 bool was_same = json_get(get_part(job_get_core(j), "same"), pair.text);
                 int found;
 
-                if (r < 0 || !(is_with_all || was_same) || str_eq(source, storage_get_source(other->storage)) ||
-                    json_get(k->pairs, pair.text) || !storage_has_same_dir(one->storage, other->storage, "images"))
+                if (r < 0 || !(is_with_all || was_same))
                         continue;
-                if (!mark[0]) {
-                        identity_make_mark(mark);
-                        if (use_mark(j, one, "write", mark) <= 0)
+                if (str_eq(source, storage_get_source(other->storage)) || json_get(k->pairs, pair.text) ||
+                    !storage_has_same_dir(one->storage, other->storage, "images"))
+                        continue;
+                if (!probe[0]) {
+                        identity_make_mark(probe);
+                        if (use_probe_file(j, one, "write", probe) <= 0)
                                 return 0;
                 }
-                found = use_mark(j, other, "look", mark);
+                found = use_probe_file(j, other, "look", probe);
                 if (found > 0 && !was_same)
                         log_info("storages '%s' and '%s' are one directory, so they share their leases",
                                  one->storage->id, other->storage->id);
-                if (found > 0 || (found == 0 && was_same && has_volumes(j, one) && has_volumes(j, other)))
+                if (found > 0)
+                        r = json_add_bool01(k->pairs, pair.text, true);
+                else if (found == 0 && was_same && both_have_volumes(j, one, other))
                         r = json_add_bool01(k->pairs, pair.text, found);
         }
-        if (mark[0])
-                (void) use_mark(j, one, "remove", mark); /* the plugin removes marks that stay */
+        if (probe[0])
+                (void) use_probe_file(j, one, "remove", probe); /* the plugin later removes a probe file that stays */
         return r;
 }
 
 /*
- * Comparing each pair would take too long. So all new storages get the same mark, one after the other, and only a
- * storage that has it without having written it is compared with each of the others.
+ * Finds the aliases among all storages. Comparing each pair would take too long. So the new storages write the same
+ * probe file, one after the other, and only a storage that sees the file without having written it is compared with
+ * each other storage.
  */
 static int compare_all(Job *j, Comparison *k)
 {
-        char mark[IDENTITY_MARK_SIZE];
-        bool is_any_marked = false;
+        char probe[IDENTITY_MARK_SIZE];
+        bool has_any_probe_file = false;
         int r = 0;
 
-        identity_make_mark(mark);
+        identity_make_mark(probe);
         for (size_t i = 0; r >= 0 && i < 2 * k->all.n; i++) {
                 Candidate *one = &k->all.items[i % k->all.n];
                 int found;
 
                 if (one->is_new != (i < k->all.n))
                         continue;
-                found = is_any_marked ? use_mark(j, one, "look", mark) : 0;
+                found = has_any_probe_file ? use_probe_file(j, one, "look", probe) : 0;
                 if (found == 0 && one->is_new && k->all.n > 1) {
-                        one->is_marked = use_mark(j, one, "write", mark) > 0;
-                        is_any_marked |= one->is_marked;
-                        found = one->is_marked ? 0 : -EIO;
+                        one->has_probe_file = use_probe_file(j, one, "write", probe) > 0;
+                        has_any_probe_file |= one->has_probe_file;
+                        found = one->has_probe_file ? 0 : -EIO;
                 }
                 one->has_answered = found >= 0;
                 one->has_volumes = !one->is_new || k->all.n == 1 || (found >= 0 && has_volumes(j, one));
                 r = compare_one(j, k, one, found > 0);
         }
         VEC_EACH (one, &k->all)
-                if (one->is_marked)
-                        (void) use_mark(j, one, "remove", mark);
+                if (one->has_probe_file)
+                        (void) use_probe_file(j, one, "remove", probe);
         return r;
 }
 
 /* --- updating the record */
 
-/* A storage that is added again is compared again. The oldest of the removed ones are dropped. */
+/* Updates the rows of removed storages, so that they are compared anew if they return. Drops the oldest such rows. */
 static void note_removals(const Config *config, json_object *rows)
 {
         int n_surplus = json_object_object_length(rows) - (int) config->n_storages - REMOVED_MAX;
@@ -282,34 +298,34 @@ static void note_removals(const Config *config, json_object *rows)
 static int apply(const Comparison *k, json_object *record)
 {
         json_object *rows = json_get(record, "storages"), *same = json_get(record, "same");
-        int r = 0;
 
         note_removals(k->config, rows);
-        for (size_t i = 0; r >= 0 && i < k->config->n_storages; i++) {
+        for (size_t i = 0; i < k->config->n_storages; i++) {
                 const StorageConfig *s = k->config->storages[i];
 
                 if (belongs_on_record(s) && !find_row(rows, s))
-                        r = json_add(rows, s->id, TEXTS("source", storage_get_source(s)));
+                        TRY(json_add(rows, s->id, TEXTS("source", storage_get_source(s))));
         }
         VEC_EACH (one, &k->all)
-                r = r
-                            ?: json_add_bool01(json_get(rows, one->storage->id), "compared",
-                                               one->has_answered && one->has_volumes);
+                TRY(json_add_bool01(json_get(rows, one->storage->id), "compared",
+                                    one->has_answered && one->has_volumes));
         json_object_object_foreach (k->pairs, pair, is_same) {
                 if (!json_object_get_boolean(is_same))
                         json_object_object_del(same, pair);
-                else if (r >= 0)
-                        r = json_add_bool01(same, pair, true);
+                else
+                        TRY(json_add_bool01(same, pair, true));
         }
-        return r;
+        return 0;
 }
 
 static int edit(Job *j, const char *text, size_t len, void *comparison, StrBuf *to, struct storaged_error *err)
 {
         void *record = NULL;
-        int r = parse(text, len, &record) ?: apply(comparison, record);
+        int r;
 
         (void) j, (void) err;
+        TRY(parse(text, len, &record));
+        r = apply(comparison, record);
         if (r >= 0)
                 strbuf_addf(to, "%s\n", json_text(record));
         free_record(record);
@@ -389,7 +405,10 @@ int job_storage_aliases_update(Job *j, const char *storage, struct storaged_erro
 
         if (is_on_record(c, storage))
                 return 0;
-        /* Once for each storage.cfg: a record that can't be written must not delay every start. */
+        /*
+         * The update is awaited only once for each storage.cfg, so that an unwritable record does not delay every
+         * start.
+         */
         if (!str_eq(c->storage_aliases.digest, c->config->digest)) {
                 (void) snprintf(c->storage_aliases.digest, sizeof(c->storage_aliases.digest), "%s", c->config->digest);
                 c->storage_aliases.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;

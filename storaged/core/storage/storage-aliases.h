@@ -1,22 +1,26 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Twins are storages that have the same volumes under different ids. Their definitions may show that, or one of them
- * sees a file that the other has written. A shared storage remains a twin after its removal, since its leases remain.
+ * Aliases are storages that have the same volumes under different ids. Either their definitions show that, or one
+ * storage sees a file that the other has written. A shared storage remains an alias after its removal, since its leases
+ * remain.
  */
 #include "core/config/cluster-file.h"
 #include "core/config/config.h"
 
 /*
- * Appends the storage's own id and those of its twins: first the defined ones, in the order of storage.cfg, then the
- * removed ones. It never touches a storage. 0 or -ENOMEM.
+ * Appends the storage's own id and the ids of its aliases: first the defined ones, in the order of storage.cfg, then
+ * the removed ones. Never touches a storage. Returns 0 or -ENOMEM.
  */
 int storage_aliases_list(Core *c, const char *storage, StrList *ret);
-/* The id itself, or if that storage was removed, the id of a twin that this node can use. Borrowed until a wait. */
+/*
+ * Returns the id itself or, for a removed storage, the id of an alias that this node can use. The result is borrowed
+ * until the next wait.
+ */
 const char *storage_aliases_find_successor(Core *c, const char *storage);
-/* Whether the last storage with this id had another source. */
+/* Tells whether the previous storage with this id kept its data in another place. */
 bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s);
-/* Brings the record up to date if it lacks that storage. After some seconds it stops waiting for that. */
+/* Updates the record of aliases if it lacks this storage. Waits for the update for some seconds at most. */
 int job_storage_aliases_update(Job *j, const char *storage, struct storaged_error *err);
 
 extern const ClusterFileType storage_aliases_file;

@@ -55,7 +55,7 @@ typedef struct StorageRuntime {
         const Type *type;
         json_object *start; /* arguments of the worker's start; other ones make it another storage */
         PoolClient pool_client;
-        SurveyEntry survey;
+        StatusBatchEntry batch;
         Queue queue;
         bool is_calling, is_activated, is_refreshing;
         bool is_retired;   /* its definition is gone or has changed: ends after the calls that were begun */
@@ -78,7 +78,7 @@ typedef struct StorageRuntime {
 struct StorageTable {
         Core *core;
         SharedPool *shared_pool;
-        Survey *surveys;
+        StatusBatch *surveys;
         const StorageFacts *facts;
         VEC(StorageRuntime *) retired;
         VEC(StorageRuntime *) items;
@@ -550,14 +550,14 @@ static void runtime_refresh(StorageRuntime *rt)
         rt->is_refreshing = true;
         if (is_behind_inspection(rt))
                 runtime_look_again(rt, STATUS_TIMEOUT_USEC);
-        if (!can_survey || !status_batch_add(survey_get(&t->surveys, t->core, t->shared_pool, rt->type), &rt->survey))
+        if (!can_survey || !status_batch_add(status_batch_get(&t->surveys, t->core, t->shared_pool, rt->type), &rt->batch))
                 runtime_refresh_alone(rt);
 }
 
 static void runtime_enqueue(StorageRuntime *rt, Queued *q)
 {
         queue_push(&rt->queue, q);
-        if (status_batch_cancel(&rt->survey)) /* its answer could arrive after this call has made it obsolete */
+        if (status_batch_cancel(&rt->batch)) /* its answer could arrive after this call has made it obsolete */
                 runtime_refresh_alone(rt);
         runtime_advance(rt);
 }
@@ -736,7 +736,7 @@ static void runtime_free(StorageRuntime *rt, const char *why)
         rt->timer = sd_event_source_disable_unref(rt->timer);
         rt->burial = sd_event_source_disable_unref(rt->burial);
         queue_fail(&rt->queue, &err); /* a running refresh is one of them and answers those who wait */
-        if (status_batch_cancel(&rt->survey))
+        if (status_batch_cancel(&rt->batch))
                 refresh_end(rt);
         rt->table->n_unknown -= rt->status.state == STORAGE_UNKNOWN;
         VEC_DEINIT(&rt->waiters);
@@ -866,7 +866,7 @@ static int runtime_new(StorageTable *t, const StorageConfig *s, json_object *sta
         strmap_add(&t->by_id, &rt->by_id, rt->id, rt);
         t->n_unknown++;
         rt->start = json_object_get(start);
-        rt->survey = (SurveyEntry) { .start = start, .done = on_surveyed, .userdata = rt };
+        rt->batch = (StatusBatchEntry) { .start = start, .done = on_surveyed, .userdata = rt };
         rt->pool_client = (PoolClient) { .is_pooled = s->type->is_pooled, .served = on_served, .evicted = on_evicted };
         rt->pool_client.spec = (WorkerSpec) { .plugin_path = s->type->plugin_path,
                                               .label = rt->id,

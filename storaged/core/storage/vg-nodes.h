@@ -10,7 +10,7 @@ int vg_list_storages(const Config *config, const char *vg, StrList *ret, struct 
 bool vg_is_used_on(const Config *config, const char *vg, const char *node);
 /* -EINVAL if one of `users` is no member: a mistyped node would go unchecked. `users` may be NULL. */
 int vg_check_node_names(const Core *c, const char *users, struct storaged_error *err);
-/* Appends the members that don't use the group. `users` names its nodes, with commas; NULL or "": ask its storages. */
+/* Appends the members that don't use the group. `users` lists the group's nodes; without it, the storages decide. */
 int vg_list_bystanders(const Core *c, const char *vg, const char *users, StrList *ret, struct storaged_error *err);
 /* Appends the members that are not in `except`, this node first. */
 int vg_list_other_members(const Core *c, const StrList *except, StrList *ret, struct storaged_error *err);

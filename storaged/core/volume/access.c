@@ -3,21 +3,22 @@
 #include "base/try.h"
 #include "core/volume/access.h"
 
+#include <assert.h>
 #include <errno.h>
 
 enum {
-        NO_REWRITE = 1 << 0, /* no task is changing it */
+        NO_REWRITE = 1 << 0, /* no task is changing the volume */
         NO_READER = 1 << 1,
         NOT_FENCED = 1 << 2,
-        NO_RIVAL = 1 << 3,
+        NO_CONFLICT = 1 << 3,
         NOT_SPLIT = 1 << 4,
-        NOT_ELSEWHERE = 1 << 5, /* it has no holder, or this node is one */
-        ALONE = 1 << 6,         /* it is not being migrated */
+        NOT_ELSEWHERE = 1 << 5, /* the volume has no holder, or this node is a holder */
+        ALONE = 1 << 6,         /* the volume is not being migrated */
         NOT_MOVING = 1 << 7,
         NOT_OUTDATED = 1 << 8,
 
-        ACTIVATES = NO_REWRITE | NOT_FENCED | NO_RIVAL,
-        OURS = NO_RIVAL | NOT_SPLIT | NOT_ELSEWHERE,
+        ACTIVATES = NO_REWRITE | NOT_FENCED | NO_CONFLICT,
+        OURS = NO_CONFLICT | NOT_SPLIT | NOT_ELSEWHERE,
         CHANGES = NO_REWRITE | NO_READER | NOT_FENCED | OURS | ALONE | NOT_MOVING,
 };
 
@@ -38,7 +39,7 @@ static const unsigned rules[VOLUME_INTENT_MAX] = {
         [TO_GROW] = NOT_ELSEWHERE,
 };
 
-/* --- holds */
+/* --- operation locks */
 
 /* A guest's start and the steps of its snapshot come before a copy, which can be repeated. */
 unsigned volume_access_get_voided(const VolumeAccess *a)
@@ -87,6 +88,7 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
 {
         const unsigned rule = rules[a->intent];
         const Lease *l = &v->lease;
+        const bool is_held_elsewhere = lease_is_held(l) && !lease_holds(l, a->node);
 
         if ((rule & NOT_FENCED) && (rule & ALONE) && v->is_fenced)
                 return error_set(err, -EBUSY, "can't change volume '%s': node '%s' is fenced; use another node",
@@ -97,10 +99,11 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
                         "can't activate volume '%s': node '%s' is fenced; reboot it, then run `pvesm unfence %s` "
                         "on another node",
                         v->volid, a->node, a->node);
-        if ((rule & NO_RIVAL) && v->rival.code < 0)
-                return error_set(err, v->rival.code, "%s", v->rival.text);
-        if (((rule & NOT_SPLIT) && l->is_split) ||
-            ((rule & NOT_ELSEWHERE) && lease_is_held(l) && !lease_holds(l, a->node)))
+        if ((rule & NO_CONFLICT) && v->conflict.code < 0)
+                return error_set(err, v->conflict.code, "%s", v->rival.text);
+        if ((rule & NOT_SPLIT) && l->is_split)
+                return lease_refuse(l, err);
+        if ((rule & NOT_ELSEWHERE) && is_held_elsewhere)
                 return lease_refuse(l, err);
         if ((rule & ALONE) && ticket_is_for(&v->ticket, l))
                 return error_set_param(err, -EBUSY, "volume", "volume '%s' is being migrated from node '%s' to '%s'",
@@ -108,7 +111,14 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
         return (rule & ALONE) && lease_is_shared(l) ? lease_refuse(l, err) : 0;
 }
 
-static int check_mark(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
+/* Tells whether the node that moves the volume has lost its lease, or is about to. That move can't switch any more. */
+static bool has_mover_lost_lease(const VolumeRecords *v, const VolumeAccess *a)
+{
+        return lease_is_held(&v->lease) && !str_eq(a->node, v->move_state.node) &&
+               (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->move_state.node));
+}
+
+static int check_move_state(const VolumeRecords *v, const VolumeAccess *a, struct storaged_error *err)
 {
         enum volume_move_phase state = a->is_move ? MOVE_PHASE_NONE : v->move_state.state;
         bool is_outdated = state == MOVE_PHASE_MOVED || state == MOVE_PHASE_ROLLING_BACK;
@@ -125,9 +135,7 @@ static int check_mark(const VolumeRecords *v, const VolumeAccess *a, struct stor
                                  "volume '%s' was moved to '%s' and is outdated: use that one, or run `pvesm unmark` "
                                  "to use the old data",
                                  v->move_state.volume, v->move_state.to);
-        /* The node that was moving it has failed, and the guest starts elsewhere. Without the lease it can't switch. */
-        if (state == MOVE_PHASE_MOVING && lease_is_held(&v->lease) && !str_eq(a->node, v->move_state.node) &&
-            (a->intent == TO_TAKE_OVER || !lease_holds(&v->lease, v->move_state.node)))
+        if (state == MOVE_PHASE_MOVING && has_mover_lost_lease(v, a))
                 return 0;
         return error_set(err, -EBUSY,
                          "volume '%s' is part of an unfinished move on node '%s' (%s): wait for it, or stop its task",
@@ -170,6 +178,7 @@ int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct sto
 {
         const bool is_holder = lease_holds(&v->lease, a->node);
 
+        assert(a->intent < VOLUME_INTENT_MAX);
         if (a->intent == TO_RESUME && v->is_shared_disk)
                 return ACCESS_GRANT;
         if (a->intent == TO_RESUME && lease_is_held(&v->lease) && !is_holder)
@@ -177,7 +186,7 @@ int volume_access_next(const VolumeRecords *v, const VolumeAccess *a, struct sto
                                  v->volid);
         TRY(volume_access_check_op_locks(&v->holds, v->volid, a, err));
         TRY(check_lease(v, a, err));
-        TRY(check_mark(v, a, err));
+        TRY(check_move_state(v, a, err));
         if (a->intent == TO_RUN || a->intent == TO_TAKE_OVER)
                 return next_to_run(v, a, err);
         if (a->intent == TO_CHANGE_LIVE && !is_holder)

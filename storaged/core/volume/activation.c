@@ -284,7 +284,7 @@ static int find_rival_lun(Core *c, void *data, struct storaged_error *err)
         VolumeRecords *records = data;
 
         (void) err;
-        (void) held_check_lun(c, records->volid, &records->rival);
+        (void) held_check_lun(c, records->volid, &records->conflict);
         return 0;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What surrounds the worker's part of an operation: before it the lock, the decision and the hold; after it, what is
- * left to do in the records. Each function here is the job of one step of volume.c.
+ * The steps around the worker's part of an operation. Before that part come the volume's lock, the decision and the
+ * operation lock. After it, the records are updated. Each function here is the job of one step of volume.c.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -20,7 +20,7 @@
 #include "core/volume/unleased.h"
 
 #define ROLLBACK_WAIT_USEC (60 * USEC_PER_SEC)
-#define LUNS_WAIT_S 120 /* for operations without a timeout */
+#define LUNS_WAIT_S 120 /* how long an operation without its own timeout waits for LUNs */
 #define POLL_USEC (500 * USEC_PER_MSEC)
 
 static bool has_files(const VolumeJob *v)
@@ -56,7 +56,7 @@ static enum volume_intent get_intent(const VolumeJob *v)
         return json_get_bool(v->args, "force", false) ? TO_TAKE_OVER : TO_RUN;
 }
 
-/* Snapshots inside a file share its tables with the volume. */
+/* Tells whether the operation leaves the data of all snapshots alone. Snapshots inside a file share its tables. */
 static bool keeps_snapshots(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
@@ -77,7 +77,9 @@ static void describe_access(VolumeJob *v)
         a->intent = get_intent(v);
         a->node = v->core->node;
         a->now_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
-        a->mode = str_eq(mode, "shared") ? MODE_SHARED : str_eq(mode, "exclusive") ? MODE_EXCLUSIVE : MODE_ANY;
+        a->mode = str_eq(mode, "exclusive") ? MODE_EXCLUSIVE : MODE_ANY;
+        if (str_eq(mode, "shared"))
+                a->mode = MODE_SHARED;
         a->keeps_snapshots = keeps_snapshots(v);
         a->is_new_guest = json_get(v->args, "reclaim");
 }
@@ -94,32 +96,36 @@ int volume_job_finish_removal(Job *j, void *request, json_object **ret, struct s
         return job_check_stop(j, err);
 }
 
-/* After a reboot, a guest's start may come before the end of its interrupted rollback. */
+static bool has_interrupted_rollback(const VolumeJob *v)
+{
+        return v->records->move_state.resumable_since > 0 && str_eq(v->records->move_state.node, v->core->node) &&
+               v->records->move_state.resumable_since <= v->core->start_usec / USEC_PER_SEC;
+}
+
+/* Waits for an interrupted rollback to be finished. After a reboot, a guest's start may come before that. */
 static int await_rollback(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         uint64_t end = now_usec() + ROLLBACK_WAIT_USEC;
-        int r = 0;
 
-        while (r >= 0 && v->records->move_state.resumable_since > 0 &&
-               str_eq(v->records->move_state.node, v->core->node) &&
-               v->records->move_state.resumable_since <= v->core->start_usec / USEC_PER_SEC && now_usec() < end) {
+        while (has_interrupted_rollback(v) && now_usec() < end) {
                 v->lock = cluster_lock_release(v->lock);
                 free(TAKE(v->records));
-                r = job_sleep(j, POLL_USEC, err);
-                r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
-                r = r ?: job_read_records(j, v->volid, &v->records, err);
+                TRY(job_sleep(j, POLL_USEC, err));
+                TRY(job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err));
+                TRY(job_read_records(j, v->volid, &v->records, err));
         }
-        return r;
+        return 0;
 }
 
-/* Not by the storage's status, whose report takes long on a large group. */
+/* Waits until a shared group's LUNs answer. The storage's status would show that too, but is slow on a large group. */
 static int await_luns(Job *j, const VolumeJob *v, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
         const uint64_t usec = (v->op->timeout_s ?: LUNS_WAIT_S) * USEC_PER_SEC;
 
-        if (!s || !s->is_shared || !s->type || !type_find_action(s->type, ACTION_AWAIT_LUNS) ||
-            volume_op_has(v->op, OP_LEASED | OP_READS))
+        if (!s || !s->is_shared || !s->type)
+                return 0;
+        if (!type_find_action(s->type, ACTION_AWAIT_LUNS) || volume_op_has(v->op, OP_LEASED | OP_READS))
                 return 0;
         return job_act_here(j, &(ActionCall) { s->type->name, ACTION_AWAIT_LUNS, v->storage, .timeout_usec = usec },
                             NULL, err);
@@ -129,18 +135,18 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
 {
         VolumeJob *v = request;
         bool has_volume = volume_op_has(v->op, OP_VOLUME);
-        int r = 0;
+        int r;
 
         (void) ret;
         v->may_yield = job_volume_may_yield(j, v);
         if (!v->lock && volume_op_has(v->op, OP_LOCKED | OP_WRITES | OP_READS)) {
                 if (has_volume)
-                        r = job_storage_aliases_update(j, v->storage, err);
-                r = r ?: await_luns(j, v, err);
-                r = r ?: job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err);
+                        TRY(job_storage_aliases_update(j, v->storage, err));
+                TRY(await_luns(j, v, err));
+                TRY(job_lock_volume(j, v->volid, volume_op_get_scope(v->op), LOCK_WAIT_USEC, &v->lock, err));
         }
-        if (r < 0 || !has_volume)
-                return r;
+        if (!has_volume)
+                return 0;
         r = job_read_records(j, v->volid, &v->records, err);
         if (r >= 0 && get_intent(v) == TO_RUN)
                 r = await_rollback(j, v, err);
@@ -162,7 +168,10 @@ int volume_job_void_holds(Job *j, VolumeJob *v, struct storaged_error *err)
 
 /* --- changes */
 
-/* Proxmox VE keeps its guest locked, and repeats the removal itself. A move removes what it has left. */
+/*
+ * Records a snapshot's removal, to finish it after a crash. Proxmox VE and moves need no record: they clean up
+ * themselves.
+ */
 static void note_removal(Job *j, VolumeJob *v)
 {
         v->merge.is_noted = v->op == &volume_ops[VOLUME_DELETE_SNAPSHOT] && str_ends_with(v->volname, ".qcow2") &&
@@ -173,7 +182,10 @@ static void note_removal(Job *j, VolumeJob *v)
                                                  .is_borrowed = v->merge.is_borrowed });
 }
 
-/* A merge keeps its lock unless it has the lease. Thin disks can't wait for hours to grow, so there it takes one. */
+/*
+ * Takes the lease for a merge on a volume group. Only a merge with the lease releases the lock, and thin disks need
+ * that lock to grow.
+ */
 static int prepare_merge(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         VolumeRecords *records = v->records;
@@ -193,20 +205,20 @@ static int prepare_merge(Job *j, VolumeJob *v, struct storaged_error *err)
 int volume_change_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
-        int r = job_unleased_remove_devices(j, v, err);
+        int r;
 
         (void) ret;
         assert(v->lock && v->records);
-        if (r >= 0 && !volid_is_loose(v->volid)) /* a file's other name keeps its data */
-                r = job_same_file_check(j, v, err);
-        if (r >= 0 && !volume_op_has(v->op, OP_DRY_RUN))
-                r = volume_job_void_holds(j, v, err);
-        if (r >= 0 && volume_op_has(v->op, OP_MERGES))
-                r = prepare_merge(j, v, err);
-        if (r >= 0)
-                note_removal(j, v);
-        if (r < 0 || (volume_op_has(v->op, OP_LOCKED) && !v->merge.is_leased))
-                return r;
+        TRY(job_unleased_remove_devices(j, v, err));
+        if (!volid_is_loose(v->volid)) /* a file's other name keeps its data */
+                TRY(job_same_file_check(j, v, err));
+        if (!volume_op_has(v->op, OP_DRY_RUN))
+                TRY(volume_job_void_holds(j, v, err));
+        if (volume_op_has(v->op, OP_MERGES))
+                TRY(prepare_merge(j, v, err));
+        note_removal(j, v);
+        if (volume_op_has(v->op, OP_LOCKED) && !v->merge.is_leased)
+                return 0;
         if (op_lock_new(v->core, v->volid, OP_LOCK_REWRITE, v->op->name, &v->hold) < 0)
                 return error_oom(err);
         r = job_op_lock_publish(j, v->hold, v->lock, err);
@@ -217,17 +229,17 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
         return r;
 }
 
-/* The volume no longer exists under its name. */
+/* Removes the records of a volume that no longer exists under its name. */
 static int forget(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         VolumeRecords *records = v->records;
-        int r = job_store_records(j, records, RECORDS_NO_MOVE_STATE, v->lock, err);
 
-        if (r >= 0 && records->is_shared_disk) {
+        TRY(job_store_records(j, records, RECORDS_NO_MOVE_STATE, v->lock, err));
+        if (records->is_shared_disk) {
                 records->is_shared_disk = false;
-                r = job_store_records(j, records, RECORDS_SHARED_DISK, v->lock, err);
+                TRY(job_store_records(j, records, RECORDS_SHARED_DISK, v->lock, err));
         }
-        return r ?: activation_leave(j, v, err);
+        return activation_leave(j, v, err);
 }
 
 int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_error *err)
@@ -242,7 +254,7 @@ int volume_change_end(Job *j, void *request, json_object **ret, struct storaged_
                 job_removal_end(j, v->volid, v->failure.code);
         if (!v->lock) /* a worker that died while it merged has left the volume active */
                 return r;
-        /* The lock and the lease have vouched for the change, whatever became of its hold. */
+        /* The volume's lock and lease have protected the change, so a failure of the operation lock does not count. */
         if (v->failure.code == 0 && volume_op_has(v->op, OP_ENDS_VOLUME) && forget(j, v, &why) < 0)
                 log_warning("%s", why.text);
         if (v->failure.code == 0 && v->op == &volume_ops[VOLUME_ROLLBACK] &&
@@ -262,7 +274,7 @@ static int get_ctime(Job *j, const VolumeJob *v, int64_t *ret, struct storaged_e
         return r;
 }
 
-/* Without quorum a volume can still be rescued, but nobody can be told. */
+/* Tells whether an error means that the cluster directory can't be written. A volume can still be copied out then. */
 static bool is_cut_off(int r)
 {
         return r == -EROFS || r == -EACCES || r == -EPERM || r == -ENOTCONN || r == -ENOSPC ||
@@ -276,6 +288,11 @@ static bool shares_its_lock(const VolumeJob *v)
 
         return !storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS) ||
                (s->is_shared && !volume_locks_are_agreed(v->core));
+}
+
+static bool may_read_unannounced(const VolumeJob *v, int r)
+{
+        return is_cut_off(r) || (r == -ETIMEDOUT && shares_its_lock(v));
 }
 
 static void warn_of_writers(Job *j, const VolumeJob *v)
@@ -295,7 +312,9 @@ static int check_ctime(Job *j, VolumeJob *v, struct storaged_error *err)
         return r >= 0 && ctime != v->source_ctime ? op_lock_report_void(v->hold, err) : r;
 }
 
-/* Nothing here would show that another node writes to a logical volume. A group with locks refuses by itself. */
+/*
+ * Tells whether another node holds this logical volume in a group without locks, where its writes would go unnoticed.
+ */
 static bool has_unseen_writer(const VolumeJob *v)
 {
         const Lease *l = &v->records->lease;
@@ -304,7 +323,10 @@ static bool has_unseen_writer(const VolumeJob *v)
                unleased_can_be_active(v->core, config_find(v->core->config, v->storage));
 }
 
-/* A running guest, or a node that does not see the hold, may write. Only a file shows whether it has. */
+/*
+ * Begins a copy or export. A running guest, or a node that does not see the operation lock, may write meanwhile. Only a
+ * file's ctime shows such a write.
+ */
 int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         VolumeJob *v = request;
@@ -314,9 +336,11 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         assert(v->hold);
         if (!v->is_disk)
                 return 0;
-        r = volume_job_admit(j, v, ret, err) ?: job_op_lock_publish(j, v->hold, v->lock, err);
+        r = volume_job_admit(j, v, ret, err);
+        if (r == ACCESS_GRANT)
+                r = job_op_lock_publish(j, v->hold, v->lock, err);
         v->lock = cluster_lock_release(v->lock);
-        if (r < 0 && !is_cut_off(r) && !(r == -ETIMEDOUT && shares_its_lock(v)))
+        if (r < 0 && !may_read_unannounced(v, r))
                 return r;
         if (r >= 0 && has_unseen_writer(v))
                 return lease_refuse(&v->records->lease, err);
@@ -328,7 +352,8 @@ int volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_
         if (v->source_ctime < (int64_t) (clock_usec(CLOCK_REALTIME) / USEC_PER_SEC) - 1)
                 return 0;
         /* A ctime has whole seconds, so a write in the same second would not show. */
-        return job_sleep(j, USEC_PER_SEC, err) ?: check_ctime(j, v, err);
+        TRY(job_sleep(j, USEC_PER_SEC, err));
+        return check_ctime(j, v, err);
 }
 
 int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_error *err)

@@ -16,6 +16,7 @@
 #include "cluster/file-cache.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
+#include "wire/json-literal.h"
 
 void alias_files_deinit(AliasFiles *f)
 {
@@ -38,7 +39,7 @@ static int locate(const char *path, enum alias_naming naming, const char *volume
         return str_printf(ret, "%.*s/%s", (int) (strrchr(path, '/') - path), path, name);
 }
 
-/* By its name alone. The end of a very long name is replaced by a hash, after a ~. */
+/* Tells by a file's name whether it may belong to an alias. A very long name ends with "~" and a hash. */
 static bool may_be_alias(const char *name, const char *head, const char *tail)
 {
         return strstr(name, "base") && str_skip(name, head) &&
@@ -71,7 +72,7 @@ void alias_list_once(bool is_enough)
         (void) pthread_mutex_unlock(&listed.mutex);
 }
 
-/* 1 if the names came from an earlier listing. */
+/* Appends the names that an earlier listing of the directory has found. Returns 1 if there was such a listing. */
 static int recall_names(const char *dir, StrList *ret, bool *ret_is_enough)
 {
         int r;
@@ -82,8 +83,8 @@ static int recall_names(const char *dir, StrList *ret, bool *ret_is_enough)
         for (size_t i = 0; r > 0 && i < listed.paths.n; i++) {
                 const char *rest = str_skip(listed.paths.items[i], dir);
 
-                if (rest && rest[0] == '/' && !strchr(rest + 1, '/') && strlist_adds(ret, rest + 1) < 0)
-                        r = -ENOMEM;
+                if (rest && rest[0] == '/' && !strchr(rest + 1, '/'))
+                        strlist_append(ret, rest + 1);
         }
         (void) pthread_mutex_unlock(&listed.mutex);
         return r;
@@ -110,8 +111,10 @@ static int list_names(const char *dir, StrList *ret)
         for (size_t i = 0; r >= 0 && is_enough && i < ret->n; i++) {
                 AUTO(freep) char *path = NULL;
 
-                if (strstr(ret->items[i], "base"))
-                        r = str_printf(&path, "%s/%s", dir, ret->items[i]) ?: strlist_adds(&listed.paths, path);
+                if (!strstr(ret->items[i], "base"))
+                        continue;
+                path = xasprintf("%s/%s", dir, ret->items[i]);
+                strlist_append(&listed.paths, path);
         }
         if (r >= 0 && is_enough)
                 r = strlist_adds(&listed.dirs, dir);
@@ -123,36 +126,39 @@ static int list_names(const char *dir, StrList *ret)
 static int find_aliases(const char *path, enum alias_naming naming, const char *canonical, StrList *ret)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(freep) char *dir = strndup(path, (size_t) (strrchr(path, '/') - path)), *head = NULL, *name = NULL;
-        AUTO(freep) char *tail = NULL;
+        AUTO(freep) char *dir = xstrndup(path, (size_t) (strrchr(path, '/') - path)), *head = NULL, *tail = NULL;
         const char *volname = strchr(canonical, ':') + 1;
-        AUTO(freep) char *storage = strndup(canonical, naming == ALIAS_BY_ID ? (size_t) (volname - canonical) : 0);
-        int r;
+        AUTO(freep) char *storage = xstrndup(canonical, naming == ALIAS_BY_ID ? (size_t) (volname - canonical) : 0);
+        AUTO(freep) char *name = xasprintf("/%s", volname);
 
-        if (!dir || !storage || str_printf(&name, "/%s", volname) < 0 || record_name(name, &tail) < 0 ||
-            record_name(storage, &head) < 0)
-                return -ENOMEM;
-        r = list_names(dir, &names);
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+        TRY(record_name(name, &tail));
+        TRY(record_name(storage, &head));
+        TRY(list_names(dir, &names));
+        for (size_t i = 0; i < names.n; i++) {
                 AUTO(freep) char *other = NULL;
 
                 if (!may_be_alias(names.items[i], head, tail))
                         continue;
-                r = str_printf(&other, "%s/%s", dir, names.items[i]);
-                if (r >= 0 && !str_eq(other, path) && !strlist_has(ret, other) &&
-                    !(strchr(names.items[i], '~') && is_other_volume(other, naming, canonical)))
-                        r = strlist_adds(ret, other);
+                other = xasprintf("%s/%s", dir, names.items[i]);
+                if (str_eq(other, path) || strlist_has(ret, other))
+                        continue;
+                if (!strchr(names.items[i], '~') || !is_other_volume(other, naming, canonical))
+                        strlist_append(ret, other);
         }
-        return r;
+        return 0;
 }
 
 static int add_known_alias(const char *path, enum alias_naming naming, const char *alias, const char *canonical,
                            StrList *ret)
 {
         AUTO(freep) char *other = NULL;
-        int r = volid_is_same(alias, canonical) ? locate(path, naming, alias, &other) : 0;
 
-        return r < 0 || !other || str_eq(other, path) || strlist_has(ret, other) ? r : strlist_adds(ret, other);
+        if (!volid_is_same(alias, canonical))
+                return 0;
+        TRY(locate(path, naming, alias, &other));
+        if (!str_eq(other, path) && !strlist_has(ret, other))
+                strlist_append(ret, other);
+        return 0;
 }
 
 static int add_version(AliasFiles *f, const char *path, enum alias_naming naming, const char *canonical)
@@ -175,24 +181,20 @@ int alias_read(const char *path, enum alias_naming naming, const char *volume, A
 {
         AUTO(strlist_deinit) StrList others = STRLIST_INIT;
         AUTO(freep) char *canonical = NULL;
-        int r = volid_canonical(volume, &canonical);
 
-        if (r >= 0)
-                r = add_version(ret, path, naming, canonical);
-        if (r >= 0)
-                r = add_known_alias(path, naming, json_get_string(ret->versions[0], "alias"), canonical, &others)
-                            ?: add_known_alias(path, naming, volume, canonical, &others);
-        if (r >= 0 && naming != ALIAS_BY_LISTED_NAME)
-                r = find_aliases(path, naming, canonical, &others);
-        for (size_t i = 0; r >= 0 && i < others.n; i++)
-                r = add_version(ret, others.items[i], naming, canonical);
-        if (r < 0)
-                return r;
+        TRY(volid_canonical(volume, &canonical));
+        TRY(add_version(ret, path, naming, canonical));
+        TRY(add_known_alias(path, naming, json_get_string(ret->versions[0], "alias"), canonical, &others));
+        TRY(add_known_alias(path, naming, volume, canonical, &others));
+        if (naming != ALIAS_BY_LISTED_NAME)
+                TRY(find_aliases(path, naming, canonical, &others));
+        for (size_t i = 0; i < others.n; i++)
+                TRY(add_version(ret, others.items[i], naming, canonical));
         for (size_t i = 0; i < ret->n; i++)
                 if (!str_eq(json_get_string(ret->versions[i], "volume"), canonical))
                         volume = json_get_string(ret->versions[i], "volume");
-        ret->volume = strdup(volume);
-        return ret->volume ? 0 : -ENOMEM;
+        ret->volume = xstrdup(volume);
+        return 0;
 }
 
 bool alias_is(const char *volume)
@@ -232,12 +234,11 @@ int alias_list(const char *path, enum alias_naming naming, const char *volume, A
 int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence)
 {
         AUTO(freep) char *copy = NULL;
-        int r = alias_is(id) ? locate(path, naming, id, &copy) : 0;
 
-        if (r < 0)
-                return r;
+        if (alias_is(id))
+                TRY(locate(path, naming, id, &copy));
         if (!record)
                 return fs_unlink_fenced(copy ?: path, fence);
-        r = json_add_string(record, "volume", id);
-        return r < 0 ? r : record_store_file(get_kind(naming), copy ?: path, record, fence);
+        JSON_SET(record, J_STRING("volume", id));
+        return record_store_file(get_kind(naming), copy ?: path, record, fence);
 }

@@ -10,21 +10,21 @@
 #define ALIAS_VERSIONS_MAX 4
 
 enum alias_naming {
-        ALIAS_BY_ID,          /* tickets */
+        ALIAS_BY_ID,          /* the file is named by the whole volume id, as tickets are */
         ALIAS_BY_NAME,        /* leases: a directory for each storage */
-        ALIAS_BY_LISTED_NAME, /* the same, for an id from the storage's list, which has the template: no search */
+        ALIAS_BY_LISTED_NAME, /* like ALIAS_BY_NAME, for an id that has its template, so no search is needed */
 };
 
 typedef struct AliasFiles {
         json_object *versions[ALIAS_VERSIONS_MAX]; /* one for each file; the canonical one is first */
         size_t n;
         char *volume;  /* the alias if it is known, else the canonical id */
-        char *damaged; /* with -EBADMSG: the path to blame */
+        char *damaged; /* the path of the damaged file, after -EBADMSG */
 } AliasFiles;
 
 void alias_files_deinit(AliasFiles *f);
 
-/* `path`: that of the canonical record. `volume`: either id. No record is not an error. */
+/* Reads all files of a record, if there are any. `path` is the canonical file's, and `volume` is either id. */
 int alias_read(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret);
 /*
  * Whether one listing of each directory is enough to find the aliases. It is while all nodes write the canonical record
@@ -35,8 +35,10 @@ void alias_list_once(bool is_enough);
 bool alias_is(const char *volume);
 /* The version under exactly this id, or NULL. */
 json_object *alias_find(const AliasFiles *f, const char *id);
-/* Before a change: the ids that have a file or may get one. `volume` is from alias_read(); if it is no alias, there is
- * only one id, and nothing is read. */
+/*
+ * Lists the ids that have a file or may get one in a change. `volume` comes from alias_read(). If it is no alias, there
+ * is only one id, and nothing is read.
+ */
 int alias_list(const char *path, enum alias_naming naming, const char *volume, AliasFiles *ret, StrList *ret_ids);
 /* Replaces the file of one id by `record`, whose "volume" is set here; NULL removes it. */
 int alias_write(const char *path, enum alias_naming naming, const char *id, json_object *record, const Fence *fence);

@@ -25,12 +25,15 @@ static int call_for_holders(json_object *record, const char *name, held_fn fn, v
 {
         const char *node = json_get_string(record, "node"), *partner = json_get_string(record, "partner");
         const char *volume = json_get_string(record, "volume") ?: name;
-        int r = node && *node ? fn(userdata, node, volume) : 0;
 
-        return r >= 0 && partner && *partner ? fn(userdata, partner, volume) ?: r : r;
+        if (node && *node)
+                TRY(fn(userdata, node, volume));
+        if (partner && *partner)
+                TRY(fn(userdata, partner, volume));
+        return 0;
 }
 
-/* A record that is damaged is reported when its volume is used. */
+/* Reports the holders of one lease. A damaged lease is no error here; the next use of its volume reports it. */
 static int read_lease(const Paths *p, const Search *s, const char *name)
 {
         AUTO_JSON *record = NULL;
@@ -87,7 +90,8 @@ int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn,
                 damage = e->data ? damage : -EBADMSG;
                 r = call_for_holders(e->data, e->name, fn, userdata);
         }
-        r = r < 0 ? r : damage;
+        if (r >= 0)
+                r = damage;
         return r < 0 ? error_set(err, r, "can't read the leases of storage '%s': %s", storage, fs_strerror(r)) : 0;
 }
 
@@ -101,17 +105,17 @@ int held_add_once(StrList *volumes, const char *volume)
 }
 
 typedef struct NodeSearch {
-        const char *node;      /* or NULL, and: */
-        const StrList *others; /* any node but these */
+        const char *node;      /* the node whose volumes are wanted, or NULL */
+        const StrList *others; /* without `node`: the volumes of all nodes but these are wanted */
         StrList *volumes;
 } NodeSearch;
 
 static int add_if_held(void *userdata, const char *node, const char *volume)
 {
         const NodeSearch *s = userdata;
+        const bool is_wanted = s->node ? str_eq(node, s->node) : !strlist_has(s->others, node);
 
-        return (s->node ? str_eq(node, s->node) : !strlist_has(s->others, node)) ? held_add_once(s->volumes, volume)
-                                                                                 : 0;
+        return is_wanted ? held_add_once(s->volumes, volume) : 0;
 }
 
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err)
@@ -134,15 +138,25 @@ typedef struct Question {
         const char *volid, *node;
 } Question;
 
+/* Builds the path of a shared volume's lease, which the caller frees. */
+static int locate_lease(const Core *c, const char *volid, char **ret, struct storaged_error *err)
+{
+        char storage[STORAGE_ID_MAX];
+        const char *volname;
+
+        TRY(volid_split(volid, storage, &volname, err));
+        return lease_path(&c->paths, storage, volname, false, ret);
+}
+
 static int is_held_by(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         const Question *q = data;
-        char storage[STORAGE_ID_MAX];
-        const char *volname;
         Lease lease = LEASE_INIT;
-        int r = volid_split(q->volid, storage, &volname, err) ?: lease_path(&c->paths, storage, volname, false, &path) ?: lease_load_listed(path, q->volid, &lease, err);
+        int r = locate_lease(c, q->volid, &path, err);
 
+        if (r >= 0)
+                r = lease_load_listed(path, q->volid, &lease, err);
         if (r == -EBADMSG || r == -EINVAL)
                 return 0;
         if (r < 0)
@@ -165,14 +179,12 @@ static int pick(Core *c, void *data, struct storaged_error *err)
         Choice *choice = data;
 
         for (size_t i = 0; !choice->leased && i < choice->volids->n; i++) {
-                AUTO(freep) Lease *lease = calloc(1, sizeof(*lease));
+                AUTO(freep) Lease *lease = xcalloc(1, sizeof(*lease));
                 AUTO(freep) char *path = NULL;
-                const char *volid = choice->volids->items[i], *volname;
-                char storage[STORAGE_ID_MAX];
+                const char *volid = choice->volids->items[i];
 
-                if (!lease || volid_split(volid, storage, &volname, err) < 0 ||
-                    lease_path(&c->paths, storage, volname, false, &path) < 0 ||
-                    lease_load(path, volid, lease, err) < 0 || lease_is_held(lease))
+                if (locate_lease(c, volid, &path, err) < 0 || lease_load(path, volid, lease, err) < 0 ||
+                    lease_is_held(lease))
                         choice->leased = volid;
         }
         return 0;
@@ -180,7 +192,7 @@ static int pick(Core *c, void *data, struct storaged_error *err)
 
 const char *job_held_pick(Job *j, const StrList *volids)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the activation reports it */
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the activation reports an unreadable lease */
         Choice choice = { volids };
 
         return job_in_io_thread(j, pick, &choice, &ignored) < 0 ? volids->items[0] : choice.leased;
@@ -225,7 +237,7 @@ static int check_no_leases(Core *c, void *storage, struct storaged_error *err)
         return r;
 }
 
-/* Without a successor, nothing reaches that data, and its leases could not be released. */
+/* The old leases are an obstacle only if an alias still reaches the old data. Otherwise nobody could release them. */
 int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -259,13 +271,13 @@ int job_held_check_new_place(Job *j, const StorageConfig *next, struct storaged_
 
 /* --- for a storage's list of volumes */
 
-#define BATCH 32 /* of leases: activations wait for the same thread */
+#define BATCH 32 /* leases read at a time, as activations wait for the same I/O thread */
 
 typedef struct Listing {
         char storage[STORAGE_ID_MAX];
         bool is_local;
         json_object *rows;
-        json_object *leases; /* the names of their files, as keys */
+        json_object *leases; /* the names of the storage's lease files, as keys */
         size_t n_done;
 } Listing;
 

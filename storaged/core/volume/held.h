@@ -3,9 +3,9 @@
 /* What a node holds, by the leases in the cluster directory. The node need not answer. */
 #include "core/job/job.h"
 
-/* Appends the ids of its volumes on shared storages. */
+/* Appends the ids of the shared volumes that a node holds. */
 int job_held_volumes(Job *j, const char *node, StrList *ret, struct storaged_error *err);
-/* The same, and STORAGE:unknown for each storage with a damaged lease, which may be that node's. */
+/* Like job_held_volumes(), and appends STORAGE:unknown for each damaged lease, which may be that node's. */
 int job_held_or_damaged(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 /* The volumes of all nodes but `others`. */
 int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storaged_error *err);
@@ -13,9 +13,9 @@ int job_held_by_rest(Job *j, const StrList *others, StrList *ret, struct storage
 /* Calls `fn` for each holder of each lease, in a thread. A linked clone comes under both of its ids. */
 typedef int (*held_fn)(void *userdata, const char *node, const char *volume);
 int job_each_held_volume(Job *j, held_fn fn, void *userdata, struct storaged_error *err);
-/* The same; it blocks. */
+/* Like job_each_held_volume(), but blocks. */
 int held_each(Core *c, held_fn fn, void *userdata, struct storaged_error *err);
-/* The same for one storage. -EBADMSG at the end if a lease is damaged. */
+/* Like held_each(), for one storage. Returns -EBADMSG at the end if a lease is damaged. */
 int held_each_on(const Paths *p, const char *storage, bool is_local, held_fn fn, void *userdata,
                  struct storaged_error *err);
 /*
@@ -26,12 +26,14 @@ int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool wi
                       struct storaged_error *err);
 /* 1 if the node is a holder in the lease with this id, else 0. It reads only that lease. */
 int job_held_is_by(Job *j, const char *volid, const char *node, struct storaged_error *err);
-/* 1: it was added; 0: the list has it under one of its ids; -ENOMEM. */
+/* Appends a volume and returns 1, or returns 0 if the list has the volume under any of its ids. */
 int held_add_once(StrList *volumes, const char *volume);
 /* The first of these ids of shared volumes that has a lease, or one that can't be read; or NULL. */
 const char *job_held_pick(Job *j, const StrList *volids);
-/* In a thread. -EBUSY if any node holds this whole LUN under another id. This node counts too, as two leases could
- * later move to different nodes. */
+/*
+ * Returns -EBUSY if any node holds this whole LUN under another id. This node counts too, because the two leases could
+ * later move to different nodes. Blocks.
+ */
 int held_check_lun(Core *c, const char *volid, struct storaged_error *err);
 /* -EBUSY if the id of this new storage still has leases that protect other data. */
 int job_held_check_new_id(Job *j, const StorageConfig *s, struct storaged_error *err);

@@ -28,7 +28,8 @@ int job_lapse_ask(Job *j, const char *volid, struct storaged_error *err)
         call.node = volume_get_holder(v);
         if (volume_get_place(v, c->node) != HELD_ELSEWHERE)
                 return 0;
-        (void) job_record_read(j, &fence_node_record_kind, call.node, &holder, &why); /* without it, the lease stays */
+        /* without the holder's record, the lease stays */
+        (void) job_record_read(j, &fence_node_record_kind, call.node, &holder, &why);
         if (!volume_may_have_lapsed(v, json_get_string(holder, "boot")))
                 return 0;
         if (job_node_call(j, &call, NULL, &why) >= 0)
@@ -41,11 +42,12 @@ int job_lapse_drop(Job *j, const char *volid, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
-        int r = job_lock_volume(j, volid, LOCK_RELEASE, LOCK_WAIT_BRIEF_USEC, &lock, err)
-                        ?: job_read_lease(j, volid, &v, err);
 
-        if (r < 0 || !v->lease.is_followed || v->lease.pid > 0 || ticket_is_for(&v->ticket, &v->lease) ||
-            !lease_leave(&v->lease, job_get_core(j)->node))
-                return r;
+        TRY(job_lock_volume(j, volid, LOCK_RELEASE, LOCK_WAIT_BRIEF_USEC, &lock, err));
+        TRY(job_read_lease(j, volid, &v, err));
+        if (!v->lease.is_followed || v->lease.pid > 0 || ticket_is_for(&v->ticket, &v->lease))
+                return 0;
+        if (!lease_leave(&v->lease, job_get_core(j)->node))
+                return 0;
         return job_store_records(j, v, RECORDS_LEASE, lock, err);
 }

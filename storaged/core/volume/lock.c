@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The order is: the volume, its storage, and then its volume group or LUN. So nobody holds a storage's lock while
- * waiting for a busy volume. Twins are locked in the order of storage.cfg.
+ * Locks are taken in this order: the volume, its storage, and then its volume group or LUN. So nobody holds a storage's
+ * lock while waiting for a busy volume. A storage's aliases are locked in the order of storage.cfg.
  */
 #include "core/volume/lock.h"
+
+#include <assert.h>
 
 #include "base/macro.h"
 #include "base/try.h"
@@ -18,7 +20,7 @@
 
 typedef struct LockPlan {
         StrList names;
-        bool is_local; /* those are */
+        bool is_local; /* the locks in `names` exclude only this node's jobs */
         char *device;  /* the cluster lock of the volume group or LUN; or NULL */
 } LockPlan;
 
@@ -83,7 +85,7 @@ static int add_names(LockPlan *p, const StrList *storages, const char *volname)
         return 0;
 }
 
-/* Whether the volume's own lock is enough for that on this storage. */
+/* Tells whether the volume's own lock covers the scope, so that the storage need not be locked. */
 static bool spares_storage(const StorageConfig *s, enum lock_scope scope)
 {
         if (storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS))
@@ -115,8 +117,11 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                 r = strlist_adds(&storages, storage);
         if (r >= 0 && has_own_lock)
                 r = add_names(ret, &storages, volname_canonical(volname));
-        if (r < 0 || (has_own_lock && is_enough && (ret->is_local || volume_locks_are_agreed_on(c, storage))))
+        if (r < 0)
                 return r;
+        is_enough = is_enough && has_own_lock;
+        if (is_enough && (ret->is_local || volume_locks_are_agreed_on(c, storage)))
+                return 0;
         TRY(add_names(ret, &storages, NULL));
         return group_name_lock(c, storage, scope == LOCK_RELEASE ? "" : volname, &ret->device);
 }
@@ -125,8 +130,9 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
 static int check_releases(const Core *c, const char *storage, enum lock_scope scope, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, storage);
+        const bool changes_data = scope == LOCK_VOLUME || scope == LOCK_STORAGE;
 
-        if (!s || !s->is_shared || (scope != LOCK_VOLUME && scope != LOCK_STORAGE))
+        if (!s || !s->is_shared || !changes_data)
                 return 0;
         return releases_check(c, err);
 }
@@ -155,6 +161,7 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
                 else
                         first = next;
         }
+        assert(first); /* every plan has the volume's lock or the storage's */
         *ret = TAKE(first);
         return 0;
 }

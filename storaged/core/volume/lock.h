@@ -3,17 +3,17 @@
 /* The lock under which a volume's records and data change. */
 #include "core/job/job.h"
 
-#define VOLUME_LOCK_PREFIX "storaged-volume-" /* then STORAGE:NAME */
+#define VOLUME_LOCK_PREFIX "storaged-volume-" /* is followed by STORAGE:NAME */
 #define STORAGE_LOCK_PREFIX "storage-"
-/* Before a group's lock: a node without paths would hang with it, and no other node could change the group. */
+/* This action runs before a group is locked. Otherwise a node without paths would hang while it holds the lock. */
 #define ACTION_AWAIT_LUNS "await-luns"
 
 enum lock_scope {
-        LOCK_RELEASE,    /* like the next, but a whole LUN stays free: only a new holder can clash with its other ids */
-        LOCK_ACTIVATION, /* its lease and its devices, but not its data */
-        LOCK_VOLUME,     /* also its data; on most types, other volumes need not wait */
-        LOCK_STORAGE,    /* also the names of the storage's volumes, and the metadata of its group */
-        LOCK_FOR_GUEST,  /* the same locks, for a guest that starts or whose thin disk grows */
+        LOCK_RELEASE,    /* like LOCK_ACTIVATION without a whole LUN's lock, which only a new holder needs */
+        LOCK_ACTIVATION, /* protects the volume's lease and devices, but not its data */
+        LOCK_VOLUME,     /* also protects the volume's data; on most types, other volumes need not wait */
+        LOCK_STORAGE,    /* also protects the names of the storage's volumes, and its group's metadata */
+        LOCK_FOR_GUEST,  /* like LOCK_STORAGE, for a guest that starts or whose thin disk grows */
 };
 
 /*
@@ -23,9 +23,9 @@ enum lock_scope {
  */
 int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t wait_usec, ClusterLock **ret,
                     struct storaged_error *err);
-/* Whether all members are known to respect the locks and holds of volumes. If not, the storage's lock is taken, too. */
+/* Tells whether all members are known to respect the locks of single volumes. If not, the storage is locked, too. */
 bool volume_locks_are_agreed(const Core *c);
-/* The same for one storage. On a volume group, members that can't change the group don't count. */
+/* Like volume_locks_are_agreed(), for one storage. Members that can't change its volume group don't count. */
 bool volume_locks_are_agreed_on(const Core *c, const char *storage);
-/* For cluster_locks_set_breakable(). */
+/* Tells whether a lost node's lock of this name may be broken; see cluster_locks_set_breakable(). */
 bool volume_lock_is_breakable(void *core, const char *name);

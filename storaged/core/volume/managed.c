@@ -12,7 +12,7 @@
 
 #define TEXT "Proxmox VE asks storaged for this storage; see storaged-leases(7).\n"
 
-static int look(const Paths *p, const char *storage)
+static int read_switch(const Paths *p, const char *storage)
 {
         return storage_id_is_valid(storage, strlen(storage)) ? record_exists(p, &managed_record_kind, storage)
                                                              : -EINVAL;
@@ -20,7 +20,7 @@ static int look(const Paths *p, const char *storage)
 
 int managed_get(const Paths *p, const char *storage, struct storaged_error *err)
 {
-        int r = look(p, storage);
+        int r = read_switch(p, storage);
 
         return r < 0 ? error_set(err, r, "storage '%s': can't read whether it is managed: %s", storage, fs_strerror(r))
                      : r;
@@ -28,7 +28,7 @@ int managed_get(const Paths *p, const char *storage, struct storaged_error *err)
 
 int managed_set(const Paths *p, const char *storage, bool is_managed, const Fence *fence, struct storaged_error *err)
 {
-        int r = look(p, storage);
+        int r = read_switch(p, storage);
 
         if (r >= 0 && (r > 0) != is_managed)
                 r = is_managed ? record_store_text(p, &managed_record_kind, storage, TEXT, fence, NULL)
@@ -54,7 +54,7 @@ typedef struct Switch {
         bool is_managed;
 } Switch;
 
-static int get_aside(Core *c, void *data, struct storaged_error *err)
+static int get_in_thread(Core *c, void *data, struct storaged_error *err)
 {
         Switch *s = data;
         int r = managed_get(&c->paths, s->storage, err);
@@ -69,11 +69,11 @@ int job_managed_get(Job *j, const char *storage, struct storaged_error *err)
 {
         Switch s = { .storage = storage };
 
-        TRY(job_in_io_thread(j, get_aside, &s, err));
+        TRY(job_in_io_thread(j, get_in_thread, &s, err));
         return s.is_managed;
 }
 
-static int set_aside(Core *c, void *data, struct storaged_error *err)
+static int set_in_thread(Core *c, void *data, struct storaged_error *err)
 {
         const Switch *s = data;
 
@@ -82,5 +82,5 @@ static int set_aside(Core *c, void *data, struct storaged_error *err)
 
 int job_managed_set(Job *j, const char *storage, bool is_managed, struct storaged_error *err)
 {
-        return job_in_io_thread(j, set_aside, &(Switch) { storage, is_managed }, err);
+        return job_in_io_thread(j, set_in_thread, &(Switch) { storage, is_managed }, err);
 }

@@ -8,13 +8,13 @@
 #include "core/job/job.h"
 
 /* These three may block: call them in job_in_io_thread(). -EINVAL: that is not a storage id. */
-/* 1, 0, or -errno if it can't be read. */
+/* Returns 1 if the storage is managed, 0 if not, or an error. */
 int managed_get(const Paths *p, const char *storage, struct storaged_error *err);
-/* Does nothing if the storage is already in that state. `fence` may be NULL. */
+/* Makes the storage managed or unmanaged, unless it is so already. `fence` may be NULL. */
 int managed_set(const Paths *p, const char *storage, bool is_managed, const Fence *fence, struct storaged_error *err);
 /* Appends the ids of all managed storages, sorted. */
 int managed_list(const Paths *p, StrList *ret, struct storaged_error *err);
 
-/* The same for a job, which waits. */
+/* These run managed_get() and managed_set() in the I/O thread. */
 int job_managed_get(Job *j, const char *storage, struct storaged_error *err);
 int job_managed_set(Job *j, const char *storage, bool is_managed, struct storaged_error *err);

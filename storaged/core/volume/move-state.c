@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where marks are kept. modules/move writes them, and access.c says what they forbid. */
+/* Stores move states. modules/move writes them, and access.c says what they forbid. */
 #include "core/volume/move-state.h"
 
 #include <assert.h>
@@ -54,9 +54,10 @@ int volume_move_state_load(const char *path, VolumeMoveState *ret, struct storag
 {
         AUTO_JSON *o = NULL;
         VolumeMoveState move_state = { 0 };
-        int r = record_load_file(&volume_move_state_record_kind, path, &o)
-                        ?: volume_move_state_from_json(o, &move_state);
+        int r = record_load_file(&volume_move_state_record_kind, path, &o);
 
+        if (r >= 0)
+                r = volume_move_state_from_json(o, &move_state);
         if (r == -EBADMSG)
                 return error_set(err, r, "the mark %s is damaged: remove it if its volume is the live copy", path);
         if (r < 0 && r != -ENOENT)

@@ -21,7 +21,10 @@ enum claim_step claim_next(const ClaimFacts *f)
                 return CLAIM_AWAIT;
         if (!f->is_configured_here)
                 return CLAIM_PROCEED;
-        /* A guest has one migration at a time: if one begins, its lock is not that of an earlier ticket. */
+        /*
+         * A guest has one migration at a time. If a new one begins, the guest's lock does not belong to the earlier
+         * ticket.
+         */
         if (f->target)
                 return str_eq(t->source, f->here) && str_eq(t->target, f->target) ? CLAIM_PROCEED : CLAIM_DECIDE;
         return f->guest == TICKET_GUEST_MIGRATING ? CLAIM_PROCEED : CLAIM_DECIDE;
@@ -31,6 +34,6 @@ enum ticket_state claim_decide(const VolumeRecords *v, bool is_on_source, bool i
 {
         if (!lease_is_shared(&v->lease) || !is_on_target)
                 return TICKET_ABORTING;
-        /* If guests on both nodes name it, the node that is done with it leaves. */
+        /* If guests on both nodes name the volume, the node that is done with the volume leaves the lease. */
         return is_on_source && !str_eq(here, v->ticket.source) ? TICKET_ABORTING : TICKET_COMMITTING;
 }

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What is in the way of a volume for a guest of Proxmox VE, and how modules/guest/claim/claim.h clears that. Pure. */
+/* Decides, as pure functions, what keeps a guest from its volume, and which step of a claim clears that obstacle. */
 #include "core/volume/state.h"
 
 typedef struct ClaimFacts {
         const VolumeRecords *records;
         const char *here;
-        const char *target;      /* this node is the source of a migration that begins; or NULL */
-        enum ticket_guest guest; /* if there is a ticket */
+        const char *target;      /* the target of a migration that begins on this node, or NULL */
+        enum ticket_guest guest; /* where the ticket's guest is, if there is a ticket */
         bool is_configured_here; /* a guest's configuration on this node names the volume */
         bool is_other_online;    /* a holder other than this node is an online member */
 } ClaimFacts;
@@ -15,7 +15,7 @@ typedef struct ClaimFacts {
 enum claim_step {
         CLAIM_PROCEED,   /* nothing is in the way, or it must not be cleared: the call itself then refuses */
         CLAIM_DECIDE,    /* a ticket was left behind */
-        CLAIM_AWAIT,     /* its two nodes are settling a ticket */
+        CLAIM_AWAIT,     /* the two nodes of a ticket are completing it */
         CLAIM_ASK,       /* the holder decides whether it releases the volume */
         CLAIM_TAKE_OVER, /* the guest was moved here from a node that is offline */
 };

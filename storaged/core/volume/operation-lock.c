@@ -2,6 +2,7 @@
 /* A record is {"volume", "node", "kind", "operation"}. Its name begins with a digest of the volume's name. */
 #include "core/volume/operation-lock.h"
 
+#include <assert.h>
 #include <inttypes.h>
 
 #include "base/alloc.h"
@@ -18,19 +19,19 @@ struct OpLock {
         OpLock *next;
         Core *core;
         char *volid;
-        char *record; /* its name, or NULL */
+        char *record; /* the name of the lock's record; NULL while it is not published */
         const char *operation;
         enum op_lock_kind kind;
         bool is_void;
 };
 
-/* The holds of one volume, under any of its ids. */
+/* A search for the operation locks of one volume, under any of its ids. */
 typedef struct Search {
         const char *volname; /* canonical */
         char digest[DIGEST_SHA1_HEX];
         StrList storages;
         bool is_shared;
-        RecordList records; /* of other nodes */
+        RecordList records; /* the locks that other nodes have published */
 } Search;
 
 static void search_deinit(Search *s)
@@ -61,7 +62,7 @@ static bool search_matches(const Search *s, const char *volid)
                str_eq(volname_canonical(volname), s->volname);
 }
 
-/* It follows the reading of the volume's lease. */
+/* Reads the other nodes' records. The cache needs no check, because the volume's lease has just been read. */
 static int load_records(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
@@ -90,7 +91,7 @@ static int job_search(Job *j, const char *volid, Search *s, struct storaged_erro
         return s->is_shared ? job_in_io_thread(j, load_records, s, err) : 0;
 }
 
-/* A kind of a later release forbids the most. */
+/* Returns a record's kind of lock. An unknown kind, from a later release, counts as the strictest one. */
 static enum op_lock_kind get_kind(json_object *record)
 {
         for (enum op_lock_kind kind = 0; kind < OP_LOCK_KIND_MAX; kind++)
@@ -154,16 +155,14 @@ int job_op_locks_void(Job *j, const char *volid, unsigned kinds, const ClusterLo
         return r;
 }
 
-/* --- for the task that has it */
+/* --- for the task that holds the lock */
 
 int op_lock_new(Core *c, const char *volid, enum op_lock_kind kind, const char *operation, OpLock **ret)
 {
-        AUTO(freep) char *copy = strdup(volid);
-        OpLock *h = copy ? malloc(sizeof(*h)) : NULL;
+        OpLock *h = xcalloc(1, sizeof(*h));
 
-        if (!h)
-                return -ENOMEM;
-        *h = (OpLock) { .next = c->holds, .core = c, .volid = TAKE(copy), .operation = operation, .kind = kind };
+        assert(kind < OP_LOCK_KIND_MAX);
+        *h = (OpLock) { .next = c->holds, .core = c, .volid = xstrdup(volid), .operation = operation, .kind = kind };
         *ret = c->holds = h;
         return 0;
 }
@@ -201,8 +200,8 @@ int job_op_lock_publish(Job *j, OpLock *h, const ClusterLock *lock, struct stora
         r = job_record_write(j, &op_lock_record_kind, h->record, o, lock, err);
         if (r < 0) {
                 free(TAKE(h->record));
-                background_task_schedule(h->core, &op_lock_background_task,
-                                         0); /* it may have been written all the same */
+                /* The record may exist although the write has failed. */
+                background_task_schedule(h->core, &op_lock_background_task, 0);
         }
         return r;
 }
@@ -218,10 +217,10 @@ int job_op_lock_finish(Job *j, OpLock *h, struct storaged_error *err)
 {
         if (h->record) {
                 AUTO_JSON *o = NULL;
-                /* The removal needs quorum, so it shows that what was read is current. */
-                int r = job_record_read(j, &op_lock_record_kind, h->record, &o, err)
-                                ?: job_record_remove(j, &op_lock_record_kind, h->record, NULL, err);
+                int r = job_record_read(j, &op_lock_record_kind, h->record, &o, err);
 
+                if (r >= 0) /* the removal needs quorum, which proves that the read was current */
+                        r = job_record_remove(j, &op_lock_record_kind, h->record, NULL, err);
                 if (r < 0)
                         return h->is_void ? op_lock_report_void(h, err) : r;
                 h->is_void |= !o;

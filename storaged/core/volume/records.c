@@ -75,7 +75,7 @@ static int records_new(Core *c, const char *volid, VolumeRecords **ret, struct s
         return 0;
 }
 
-/* A ticket of a later lease makes the others void. */
+/* Reads the ticket under one id. The ticket of the latest lease counts, and makes the others void. */
 static int load_ticket(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -84,7 +84,7 @@ static int load_ticket(const Paths *p, VolumeRecords *v, VolumeId *id, struct st
         if (ticket_path(p, id->volid, &path) < 0)
                 return error_oom(err);
         TRY(ticket_load(path, id->volid, &t, err));
-        SET_TEXT(id->volid, t.volume); /* it may know the template of a linked clone */
+        SET_TEXT(id->volid, t.volume); /* the ticket may know the template of a linked clone */
         if (id == v->ids || t.generation > v->ticket.generation) {
                 v->ticket = t;
                 v->home = (size_t) (id - v->ids);
@@ -102,7 +102,7 @@ static int load_lease(const Core *c, VolumeRecords *v, VolumeId *id, struct stor
         TRY(lease_load_for(path, id->volid, v->ticket.generation, &l, err));
         if (id->is_foreign) {
                 if (lease_is_held(&l) && !lease_holds(&l, c->node))
-                        (void) lease_refuse(&l, &v->rival);
+                        (void) lease_refuse(&l, &v->conflict);
                 return 0;
         }
         SET_TEXT(id->volid, l.volume);
@@ -112,7 +112,7 @@ static int load_lease(const Core *c, VolumeRecords *v, VolumeId *id, struct stor
                 v->lease = l;
         } else if (lease_is_held(&l) && lease_merge(&v->lease, &l, v->ticket.generation) < 0) {
                 id->is_foreign = true;
-                (void) lease_refuse(&l, &v->rival);
+                (void) lease_refuse(&l, &v->conflict);
         }
         return 0;
 }
@@ -125,16 +125,20 @@ static bool is_id_of(VolumeRecords *v, const char *volid)
         return false;
 }
 
-/* A move between two ids shows that their storages are no longer twins. */
+/* Drops the id at the other end of a move, because the move shows that the two storages are no longer aliases. */
 static void drop_other_side(VolumeRecords *v, const VolumeMoveState *m)
 {
-        const char *other = volid_is_same(m->from, v->volid) ? m->to : is_id_of(v, m->to) ? m->from : NULL;
+        const char *other = NULL;
 
+        if (volid_is_same(m->from, v->volid))
+                other = m->to;
+        else if (is_id_of(v, m->to))
+                other = m->from;
         EACH_ID (id, v)
                 id->is_apart |= id != v->ids && volid_is_same(other, id->volid);
 }
 
-static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
+static int load_move_state(const Paths *p, VolumeRecords *v, VolumeId *id, struct storaged_error *err)
 {
         AUTO(volume_move_state_deinit) VolumeMoveState m = { 0 };
         AUTO(freep) char *path = NULL;
@@ -145,8 +149,10 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
         if (m.state == MOVE_PHASE_NONE)
                 return 0;
         drop_other_side(v, &m);
-        id->has_mark = true;
-        if (id->is_apart || v->move_state.state != MOVE_PHASE_NONE || (id->is_removed && m.identity == 0))
+        id->has_move_state = true;
+        if (id->is_apart || v->move_state.state != MOVE_PHASE_NONE)
+                return 0;
+        if (id->is_removed && m.identity == 0)
                 return 0;
         v->move_state.state = m.state;
         v->move_state.resumable_since = m.last ? m.since : 0;
@@ -158,7 +164,7 @@ static int load_mark(const Paths *p, VolumeRecords *v, VolumeId *id, struct stor
         return 0;
 }
 
-static int load_marks(Core *c, void *data, struct storaged_error *err)
+static int load_move_states(Core *c, void *data, struct storaged_error *err)
 {
         VolumeRecords *v = data;
         size_t n = 0;
@@ -166,7 +172,7 @@ static int load_marks(Core *c, void *data, struct storaged_error *err)
 
         EACH_ID (id, v)
                 if (r >= 0 && !id->is_foreign)
-                        r = load_mark(&c->paths, v, id, err);
+                        r = load_move_state(&c->paths, v, id, err);
         EACH_ID (id, v)
                 if (!id->is_apart)
                         (void) memmove(&v->ids[n++], id, sizeof(*id));
@@ -174,16 +180,17 @@ static int load_marks(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Other data may have taken the place of a removed storage, so its mark counts only for the very file that it was for.
- */
-static void confirm_mark(Job *j, VolumeRecords *v)
+/* Drops a removed storage's move state unless the file has the recorded ctime, since other data may lie there now. */
+static void confirm_move_state(Job *j, VolumeRecords *v)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         char storage[STORAGE_ID_MAX];
         VolumeCall stat = { VOLUME_STAT, storage };
         AUTO_JSON *row = NULL;
-        int r = volid_split(v->volid, storage, &stat.volname, &ignored) ?: job_volume(j, &stat, &row, &ignored);
+        int r = volid_split(v->volid, storage, &stat.volname, &ignored);
 
+        if (r >= 0)
+                r = job_volume(j, &stat, &row, &ignored);
         if (r == -ENOENT || (r >= 0 && json_get_int(row, "ctime", 0) != v->move_state.ctime))
                 v->move_state.state = MOVE_PHASE_NONE;
 }
@@ -203,7 +210,10 @@ static int load_leases(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-/* If this can't be read, the storages still refuse a fenced node. */
+/*
+ * Tells whether this node is fenced. An unreadable record counts as no, because the storages refuse a fenced node
+ * anyway.
+ */
 static bool is_fenced(const Core *c)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
@@ -215,17 +225,15 @@ static bool is_fenced(const Core *c)
 static int load_all(Core *c, void *data, struct storaged_error *err)
 {
         VolumeRecords *v = data;
-        int r = load_marks(c, v, err) ?: load_leases(c, v, err);
 
-        if (r < 0 || v->is_local)
-                return r;
+        TRY(load_move_states(c, v, err));
+        TRY(load_leases(c, v, err));
+        if (v->is_local)
+                return 0;
         EACH_ID (id, v)
-                if (r == 0)
-                        r = shared_disk_get(&c->paths, id->volid, err);
-        v->is_shared_disk = r > 0;
-        v->is_fenced = r >= 0 && is_fenced(c);
-        if (r < 0)
-                return r;
+                if (!v->is_shared_disk)
+                        v->is_shared_disk = TRY(shared_disk_get(&c->paths, id->volid, err)) > 0;
+        v->is_fenced = is_fenced(c);
         return 0;
 }
 
@@ -233,20 +241,17 @@ static int job_read(Job *j, const char *volid, int (*load)(Core *c, void *data, 
                     VolumeRecords **ret, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *v = NULL;
-        int r = records_new(job_get_core(j), volid, &v, err);
 
         alias_list_once(volume_locks_are_agreed(job_get_core(j)));
-        if (r >= 0)
-                r = job_in_io_thread(j, load, v, err);
-        if (r >= 0)
-                report_ticket(job_get_core(j), v);
-        if (r >= 0 && v->move_state.ctime != 0)
-                confirm_mark(j, v);
-        if (r >= 0 && load == load_all)
-                r = job_op_locks_find(j, volid, &v->holds, err);
-        if (r >= 0)
-                *ret = TAKE(v);
-        return r;
+        TRY(records_new(job_get_core(j), volid, &v, err));
+        TRY(job_in_io_thread(j, load, v, err));
+        report_ticket(job_get_core(j), v);
+        if (v->move_state.ctime != 0)
+                confirm_move_state(j, v);
+        if (load == load_all)
+                TRY(job_op_locks_find(j, volid, &v->holds, err));
+        *ret = TAKE(v);
+        return 0;
 }
 
 int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
@@ -280,7 +285,7 @@ bool volume_record_is_valid(const RecordKind *kind, json_object *record)
 
 int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
-        return job_read(j, volid, load_marks, ret, err);
+        return job_read(j, volid, load_move_states, ret, err);
 }
 
 /* --- writing */
@@ -321,12 +326,14 @@ static int store_lease(const Core *c, const Storing *s, struct storaged_error *e
         VolumeRecords *v = s->records;
         const VolumeId *home = &v->ids[v->home];
         bool is_holder = lease_holds(&v->lease, c->node);
-        int r = is_holder ? store_lease_under(c, s, home, err) : 0;
 
+        assert(v->home < v->n_ids);
+        if (is_holder)
+                TRY(store_lease_under(c, s, home, err));
         EACH_ID (id, v)
-                if (r >= 0 && id != home && !id->is_foreign && id->holders[0][0])
-                        r = store_lease_under(c, s, id, err);
-        return r < 0 || is_holder ? r : store_lease_under(c, s, home, err);
+                if (id != home && !id->is_foreign && id->holders[0][0])
+                        TRY(store_lease_under(c, s, id, err));
+        return is_holder ? 0 : store_lease_under(c, s, home, err);
 }
 
 static int store_ticket(const Core *c, const Storing *s, struct storaged_error *err)
@@ -360,12 +367,12 @@ static int store(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-static int remove_marks(Job *j, VolumeRecords *v, const ClusterLock *lock, struct storaged_error *err)
+static int remove_move_states(Job *j, VolumeRecords *v, const ClusterLock *lock, struct storaged_error *err)
 {
         int r = 0;
 
         EACH_ID (id, v)
-                if (r >= 0 && id->has_mark)
+                if (r >= 0 && id->has_move_state)
                         r = job_record_remove(j, volume_move_state_get_kind(v->is_local), id->volid, lock, err);
         return r;
 }
@@ -379,7 +386,7 @@ int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const Cl
 
         assert(lock);
         if (part == RECORDS_NO_MOVE_STATE)
-                return remove_marks(j, v, lock, err);
+                return remove_move_states(j, v, lock, err);
         r = cluster_lock_prove(lock, &s.fence, &why);
         if (r < 0)
                 return error_set(err, r, "volume '%s': %s", v->volid, why.text);

@@ -9,10 +9,10 @@
 typedef struct VolumeId {
         char volid[VOLID_MAX];
         char holders[2][NODE_NAME_MAX];
-        bool has_mark;
-        bool is_apart;   /* it has turned out to be another volume */
-        bool is_removed; /* its storage */
-        bool is_foreign; /* its storage is shared and ours is not, so its lease is only read */
+        bool has_move_state;
+        bool is_apart;   /* this id has turned out to name another volume */
+        bool is_removed; /* this id's storage was removed */
+        bool is_foreign; /* this id's lease is only read, as when its storage is shared and the caller's is not */
 } VolumeId;
 
 typedef struct VolumeRecords {
@@ -22,22 +22,23 @@ typedef struct VolumeRecords {
         struct {
                 enum volume_move_phase state;
                 char volume[VOLID_MAX], to[VOLID_MAX], node[NODE_NAME_MAX];
-                int64_t ctime;            /* that the volume must have for the mark to count; 0: any */
-                uint64_t resumable_since; /* of a rollback that is finished after a crash; else 0 */
+                int64_t ctime;            /* the state counts only if the volume has this ctime; 0 accepts any */
+                uint64_t resumable_since; /* when a rollback began that storaged finishes after a crash; else 0 */
         } move_state;
         OpLocks holds;
-        struct storaged_error rival; /* with a code: the data has another lease, which can't become part of `lease` */
-        bool is_local;               /* its storage is not shared */
+        /* The refusal if the data has another lease, which can't become part of `lease`. Otherwise the code is 0. */
+        struct storaged_error conflict;
+        bool is_local; /* its storage is not shared */
         bool is_moving, is_shared_disk;
-        bool is_fenced; /* this node is */
+        bool is_fenced; /* this node is fenced */
         size_t home;    /* the id under which this node enters the lease: that of the ticket, or else the caller's */
         size_t n_ids;
-        VolumeId ids[]; /* the caller's comes first */
+        VolumeId ids[]; /* the id that the caller gave comes first */
 } VolumeRecords;
 
-/* The caller frees *ret. Each record is replaced atomically, but only the volume's lock keeps it from changing. */
+/* Reads all records of a volume into *ret, which the caller frees. Only the volume's lock keeps them from changing. */
 int job_read_records(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
-/* The same, but only the lease and its ticket are read; or only the mark. */
+/* Like job_read_records(), but these read only the lease with its ticket, or only the move state. */
 int job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int job_read_move_state(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 /* As job_read_lease(), but from memory on clusterfs: for a watcher, which reads them again before it acts. */
@@ -47,7 +48,7 @@ enum records_part {
         RECORDS_LEASE,
         RECORDS_TICKET,
         RECORDS_SHARED_DISK,
-        RECORDS_NO_MOVE_STATE, /* removes the marks that were found */
+        RECORDS_NO_MOVE_STATE, /* removes the move states that were found */
 };
 
 /* Writes one part as it is in `v`, unless the volume's lock was lost. */

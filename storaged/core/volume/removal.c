@@ -59,7 +59,7 @@ typedef struct Attempt {
         const char *volname;
         OpLock *hold;
         json_object *snapshots;
-        json_object *snapshot; /* its row; NULL: it is gone */
+        json_object *snapshot; /* the snapshot's row in `snapshots`; NULL if the snapshot is gone */
         VolumeRecords *records;
         struct storaged_error *err;
 } Attempt;
@@ -72,7 +72,7 @@ static void attempt_deinit(Attempt *a)
         json_struct_deinit(fields, &a->removal);
 }
 
-/* Takes `args`. */
+/* Runs an operation on the attempt's volume, and takes `args`. */
 static int call(const Attempt *a, enum volume_op op, json_object *args, json_object **ret)
 {
         AUTO_JSON *owned = args;
@@ -83,18 +83,18 @@ static int call(const Attempt *a, enum volume_op op, json_object *args, json_obj
                           ret, a->err);
 }
 
-/* -ENOENT: the record or the volume is gone. */
+/* Reads the removal's record. Returns -ENOENT if the record is gone or invalid. */
 static int read_record(Attempt *a, const char *volid)
 {
         AUTO_JSON *record = NULL;
-        int r = volid_split(volid, a->storage, &a->volname, a->err);
 
-        r = r ?: job_record_read(a->job, &removal_record_kind, volid, &record, a->err);
         json_struct_deinit(fields, &a->removal);
-        return r ?: json_struct_read(fields, record, &a->removal, NULL) < 0 ? -ENOENT : 0;
+        TRY(volid_split(volid, a->storage, &a->volname, a->err));
+        TRY(job_record_read(a->job, &removal_record_kind, volid, &record, a->err));
+        return json_struct_read(fields, record, &a->removal, NULL) < 0 ? -ENOENT : 0;
 }
 
-/* 1: a volume of the group lacks the snapshot. One that was freed since proves nothing. */
+/* Returns 1 if a volume of the group lacks the snapshot. A volume that was freed since does not count. */
 static int is_partial(const Attempt *a)
 {
         VEC_EACH (volid, &a->removal.group) {
@@ -114,7 +114,8 @@ static int read_volume(Attempt *a)
 {
         int r = job_read_lease(a->job, a->removal.volume, &a->records, a->err);
 
-        r = r ?: call(a, VOLUME_LIST_SNAPSHOTS, NULL, &a->snapshots);
+        if (r >= 0)
+                r = call(a, VOLUME_LIST_SNAPSHOTS, NULL, &a->snapshots);
         a->snapshot = json_find_row(a->snapshots, "name", a->removal.snapshot);
         if (!json_get(a->snapshot, "deleting") && json_get_uint(a->snapshot, "ctime", 0) > a->removal.since)
                 a->snapshot = NULL;
@@ -126,7 +127,7 @@ static int read_volume(Attempt *a)
         return r > 0 || r == -EOPNOTSUPP ? 0 : r;
 }
 
-/* The record may have changed until the hold was taken. */
+/* Takes the operation lock, and rereads the record, which may have changed until then. */
 static int hold(Attempt *a, const char *volid)
 {
         TRY(volume_hold_snapshots(job_get_core(a->job), a->storage, a->volname, &a->hold, a->err));
@@ -140,15 +141,16 @@ static int forget(const Attempt *a, const char *volid)
 
 /* --- before a start */
 
-/* With several branches, the snapshot's own data is copied into each. */
+/* Tells whether the merge is small enough for a start to wait. With several branches, the data is copied into each. */
 static bool is_small(const Attempt *a)
 {
         json_object *child = json_find_row(a->snapshots, "parent", a->removal.snapshot);
         AUTO_JSON *top = NULL;
         unsigned n_users = json_get(a->snapshot, "current") != NULL;
         const StorageConfig *s = config_find(job_get_core(a->job)->config, a->storage);
+        const bool has_internal_snapshots = s && !storage_has_chains(s) && !storage_get_volume_group(s);
 
-        if (a->removal.group.n > 0 && s && !storage_has_chains(s) && !storage_get_volume_group(s))
+        if (a->removal.group.n > 0 && has_internal_snapshots)
                 return true; /* nothing is merged */
         JSON_EACH (row, a->snapshots)
                 n_users += str_eq(json_get_string(row, "parent"), a->removal.snapshot);
@@ -165,11 +167,13 @@ static int take_over(Attempt *a, const char *volid)
         const uint64_t begun = now_usec();
 
         for (;;) {
-                int r = read_record(a, volid) ?: hold(a, volid);
+                int r = read_record(a, volid);
 
+                if (r >= 0)
+                        r = hold(a, volid);
                 if (r != -EBUSY || now_usec() - begun > START_WAIT_USEC)
                         return r;
-                if (a->removal.upid && now_usec() - begun > TASK_WAIT_USEC) /* it may have ended */
+                if (a->removal.upid && now_usec() - begun > TASK_WAIT_USEC) /* the task may have ended already */
                         (void) job_task_stop(a->job, &(NodeTask) { job_get_core(a->job)->node, a->removal.upid },
                                              a->err);
                 r = job_sleep(a->job, POLL_USEC, a->err);
@@ -198,7 +202,7 @@ void job_removal_finish(Job *j, const char *volid)
 
 /* --- in the background */
 
-/* Without a guest, that route would merge by itself, and keep the guest from starting. */
+/* Asks the holder to remove the snapshot, but only once a guest runs there. An offline merge would block the start. */
 static int merge_under_guest(Attempt *a, const char *node)
 {
         Removal *m = &a->removal;
@@ -211,8 +215,10 @@ static int merge_under_guest(Attempt *a, const char *node)
 
         JSON_EACH (holder, holders)
                 is_open |= str_skip(json_get_string(holder, "what") ?: "", "process ") != NULL;
-        if (r < 0 || !is_open)
-                return r ?: BACKGROUND_E_AGAIN;
+        if (r < 0)
+                return r;
+        if (!is_open)
+                return BACKGROUND_E_AGAIN;
         (void) snprintf(bwlimit, sizeof(bwlimit), "%" PRId64, m->bwlimit);
         r = job_node_call(a->job,
                           &(NodeCall) { node,
@@ -235,7 +241,9 @@ static int repeat_live(Attempt *a)
         if (!a->snapshot)
                 return 0;
         if (!storage_get_volume_group(config_find(job_get_core(a->job)->config, a->storage)) ||
-            volume_is_free(a->records) || op_locks_find_here(job_get_core(a->job), a->removal.volume, &holds) < 0 ||
+            volume_is_free(a->records))
+                return BACKGROUND_E_AGAIN;
+        if (op_locks_find_here(job_get_core(a->job), a->removal.volume, &holds) < 0 ||
             holds.of[OP_LOCK_SNAPSHOTS].node[0])
                 return BACKGROUND_E_AGAIN;
         return merge_under_guest(a, volume_get_holder(a->records));
@@ -286,7 +294,8 @@ static int repeat(Job *j, void *volid, struct storaged_error *err)
 
         if (r >= 0 && !a.removal.is_live)
                 r = hold(&a, volid);
-        r = r ?: read_volume(&a);
+        if (r >= 0)
+                r = read_volume(&a);
         if (r >= 0 && (a.removal.is_live || volume_get_place(a.records, job_get_core(j)->node) == HELD_ELSEWHERE)) {
                 a.hold = op_lock_free(a.hold);
                 r = repeat_live(&a);
@@ -312,10 +321,8 @@ bool removal_is_interrupted(const Core *c, const char *volid)
 
 static void repeat_later(Core *c, const char *volid)
 {
-        char *copy = volid && !removal_is_interrupted(c, volid) ? strdup(volid) : NULL;
-
-        if (copy)
-                (void) background_task_add(c, &repeat_background_task, volid, copy); /* or the next storaged does */
+        if (volid && !removal_is_interrupted(c, volid))
+                (void) background_task_add(c, &repeat_background_task, volid, xstrdup(volid));
 }
 
 void job_removal_end(Job *j, const char *volid, int result)
@@ -328,7 +335,7 @@ void job_removal_end(Job *j, const char *volid, int result)
                 log_warning("%s", why.text);
 }
 
-/* Before the first request is served. */
+/* Picks up the recorded removals, before the first request is served. */
 static void on_start(Core *c, const BackgroundEvent *e)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

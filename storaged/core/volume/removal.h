@@ -7,20 +7,23 @@
 typedef struct Removal {
         char *volume, *snapshot, *user;
         int64_t bwlimit;  /* as in LimitSpec */
-        uint64_t since;   /* a snapshot of that name that is younger is another one */
+        uint64_t since;   /* when the removal began; a younger snapshot of that name is another one */
         bool is_live;     /* its guest was running, or has been started since */
         bool is_borrowed; /* the removal has taken the volume's lease for itself */
-        char *upid;       /* of the task that repeats it; or NULL */
-        StrList group;    /* the volumes that were to get a new snapshot together: it stays if all have it */
+        char *upid;       /* the task that repeats the removal, or NULL */
+        StrList group;    /* volumes that were to get the snapshot together; it stays if all of them have it */
 } Removal;
 
-/* Sets `since`, if it is 0. A failure is only logged: a full root disk must not keep anybody from making room. */
+/*
+ * Records a removal, and sets `since` if it is 0. A failure is only logged, so that a full root disk keeps nobody from
+ * freeing space.
+ */
 void job_removal_note(Job *j, Removal *m);
-/* With the result of the attempt. After the death of its worker, its guest or storaged, it will be repeated. */
+/* Ends an attempt with its result. The removal is repeated later if its worker, its guest or storaged has died. */
 void job_removal_end(Job *j, const char *volid, int result);
 
 bool removal_is_interrupted(const Core *c, const char *volid);
-/* Before an activation, which proceeds whatever comes of this. */
+/* Tries to finish an interrupted removal before an activation. The activation proceeds in any case. */
 void job_removal_finish(Job *j, const char *volid);
 
 extern const BackgroundTask removal_background_task;

@@ -10,8 +10,9 @@ static int take_lease(const Core *c, const RecordEntry *lease)
 {
         const char *holder = json_get_string(lease->data, "node");
 
-        if (record_is_temporary(lease) || !lease_is_valid(lease->data) || json_get(lease->data, "partner") ||
-            str_eq(holder, c->node))
+        if (record_is_temporary(lease) || !lease_is_valid(lease->data))
+                return 0;
+        if (json_get(lease->data, "partner") || str_eq(holder, c->node))
                 return 0;
         log_info("volume '%s' stays active on this node, which was called '%s'", json_get_string(lease->data, "volume"),
                  holder);
@@ -24,8 +25,8 @@ void renamed_node_take_leases(const Core *c)
 {
         AUTO(record_list_deinit) RecordList leases = { 0 };
 
-        (void) record_list(&c->paths, &local_lease_record_kind, &leases,
-                           NULL); /* `doctor` reports those that are damaged */
+        /* `doctor` reports the leases that can't be read. */
+        (void) record_list(&c->paths, &local_lease_record_kind, &leases, NULL);
         VEC_EACH (lease, &leases) {
                 int r = take_lease(c, lease);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A lease goes by name, but people rename and link files, LVs and images. */
+/* Recognizes a volume that is active under another name. Leases go by name, but people rename and link disks. */
 #include "core/volume/activation.h"
 
 #include <errno.h>
@@ -8,7 +8,7 @@
 #include "core/storage/action.h"
 #include "wire/json-build.h"
 
-/* The type of a storage whose disks are no files, but have such a number; else NULL. */
+/* Returns the storage's type if its plugin has the action `inode`, which numbers disks that are no files. Else NULL. */
 static const char *get_numbering_type(const VolumeJob *v)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
@@ -47,7 +47,7 @@ static int list_leases(Core *c, void *listing, struct storaged_error *err)
         return lease_list(&c->paths, l->storage, false, l->leases, err);
 }
 
-/* 1 or 0. It reads only their names, because each start of an ordinary volume asks. */
+/* Returns 1 if a lease belongs to a logical volume with a non-standard name. Reads only names, as every start asks. */
 static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
@@ -58,7 +58,7 @@ static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *
         if (lease_path(&c->paths, storage, "", false, &dir) < 0)
                 return error_oom(err);
         *strrchr(dir, '/') = '\0';
-        (void) file_cache_list(dir, &names); /* it is missing before the first lease */
+        (void) file_cache_list(dir, &names); /* the directory is missing before the first lease */
         VEC_EACH (name, &names)
                 if (**name != '.' && !strstr(*name, "%2F") &&
                     volname_parse(STORAGED_NAMING_LVM, *name, &parsed, NULL) < 0)
@@ -66,11 +66,19 @@ static int has_hand_named_leases(Core *c, void *storage, struct storaged_error *
         return 0;
 }
 
-/* Ceph renames open images, so each new lease notes the number. But following a guest must not wait for Ceph. */
+/* Tells whether a guest starts on RBD. Ceph can rename an open image, so such a lease records the image's number. */
 static bool is_start_on_rbd(const VolumeJob *v)
 {
         return v->op == &volume_ops[VOLUME_ACTIVATE] && !json_get(v->args, "follow") && get_numbering_type(v) &&
                config_find(v->core->config, v->storage)->type->naming == STORAGED_NAMING_RBD;
+}
+
+static bool is_other_nodes_lease(const VolumeJob *v, const RecordEntry *lease)
+{
+        const char *volid = json_get_string(lease->data, "volume"), *node = json_get_string(lease->data, "node");
+
+        return !record_is_temporary(lease) && node && volid && strchr(volid, ':') && !str_eq(volid, v->volid) &&
+               !str_eq(node, v->core->node);
 }
 
 int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
@@ -85,9 +93,9 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
 
         if (v->records->is_local)
                 return 0;
-        if (is_start_on_rbd(v)) /* a takeover keeps it */
+        if (is_start_on_rbd(v)) /* a takeover keeps the recorded number */
                 v->inode = v->records->lease.inode;
-        if (!is_noted && is_first && get_numbering_type(v)) /* lvrename may have given it its ordinary name */
+        if (!is_noted && is_first && get_numbering_type(v)) /* lvrename may have given the volume its standard name */
                 r = job_in_io_thread(j, has_hand_named_leases, v->storage, err);
         if (!is_noted && r <= 0)
                 return r;
@@ -101,8 +109,7 @@ int job_same_file_check(Job *j, VolumeJob *v, struct storaged_error *err)
                 const char *volid = json_get_string(e->data, "volume"), *node = json_get_string(e->data, "node");
                 AUTO_JSON *theirs = NULL;
 
-                if (r < 0 || json_get_uint(e->data, "inode", 0) != inode || record_is_temporary(e) || !node || !volid ||
-                    !strchr(volid, ':') || str_eq(volid, v->volid) || str_eq(node, v->core->node))
+                if (r < 0 || json_get_uint(e->data, "inode", 0) != inode || !is_other_nodes_lease(v, e))
                         continue;
                 r = read_inode(j, v, strchr(volid, ':') + 1, &theirs, err);
                 if (get_numbering_type(v) && json_get_uint(theirs, "inode", 0) == inode)

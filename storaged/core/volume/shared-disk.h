@@ -6,7 +6,7 @@
  */
 #include "core/volume/lease.h"
 
-/* These may block. 1, 0, or -errno. */
+/* Returns 1 if the volume is a shared disk, 0 if not, or an error. All three functions may block. */
 int shared_disk_get(const Paths *p, const char *volid, struct storaged_error *err);
 int shared_disk_set(const Paths *p, const char *volid, bool is_shared, const Fence *fence, struct storaged_error *err);
 /* Appends the ids of all shared disks, sorted. */

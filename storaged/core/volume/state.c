@@ -60,7 +60,9 @@ const char *volume_get_leaver(const VolumeRecords *v, enum ticket_state decision
                 return NULL;
         if (v->ticket.state != TICKET_PREPARED)
                 decision = v->ticket.state;
-        return decision == TICKET_COMMITTING ? v->ticket.source : decision == TICKET_ABORTING ? v->ticket.target : NULL;
+        if (decision == TICKET_COMMITTING)
+                return v->ticket.source;
+        return decision == TICKET_ABORTING ? v->ticket.target : NULL;
 }
 
 int volume_check_migration(const VolumeRecords *v, const char *node, const char *target, struct storaged_error *err)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the other rooms may ask about a volume's lease. They never read it themselves; tools/check-layers sees to that.
+/*
+ * The questions that modules may ask about a volume's lease. tools/check-layers keeps them from reading it themselves.
  */
 #include "core/volume/records.h"
 
@@ -18,26 +19,29 @@ enum volume_place {
 enum volume_place volume_get_place(const VolumeRecords *v, const char *node);
 bool volume_is_free(const VolumeRecords *v);
 bool volume_is_held_by(const VolumeRecords *v, const char *node);
-/* During a migration, its source. NULL: it is free. */
+/* Returns the node that holds the volume, which is the source during a migration. Returns NULL for a free volume. */
 const char *volume_get_holder(const VolumeRecords *v);
-/* The target, once it has joined; else NULL. */
+/* Returns the target of a migration once that node has joined the lease, else NULL. */
 const char *volume_get_target(const VolumeRecords *v);
 /* The holders apart from `node`. Returns how many there are. */
 size_t volume_list_other_holders(const VolumeRecords *v, const char *node, const char *ret[static 2]);
-/* Returns -EBUSY, and says who holds it. */
+/* Returns -EBUSY, with a message that names the volume's holder. */
 int volume_refuse(const VolumeRecords *v, struct storaged_error *err);
 
-/* Whether it has a ticket that is not void. */
+/* Tells whether the volume has a valid migration ticket. */
 bool volume_is_migrating(const VolumeRecords *v);
-/* The holder that has to deactivate it to end its migration, or NULL. `decision` counts unless there is one already. */
+/*
+ * Returns the holder that must deactivate the volume to end its migration, or NULL. `decision` applies while the ticket
+ * is undecided.
+ */
 const char *volume_get_leaver(const VolumeRecords *v, enum ticket_state decision);
 /* Fails if `node` could not prepare its migration to `target`. */
 int volume_check_migration(const VolumeRecords *v, const char *node, const char *target, struct storaged_error *err);
 
-/* Whether its only holder, which is now in that boot, may no longer need it. */
+/* Tells whether the volume's only holder, whose current boot id is `boot`, may no longer need the lease. */
 bool volume_may_have_lapsed(const VolumeRecords *v, const char *boot);
 
-/* Whether somebody has activated it. Otherwise it is free, or storaged has found it in use. */
+/* Tells whether a request has activated the volume. Otherwise the volume is free, or storaged has found it in use. */
 bool volume_was_asked_for(const VolumeRecords *v);
 
 /* One uninterrupted time in which a node has held a volume. Zeroed: the node does not hold it alone. */
@@ -47,7 +51,7 @@ typedef struct Tenure {
 
 Tenure volume_get_tenure(const VolumeRecords *v, const char *node);
 
-/* Whether the process that has activated it is known. */
+/* Returns the id of the process that has activated the volume, or 0 if it is unknown. */
 uint32_t volume_get_activator(const VolumeRecords *v);
-/* That process, if it still runs on this node; else 0. Not pure. */
+/* Returns the activating process if it still runs on this node, else 0. This function reads /proc. */
 uint32_t volume_find_activator(const VolumeRecords *v, const char *here);

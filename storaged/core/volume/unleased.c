@@ -24,7 +24,7 @@
 #include "core/volume/shared-disk.h"
 #include "wire/json-rows.h"
 
-#define CONFIG_BYTES_MAX (1u << 20) /* of any file in pmxcfs */
+#define CONFIG_BYTES_MAX (1u << 20) /* the largest file that pmxcfs stores */
 
 bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 {
@@ -38,7 +38,7 @@ bool unleased_can_be_active(const Core *c, const StorageConfig *s)
 
 /* --- before a lease or a change */
 
-/* Proxmox VE makes these for one backup or suspension, and no guest has them as a disk. */
+/* Tells whether Proxmox VE has made the volume for one backup or suspension. No guest has such a volume as a disk. */
 static bool is_temporary(const VolumeJob *v)
 {
         return schema_is_beside_pve(v->core->schema) &&
@@ -112,15 +112,15 @@ static const char *find_snapshot(const NodeAnswer *a, const VolumeJob *v, bool i
 
         JSON_EACH (row, json_get(a->data, "active")) {
                 const char *lv = json_get_string(row, "lv") ?: "", *layer = str_skip(lv, "snap_");
+                const bool is_of_volume = layer && strncmp(layer, name, n_stem) == 0 && layer[n_stem] == '_';
 
-                if (layer && strncmp(layer, name, n_stem) == 0 && layer[n_stem] == '_' &&
-                    (!is_open || json_get_uint(row, "open", 0) > 0))
+                if (is_of_volume && (!is_open || json_get_uint(row, "open", 0) > 0))
                         return lv;
         }
         return NULL;
 }
 
-/* The reader of a snapshot has no lease. It would go on with the data of the merge, or of the extents' next owner. */
+/* Refuses to free a snapshot that another node reads. The reader has no lease, and would go on to read other data. */
 static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
@@ -147,7 +147,7 @@ typedef struct ConfigSearch {
         const char *node, *volname;
 } ConfigSearch;
 
-/* 1 or 0. */
+/* Returns 1 if a guest's configuration on the node names the volume, else 0. */
 static int is_in_a_config(Core *c, void *search, struct storaged_error *err)
 {
         AUTO(guest_files_deinit) GuestFiles all = { 0 };
@@ -165,7 +165,7 @@ static int is_in_a_config(Core *c, void *search, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s", fs_strerror(r)) : 0;
 }
 
-/* Proxmox VE runs a guest only where its configuration is. That speaks for a node that has no storaged yet. */
+/* Tells whether Proxmox VE's configurations show that a node without storaged does not use the volume. */
 static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -178,7 +178,7 @@ static bool is_ruled_out_by_pve(Job *j, const VolumeJob *v, const char *other)
                                 &ignored) == 0;
 }
 
-/* A change also concerns the volume's snapshots. */
+/* Tells whether a node has the volume open. For a change, an open snapshot counts, too. */
 static bool is_open_on(const NodeAnswer *a, const VolumeJob *v)
 {
         return (volume_op_has(v->op, OP_WRITES) && find_snapshot(a, v, true)) ||
@@ -224,7 +224,7 @@ static bool is_excused(Job *j, const VolumeJob *v, const NodeAnswer *refusal)
         if ((volume_op_has(v->op, OP_LIVE) || json_get(v->args, "reclaim")) &&
             job_managed_get(j, v->storage, &ignored) > 0)
                 return check_refusal(j, v, vg, refusal, false, &ignored) >= 0;
-        if (refusal->err.code == -ETIMEDOUT || /* it is silent */
+        if (refusal->err.code == -ETIMEDOUT || /* a silent node can't be asked */
             job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, &ignored) < 0)
                 return false;
         active = json_get(answers.items[0].data, "active");
@@ -253,7 +253,8 @@ int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storag
         TRY(job_in_io_thread(j, load_fenced, (void *) &fenced, err));
         TRY(ask_to_forget(j, v, VOLUME_GROUP_PLUGIN, fenced, &answers, err));
         for (size_t i = 0; i < answers.n; i++)
-                if (answers.items[i].err.code < 0 && !v->is_lease_only) /* such a device is never removed */
+                /* the device of a lease-only volume is never removed */
+                if (answers.items[i].err.code < 0 && !v->is_lease_only)
                         TRY(check_refusal(j, v, vg, &answers.items[i], is_forced, err));
         return 0;
 }
@@ -263,7 +264,9 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
         const StorageConfig *s = config_find(v->core->config, v->storage);
         AUTO(answers_deinit) Answers answers = { 0 };
 
-        if (!s || !s->is_shared || !s->type || !type_find_action(s->type, "forget"))
+        if (!s || !s->is_shared)
+                return 0;
+        if (!s->type || !type_find_action(s->type, "forget"))
                 return 0;
         TRY(ask_to_forget(j, v, s->type->name, NULL, &answers, err));
         for (size_t i = 0; i < answers.n; i++)
@@ -278,7 +281,7 @@ int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_erro
 
 typedef struct Adoption {
         Defining *defining;
-        Answers first, second; /* udev opens a volume only for a moment */
+        Answers first, second; /* the nodes are asked twice, because udev opens a volume for a moment */
         ClusterLock *lock;
         Fence fence;
 } Adoption;
@@ -300,7 +303,7 @@ static void warn(Defining *d, const char *fmt, ...)
         va_start(ap, fmt);
         (void) vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
-        (void) strlist_adds(&d->warnings, text); /* doctor reports the same */
+        strlist_append(&d->warnings, text);
 }
 
 static bool is_used(const Adoption *a, size_t node, const char *lv)
@@ -319,12 +322,8 @@ static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct 
         volid = xasprintf("%s:%s", a->defining->id, lv);
         if (lease_path(&c->paths, a->defining->id, lv, false, &path) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = shared_disk_get(&c->paths, volid, err);
-        if (r != 0) {
-                if (r < 0)
-                        return r;
+        if (TRY(shared_disk_get(&c->paths, volid, err)) > 0)
                 return 0;
-        }
         for (size_t other = 0; other < a->first.n; other++)
                 if (other != node && is_used(a, other, lv)) {
                         if (other > node)
@@ -367,7 +366,7 @@ static bool is_recorded(const VgRecord *record, const char *lun)
         return !vg_record_exists(record);
 }
 
-/* This node may have seen only a copy of the group. */
+/* Warns if a node uses the group on LUNs other than the recorded ones, because this node may have seen only a copy. */
 static void warn_of_other_lun(const Core *c, Defining *d, const NodeAnswer *node)
 {
         AUTO(vg_record_deinit) VgRecord record = { 0 };
@@ -388,7 +387,7 @@ static void warn_of_other_lun(const Core *c, Defining *d, const NodeAnswer *node
                         }
 }
 
-/* The leases are written from here, so the other nodes needn't know the storage yet, and may be of 0.2.0. */
+/* Writes the leases for all nodes from here, so that the other nodes need not know the storage yet. */
 static int adopt(Job *j, Adoption *a, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -424,7 +423,8 @@ void unleased_adopt(Job *j, Defining *d)
         AUTO(adoption_deinit) Adoption a = { .defining = d };
         struct storaged_error err = STORAGED_ERROR_INIT;
 
-        if (storage_get_volume_group(d->storage) && d->storage->is_shared && !d->storage->is_disabled &&
-            (d->is_new || pairs_get(d->given, "shared")) && adopt(j, &a, &err) < 0)
+        if (!storage_get_volume_group(d->storage) || !d->storage->is_shared || d->storage->is_disabled)
+                return;
+        if ((d->is_new || pairs_get(d->given, "shared")) && adopt(j, &a, &err) < 0)
                 warn(d, "storage '%s': the volumes that are in use may lack their leases: %.600s", d->id, err.text);
 }

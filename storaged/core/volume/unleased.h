@@ -7,13 +7,13 @@
 /* Whether only leases keep two nodes from activating a volume of the storage. */
 bool unleased_can_be_active(const Core *c, const StorageConfig *s);
 /*
- * Before an activation on such a storage: has the other nodes deactivate the volume. -EBUSY if one has it open or can't
- * tell; with `is_forced`, only if one has it open.
+ * Asks the other nodes to deactivate the volume, before an activation in a group without locks. Returns -EBUSY if a
+ * node has the volume open, or, unless `is_forced`, if a node can't tell.
  */
 int job_unleased_check(Job *j, const VolumeJob *v, bool is_forced, struct storaged_error *err);
 /*
- * Before a change. Other nodes may have devices left from an activation by hand or at boot, which would show old blocks
- * and be in the way of the next volume of that name. -EBUSY if one of them can't be removed.
+ * Removes the devices that other nodes have left from an activation by hand or at boot, before the volume changes. Such
+ * devices would show old blocks, and block the next volume of that name. Returns -EBUSY if one can't be removed.
  */
 int job_unleased_remove_devices(Job *j, const VolumeJob *v, struct storaged_error *err);
 /* A storage was added or has become shared: each node gets the leases of the volumes that it has open. */

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "core/nodes/stream.h"
 #include "core/volume/volume.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define PIECE_SIZE (64u << 10) /* HTTPS delivers a few KiB at a time, and each piece costs the worker a write */
@@ -18,17 +19,17 @@
 /* Freed when the writer has let go of it and the task has ended. */
 struct UploadPipe {
         sd_event_source *io; /* owns the socket */
-        StrBuf piece;        /* still growing */
+        StrBuf piece;        /* the piece that is still being collected */
         StrBuf out;
         json_object *upid, *result;
         struct storaged_error err;
         bool is_full, is_broken, is_released, is_running, is_resumable;
         void (*on_room)(void *userdata);
-        reply_fn on_result; /* or NULL */
+        reply_fn on_result; /* optional: receives the task's result */
         void *userdata;
 };
 
-static void settle(UploadPipe *p)
+static void free_if_done(UploadPipe *p)
 {
         if (!p->is_released || p->is_running)
                 return;
@@ -50,7 +51,7 @@ UploadPipe *upload_pipe_free(UploadPipe *p)
                 return NULL;
         p->io = sd_event_source_disable_unref(p->io);
         p->is_released = true;
-        settle(p);
+        free_if_done(p);
         return NULL;
 }
 
@@ -127,7 +128,7 @@ void upload_pipe_commit(UploadPipe *p, bool is_sync, reply_fn fn, void *userdata
         p->on_result = is_sync ? fn : NULL;
         p->userdata = userdata;
         p->is_released = true;
-        settle(p);
+        free_if_done(p);
 }
 
 static void on_ended(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -143,7 +144,7 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
                 p->is_full = false;
                 p->on_room(p->userdata);
         }
-        settle(p);
+        free_if_done(p);
 }
 
 static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
@@ -165,7 +166,7 @@ static int pipe_open(UploadPipe **ret, sd_event *event, int *ret_worker)
 int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struct storaged_error *err)
 {
         AUTO(upload_pipe_freep) UploadPipe *p = NULL;
-        AUTO_JSON *args = json_object_get(spec->partial) ?: json_object_new_object();
+        AUTO_JSON *args = spec->partial ? json_object_get(spec->partial) : json_empty_object();
         AUTO(closep) int fd = -EBADF;
         VolumeCall call = {
                 .op = VOLUME_UPLOAD, .storage = spec->storage, .args = args, .user = spec->user, .stream_fd = &fd

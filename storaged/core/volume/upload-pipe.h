@@ -13,7 +13,7 @@ typedef struct UploadPipeSpec {
         json_object *partial; /* the arguments of the resumable upload that this continues, or NULL */
 } UploadPipeSpec;
 
-/* Starts the task. */
+/* Creates a pipe, and starts the upload's task. */
 int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struct storaged_error *err);
 /* Aborts the upload. */
 UploadPipe *upload_pipe_free(UploadPipe *p);
@@ -21,7 +21,7 @@ DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
 
 /* Buffers what the worker can't take yet. If the worker has failed, the data is dropped: its task has the reason. */
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
-/* The writer should wait for `on_room`. */
+/* Tells whether the writer should wait for `on_room` before it writes more. */
 bool upload_pipe_is_full(const UploadPipe *p);
 /* Why the worker has refused the file before its first byte, or a resumable one at any point; or NULL. */
 const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p);

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Merging a snapshot may take hours, and on some storages every start and stop needs the same lock. So the worker may
- * return the lock meanwhile, if this node alone holds the volume's lease. The lease and a hold keep others away. The
- * worker gets the lock back only if the lease is still the same: it may have been taken over.
+ * return the lock meanwhile, if this node alone holds the volume's lease. The lease and an operation lock keep others
+ * away. The worker gets the lock back only if the lease is still the same: it may have been taken over.
  */
+#include "base/try.h"
 #include "core/volume/volume-job.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-/* Takes the lock back. It may outlive its request. */
+/* The job that takes the lock back after a merge. The job may outlive its request. */
 struct Relock {
-        VolumeJob *request; /* NULL: it has ended */
+        VolumeJob *request; /* NULL once the request has ended */
         char volid[VOLID_MAX];
 };
 
@@ -20,13 +21,14 @@ static int relock(Job *j, void *data, json_object **ret, struct storaged_error *
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *now = NULL;
         const Relock *k = data;
-        int r = job_lock_volume(j, k->volid, LOCK_VOLUME, LOCK_WAIT_LONG_USEC, &lock, err)
-                        ?: job_read_records(j, k->volid, &now, err);
-        VolumeJob *v = k->request;
+        VolumeJob *v;
 
         (void) ret;
-        if (r < 0 || !v)
-                return r;
+        TRY(job_lock_volume(j, k->volid, LOCK_VOLUME, LOCK_WAIT_LONG_USEC, &lock, err));
+        TRY(job_read_records(j, k->volid, &now, err));
+        v = k->request;
+        if (!v)
+                return 0;
         if (!lease_holds(&now->lease, v->core->node) || now->lease.generation != v->records->lease.generation)
                 return error_set(err, -ESTALE,
                                  "volume '%s': node '%s' lost its lease during the merge, so the snapshot was not "

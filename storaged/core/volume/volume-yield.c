@@ -31,8 +31,9 @@ static int on_slow(sd_event_source *source, uint64_t usec, void *userdata)
         (void) source, (void) usec;
         (void) snprintf(name, sizeof(name), STORAGE_LOCK_PREFIX "%s", v->storage);
         /* A lock that was lost has to stop the commit. */
-        if (v->lock && cluster_lock_check(v->lock, NULL) >= 0 && volume_lock_is_breakable(v->core, name) &&
-            (v->op == &volume_ops[VOLUME_ALLOC] || cluster_lock_includes(v->lock, VOLUME_LOCK_PREFIX)))
+        if (!v->lock || cluster_lock_check(v->lock, NULL) < 0 || !volume_lock_is_breakable(v->core, name))
+                return 0;
+        if (v->op == &volume_ops[VOLUME_ALLOC] || cluster_lock_includes(v->lock, VOLUME_LOCK_PREFIX))
                 v->lock = cluster_lock_release_from(v->lock, STORAGE_LOCK_PREFIX);
         return 0;
 }

@@ -56,7 +56,7 @@ static int act(Job *j, const char *id, const char *action, const char *volumes, 
         return job_worker(j, s->type, s, &call, ret, err);
 }
 
-/* BACKGROUND_E_AGAIN also after some volumes were freed, because one call of `wipe` takes only a limited number. */
+/* Wipes and frees a batch of a storage's removed volumes. Returns BACKGROUND_E_AGAIN if more may be left. */
 static int finish(Job *j, const char *id, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;

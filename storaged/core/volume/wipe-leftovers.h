@@ -8,7 +8,7 @@
 
 /* Whether the storage zeroes or discards a removed volume before it frees the space. `s` may be NULL. */
 bool wipe_is_wanted(const StorageConfig *s);
-/* A removal may have left a volume to wipe, because it has failed or has not waited for that. */
+/* Schedules a wipe, after a removal that has failed or has not waited for its own wipe. */
 void wipe_leftovers_soon(Core *c);
 
 extern const BackgroundTask wipe_leftovers_background_task;

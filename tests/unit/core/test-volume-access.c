@@ -45,7 +45,7 @@ static bool set_state(unsigned n)
         v.ticket.expires = NOW + pick(&n, 2);
         v.move_state.state = pick(&n, MOVE_PHASE_UNKNOWN + 1);
         (void) snprintf(v.move_state.node, NODE_NAME_MAX, "n1");
-        v.rival.code = pick(&n, 2) ? -EBUSY : 0;
+        v.conflict.code = pick(&n, 2) ? -EBUSY : 0;
         v.is_shared_disk = pick(&n, 2);
         v.is_fenced = pick(&n, 2);
         return n == 0;
@@ -87,7 +87,7 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
         if (step == ACCESS_GRANT && (starts || intent == TO_RESUME || intent == TO_GROW || intent == TO_CHANGE_LIVE))
                 assert_true(lease_holds(&v.lease, node) || v.is_shared_disk);
         if (starts || changes) {
-                assert_false(v.is_fenced || v.rival.code < 0 || has_hold(OP_LOCK_SNAPSHOTS));
+                assert_false(v.is_fenced || v.conflict.code < 0 || has_hold(OP_LOCK_SNAPSHOTS));
                 assert_true(v.move_state.state == MOVE_PHASE_NONE || v.move_state.state == MOVE_PHASE_MOVING ||
                             (changes && (v.move_state.state == MOVE_PHASE_MOVED ||
                                          v.move_state.state == MOVE_PHASE_ROLLING_BACK)));
@@ -134,7 +134,7 @@ static void a_guest_is_never_kept_down_without_a_reason(void **state)
 
                         if (is_holder)
                                 assert_true(ask(TO_RESUME, nodes[i]) == 0 && ask(TO_GROW, nodes[i]) == 0);
-                        if (v.is_fenced || v.rival.code < 0 || v.move_state.state != MOVE_PHASE_NONE ||
+                        if (v.is_fenced || v.conflict.code < 0 || v.move_state.state != MOVE_PHASE_NONE ||
                             has_hold(OP_LOCK_SNAPSHOTS))
                                 continue;
                         if (!has_hold(OP_LOCK_REWRITE) || i > 0)
