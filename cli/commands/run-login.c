@@ -74,7 +74,9 @@ int run_tfa_add(Cli *c)
 
         if (r == 0 && is_totp && !args_get(&c->args, "value"))
                 r = ask(c, "value", "Enter the code that the app shows: ", &code) ?: set(c, "value", code);
-        return r ?: run_warned(c);
+        if (r != 0)
+                return r;
+        return run_warned(c);
 }
 
 static size_t count(const json_object *array)

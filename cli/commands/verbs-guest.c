@@ -94,7 +94,9 @@ static int run_guest_migrate(Cli *c)
         if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
                                verb_find_param(c->verb, "node")) < 0)
                 return cli_oom();
-        return r ?: run_guest_task(c);
+        if (r != 0)
+                return r;
+        return run_guest_task(c);
 }
 
 static void show_guest_snapshots(Cli *c, json_object *data)
@@ -111,8 +113,11 @@ static int run_on_its_node(Cli *c)
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
         int r = run_find_guest(c);
 
-        if (r != 0 || !c->verb->show)
-                return r ?: run_guest_task(c);
+        if (r != 0 || !c->verb->show) {
+                if (r != 0)
+                        return r;
+                return run_guest_task(c);
+        }
         return cli_call_verb(c, &answer) ?: cli_show(c, answer.data);
 }
 

@@ -148,7 +148,9 @@ static int run_maintenance(Cli *c)
         int r = cli_build(c, &path, &params);
 
         client_add_param(&params, "maintenance", str_ends_with(c->verb->name, "enable") ? "1" : "0");
-        return r ?: cli_call(c, c->verb->method, path.data, &params, &a);
+        if (r != 0)
+                return r;
+        return cli_call(c, c->verb->method, path.data, &params, &a);
 }
 
 #define P_SID { .name = "sid", .flags = POS, .text = "Resource: vm:ID or unit:NAME; the default type is vm." }

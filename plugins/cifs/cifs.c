@@ -167,8 +167,11 @@ static int list_shares(const Share *s, int credentials, storaged_scan_fn fn, voi
         AUTO(freep) char *out = result.out;
         const char *reason = strstr(out ?: "", "NT_STATUS_") ?: result.last_error;
 
-        if (r < 0 || result.status == 0)
-                return r ?: share_parse_list(out, fn, userdata);
+        if (r < 0 || result.status == 0) {
+                if (r != 0)
+                        return r;
+                return share_parse_list(out, fn, userdata);
+        }
         return error_set(err, -EIO,
                          "SMB server '%s' does not list its shares (%.*s): check username, password and domain",
                          s->server.name, (int) strcspn(reason, ")\n"), reason);

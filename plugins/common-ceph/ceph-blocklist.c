@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-ceph/ceph-mon.h"
 
@@ -96,9 +97,8 @@ static int store_record(CephCluster *c, const char *address, const BlocklistReco
         int r;
 
         make_record_path(c, address, path);
-        if (str_printf(&directory, "%s" RECORD_DIRECTORY, c->host->root) < 0 ||
-            str_printf(&temporary, "%s.tmp.%s.%d", path, c->host->node, getpid()) < 0)
-                return -ENOMEM;
+        directory = xasprintf("%s" RECORD_DIRECTORY, c->host->root);
+        temporary = xasprintf("%s.tmp.%s.%d", path, c->host->node, getpid());
         (void) mkdir(directory, 0700); /* if it is missing, open() fails */
         fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (fd < 0)

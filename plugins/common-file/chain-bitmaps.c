@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "common-file/chain-bitmaps.h"
 
+#include "base/try.h"
 #include "common-file/graph.h"
 #include "common-file/image-cache.h"
 #include "common-file/layout.h"
@@ -31,13 +32,12 @@ int file_drop_bitmaps(FileStore *fs, STORAGED_VOL, const char *rel, enum bitmaps
 int file_copy_bitmaps(FileStore *fs, STORAGED_VOL, const char *from_rel, const char *to_rel, struct storaged_error *err)
 {
         AUTO(freep) char *from = NULL, *to = NULL;
-        int r = open_if_tracked(fs, vol, from_rel, &from, err);
+        int r;
 
+        r = open_if_tracked(fs, vol, from_rel, &from, err);
         if (r < 0 || !from)
                 return r;
-        r = graph_open_file(fs, vol, to_rel, STORAGED_FORMAT_QCOW2, &to, err);
-        if (r < 0)
-                return r;
+        TRY(graph_open_file(fs, vol, to_rel, STORAGED_FORMAT_QCOW2, &to, err));
         return bitmaps_copy(DIR_OF(fs), from, to, from_rel, err);
 }
 

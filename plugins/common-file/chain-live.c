@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-file/chain.h"
 #include "common-file/holders.h"
@@ -70,15 +71,13 @@ static int survey_file(void *userdata, const char *file, const TreeAttr *attr)
 
 static int survey(FileStore *fs, STORAGED_VOL, LiveChain **ret, struct storaged_error *err)
 {
-        AUTO(freep) LiveChain *c = calloc(1, sizeof(*c));
+        AUTO(freep) LiveChain *c = xcalloc(1, sizeof(*c));
         Survey s = { .fs = fs, .vol = vol, .chain = c, .err = err };
         char dir[TREE_PATH_MAX];
-        int r = c ? layout_image_path(fs, vol->vmid, NULL, dir, err) : error_set(err, -ENOMEM, "out of memory");
+        int r;
 
-        if (r == 0)
-                r = open_files_read(&s.open, err);
-        if (r < 0)
-                return r;
+        TRY(layout_image_path(fs, vol->vmid, NULL, dir, err));
+        TRY(open_files_read(&s.open, err));
         c->volume = vol->volname;
         r = fs->data->ops->list(fs->data, dir, 0, survey_file, &s);
         open_files_deinit(&s.open);
@@ -233,8 +232,9 @@ int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_s
 {
         FileStore *fs = self;
         AUTO(freep) LiveChain *c = NULL;
-        int r = begin(fs, vol, err);
+        int r;
 
+        r = begin(fs, vol, err);
         if (r == 0 && vol->is_base)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't be changed", vol->volname);
         if (r == 0)
@@ -247,11 +247,8 @@ int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_s
                 r = chain_step_judge(c, spec, err);
         if (r != 0)
                 return r == CHAIN_STEP_E_DONE ? 0 : r;
-        r = store_fault(fs, "chain.before", err);
-        if (r == 0)
-                r = take_step(fs, vol, c, spec, err);
-        if (r < 0)
-                return r;
+        TRY(store_fault(fs, "chain.before", err));
+        TRY(take_step(fs, vol, c, spec, err));
         return store_fault(fs, "chain.done", err);
 }
 

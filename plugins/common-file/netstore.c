@@ -162,8 +162,11 @@ int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
         int r = find_live_mount(n, BUSY_MS, err);
 
         (void) planes;
-        if (r <= 0)
-                return r ?: fail_not_mounted(n, err);
+        if (r <= 0) {
+                if (r != 0)
+                        return r;
+                return fail_not_mounted(n, err);
+        }
         r = filestore_take_mount(fs, n->mount.id, err);
         fs->control = fs->data;
         return r;

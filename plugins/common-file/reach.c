@@ -35,5 +35,7 @@ int store_reach_volume(FileStore *fs, STORAGED_VOL, unsigned planes, char ret[st
                 r = layout_image_path(fs, vol->basevmid, vol->basename, base, err) ?: refresh(fs, base, err);
         if (r == 0 && uses_mount && layout_is_image(vol))
                 r = refresh(fs, ret, err);
-        return r ?: store_check_spelling(fs, uses_mount ? fs->data : fs->control, ret, "volume", vol->volname, err);
+        if (r != 0)
+                return r;
+        return store_check_spelling(fs, uses_mount ? fs->data : fs->control, ret, "volume", vol->volname, err);
 }

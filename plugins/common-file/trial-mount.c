@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common-file/filestore.h"
@@ -55,8 +56,7 @@ int filestore_open_trial_mount(FileStore *fs, int (*mount)(FileStore *fs, const 
         int r;
 
         remove_leftovers(fs->host->run_dir);
-        if (str_printf(&path, "%s/" PREFIX "%d", fs->host->run_dir, (int) getpid()) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        path = xasprintf("%s/" PREFIX "%d", fs->host->run_dir, (int) getpid());
         if (mkdir(path, 0700) < 0)
                 return error_set(err, -errno, "cannot create the directory %s: %s", path, strerror(errno));
         r = mount(fs, path, err);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "base/alloc.h"
 #include "common-lvm/fstab.h"
 
 #include <errno.h>
@@ -24,15 +25,13 @@ int fstab_list_sources(const char *root, StrList *ret)
         AUTO(fclosep) FILE *f = NULL;
         struct mntent *entry;
 
-        if (str_printf(&path, "%s/etc/fstab", root) < 0)
-                return -ENOMEM;
+        path = xasprintf("%s/etc/fstab", root);
         f = fopen(path, "re");
         if (!f)
                 return errno == ENOENT ? 0 : -errno;
         while ((entry = getmntent(f))) {
                 drop_quotes(entry->mnt_fsname);
-                if (strlist_adds(ret, entry->mnt_fsname) < 0)
-                        return -ENOMEM;
+                strlist_append(ret, entry->mnt_fsname);
         }
         return 0;
 }

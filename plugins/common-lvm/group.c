@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "common-lvm/disk.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 const struct storaged_property group_no_params[] = { { 0 } };
@@ -38,7 +39,7 @@ static int add_active(void *rows, const char *lv, const DmDevice *d)
         for (size_t i = 0; i < luns.n; i++)
                 if (luns.items[i][0])
                         TRY(json_push_unique(list, luns.items[i]));
-        TRY(json_add_string(row, "lv", lv));
+        JSON_SET(row, J_STRING("lv", lv));
         return json_add_uint(row, "open", d->is_error ? 0 : d->n_open);
 }
 

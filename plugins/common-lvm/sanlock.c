@@ -69,7 +69,6 @@ static int count_live(void *n, const char *lv, const DmDevice *d)
 int sanlock_forget_dropped(const struct storaged_host *host, const char *vg, struct storaged_error *err)
 {
         size_t n_live = 0;
-        int r;
 
         if (!sanlock_has_dropped(host, vg))
                 return 0;
@@ -81,10 +80,9 @@ int sanlock_forget_dropped(const struct storaged_host *host, const char *vg, str
                                  vg, host->node, n_live, vg);
         host->log(host->handle, STORAGED_LOG_WARNING,
                   "sanlock has left the lockspace of volume group %s: joining it again", vg);
-        r = lockd_drop(vg, err);
-        if (r >= 0)
-                (void) wait_while(vg, LOCKD_FAILED, FORGET_S);
-        return r;
+        TRY(lockd_drop(vg, err));
+        (void) wait_while(vg, LOCKD_FAILED, FORGET_S);
+        return 0;
 }
 
 int sanlock_wait_ready(const struct storaged_host *host, const char *vg, unsigned wait_s, struct storaged_error *err)

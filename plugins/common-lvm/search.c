@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-lvm/disk.h"
 #include "wire/json-rows.h"
@@ -257,17 +258,16 @@ int search_devices(LvmCmd *c, const char *vg, struct storaged_error *err)
 {
         AUTO(survey_deinit) Survey s = { 0 };
         AUTO(strlist_deinit) StrList devices = STRLIST_INIT;
-        int r = survey_read(c, false, &s, err);
+        int r;
 
-        if (r == 0 && vg_record_exists(&c->pin.record))
+        TRY(survey_read(c, false, &s, err));
+        if (vg_record_exists(&c->pin.record))
                 choose_by_record(&c->pin.record, &s);
-        else if (r == 0)
-                r = choose_by_name(c, &s, vg, err);
-        if (r < 0)
-                return r;
+        else
+                TRY(choose_by_name(c, &s, vg, err));
         SURVEY_EACH (one, &s)
-                if (is_first_choice(&s, one) && strlist_adds(&devices, one->device) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                if (is_first_choice(&s, one))
+                        strlist_append(&devices, one->device);
         if (devices.n == 0)
                 return refuse_missing(c, &s, vg, err);
         r = lvm_cmd_limit(c, (const char *const *) devices.items, devices.n);

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <poll.h>
 
+#include "base/alloc.h"
 #include "common-lvm/reserve.h"
 
 #define PATIENCE_MSEC 2000
@@ -90,8 +91,8 @@ static int keep_suspended(const Lvm *l, StrList *names, struct storaged_error *e
 
         *names = (StrList) STRLIST_INIT;
         for (size_t i = 0; r == 0 && i < now.n; i++)
-                if (strlist_has(&before, now.items[i]) && strlist_adds(names, now.items[i]) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                if (strlist_has(&before, now.items[i]))
+                        strlist_append(names, now.items[i]);
         return r;
 }
 

@@ -23,6 +23,7 @@
 #include <cpuid.h>
 #endif
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "common-lvm/disk.h"
 #include "common/mda.h"
@@ -40,7 +41,8 @@ static int make_path(const LvmCmd *c, const char *folder, char **ret)
         const struct storaged_host *host = c->pin.host;
         AUTO(freep) char *dir = NULL, *parent = NULL;
 
-        if (str_printf(&dir, "%s%s", host->root, folder) < 0 || !(parent = strdup(dir)))
+        dir = xasprintf("%s%s", host->root, folder);
+        if (!(parent = strdup(dir)))
                 return -ENOMEM;
         if (access(dir, F_OK) < 0) {
                 (void) mkdir(dirname(parent), 0700);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "common-san/discovery.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-san/routes.h"
 #include "common/work.h"
@@ -31,8 +32,7 @@ int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here
                         continue;
                 if (str_eq(o->portal.text, p->text))
                         here = *o;
-                if (VEC_PUSH(ret, *o) < 0)
-                        return error_oom(err);
+                VEC_APPEND(ret, *o);
         }
         *ret_here = here;
         return 0;

@@ -44,7 +44,9 @@ static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
                         return r;
                 r = luns_check_replaceable(t, s, err) ?: t->transport->logout(t, s, err);
         }
-        return r ?: t->transport->login(t, here, err);
+        if (r != 0)
+                return r;
+        return t->transport->login(t, here, err);
 }
 
 static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
@@ -80,10 +82,9 @@ static int try_once(const Target *t, const Routes *routes, uint64_t since_usec, 
 
         VEC_EACH (route, routes) {
                 bool is_untried = route->state == ROUTE_DOWN && route->last.end_usec < since_usec;
-                int r = is_untried ? attempt_begin(t, &route->portal, tend_portal, err) : 0;
 
-                if (r < 0)
-                        return r;
+                if (is_untried)
+                        TRY(attempt_begin(t, &route->portal, tend_portal, err));
                 n += is_untried || route->last.is_running || (route->state == ROUTE_DOWN && route->last.code >= 0);
         }
         return n;

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common/text.h"
 
@@ -73,8 +74,8 @@ static int add_portals(Target *t, const char *key, STORAGED_ERR)
                         return error_set_param(err, -EINVAL, key,
                                                "invalid portal '%.80s': use HOST, HOST:PORT or [IPv6]:PORT",
                                                words.items[i]);
-                if (!strlist_has(&t->portals, p.text) && strlist_adds(&t->portals, p.text) < 0)
-                        return error_oom(err);
+                if (!strlist_has(&t->portals, p.text))
+                        strlist_append(&t->portals, p.text);
         }
         return 0;
 }
@@ -85,8 +86,8 @@ static int set_directories(Target *t)
         uint32_t hash = target_hash(t, t->name ?: "");
         const char *root = t->host->root;
 
-        TRY(str_printf(&t->run_dir, "%s/portals/%s.%08x", t->host->run_dir, t->storage, hash));
-        TRY(str_printf(&t->state_dir, "%s/var/lib/storaged/portals/%s.%08x", root, t->storage, hash));
+        t->run_dir = xasprintf("%s/portals/%s.%08x", t->host->run_dir, t->storage, hash);
+        t->state_dir = xasprintf("%s/var/lib/storaged/portals/%s.%08x", root, t->storage, hash);
         return str_printf(&t->link_dir, "%s/dev/storaged/%s/%s", root, t->transport->type, t->storage);
 }
 

@@ -7,6 +7,7 @@
  * is then the administrator's choice, as is the storage's path. The target is kept open, and names below the link are
  * resolved there.
  */
+#include "base/try.h"
 #include "common-tree/tree-local.h"
 
 #include <errno.h>
@@ -111,13 +112,9 @@ int tree_local_follow(Tree *t, const char *const *dirs, size_t n)
                 if (strlen(dirs[i]) >= sizeof(part))
                         return -ENAMETOOLONG;
                 for (size_t len = strcspn(dirs[i], "/"); len > 0;) {
-                        int r;
-
                         memcpy(part, dirs[i], len);
                         part[len] = '\0';
-                        r = follow(t, part);
-                        if (r < 0)
-                                return r;
+                        TRY(follow(t, part));
                         if (!dirs[i][len])
                                 break;
                         len += 1 + strcspn(dirs[i] + len + 1, "/");

@@ -40,7 +40,9 @@ int zfs_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
         int r = refuse_internal(snap, err) ?: zfs_find_to_change(self, vol, NULL, &family, err);
 
         r = r ?: zfs_commit(self, "snapshot.before", err);
-        return r ?: zfs_take_snapshot(self, family.items, snap, err);
+        if (r != 0)
+                return r;
+        return zfs_take_snapshot(self, family.items, snap, err);
 }
 
 static int restore_size(Zfs *z, const Dataset *d, const Dataset *snapshot, STORAGED_ERR)
@@ -63,7 +65,9 @@ static int begin_rollback(Zfs *z, STORAGED_VOL, const char *snap, Datasets *fami
 {
         int r = refuse_internal(snap, err) ?: zfs_find_to_change(z, vol, snap, family, err);
 
-        return r ?: family_check_latest(family, family_find_snapshot(family, snap), err);
+        if (r != 0)
+                return r;
+        return family_check_latest(family, family_find_snapshot(family, snap), err);
 }
 
 int zfs_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
@@ -112,7 +116,9 @@ int zfs_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR
         const Dataset *s = family_find_snapshot(&family, snap);
 
         r = r ?: dataset_check_unneeded(s, err) ?: zfs_commit(z, "delete-snapshot.before", err);
-        return r ?: ZFS_RUN(z, err, "destroy", s->full);
+        if (r != 0)
+                return r;
+        return ZFS_RUN(z, err, "destroy", s->full);
 }
 
 int zfs_list_snapshots(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *userdata, STORAGED_ERR)

@@ -178,12 +178,12 @@ static bool is_left_over(const Zfs *z, const char *name)
 int zfs_sweep(Zfs *z, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets all = { 0 };
-        int r = zfs_read_children(z, &all, err);
 
+        TRY(zfs_read_children(z, &all, err));
         VEC_EACH (d, &all)
-                if (r == 0 && is_left_over(z, d->name))
+                if (is_left_over(z, d->name))
                         zfs_discard(z, d->name);
-        return r;
+        return 0;
 }
 
 int zfs_find_to_change(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR)

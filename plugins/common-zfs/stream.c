@@ -54,11 +54,11 @@ int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
         struct storaged_stream s = STREAM_OF(z->storage, fd);
-        int r = check_format(vol, stream_format, with_snapshots, err) ?: zfs_find(z, vol, snap, &family, err);
+        int r;
 
-        r = r ?: family_check_childless(&family, err); /* tar would leave them out */
-        if (r < 0)
-                return r;
+        TRY(check_format(vol, stream_format, with_snapshots, err));
+        TRY(zfs_find(z, vol, snap, &family, err));
+        TRY(family_check_childless(&family, err)); /* tar would leave them out */
         if (zfs_is_subvol(vol))
                 s.bytes = family.items->bytes;
         if (!snap)
@@ -108,7 +108,9 @@ static int fill_plain(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR)
         int r = z->host->stream_open(z->host->handle, &s, err);
 
         r = r ?: zfs_create(z, z->temporary, zfs_is_subvol(vol), s.bytes, err);
-        return r ?: copy_data(z, z->temporary, zfs_is_subvol(vol), &s, true, err);
+        if (r != 0)
+                return r;
+        return copy_data(z, z->temporary, zfs_is_subvol(vol), &s, true, err);
 }
 
 int zfs_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR)

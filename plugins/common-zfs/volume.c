@@ -162,7 +162,9 @@ int zfs_alloc(void *self, const struct storaged_alloc_spec *spec, ZFS_RET, STORA
 
         r = r ?: zfs_commit(self, "alloc.before", err);
         r = r ?: zfs_create(self, ret_volname, is_filesystem, spec->bytes, err);
-        return r ?: publish_new(self, ret_volname, is_filesystem, err);
+        if (r != 0)
+                return r;
+        return publish_new(self, ret_volname, is_filesystem, err);
 }
 
 int zfs_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, ZFS_RET, STORAGED_ERR)
@@ -191,7 +193,9 @@ int zfs_put_back(Zfs *z, const Dataset *d, int state, int r, STORAGED_ERR)
         int published =
                 r == -ESTALE ? r : z->access->publish(z, d->name, d->is_filesystem, state, r < 0 ? &ignored : err);
 
-        return r ?: published;
+        if (r < 0)
+                return r;
+        return published;
 }
 
 /* ZFS would destroy the snapshots first, and only then find that the volume is busy. */
@@ -232,7 +236,9 @@ static int take_base_snapshot(Zfs *z, const Datasets *family, STORAGED_ERR)
         const Dataset *old = family_find_snapshot(family, ZFS_BASE_SNAPSHOT);
         int r = old ? dataset_check_unneeded(old, err) ?: ZFS_RUN(z, err, "destroy", old->full) : 0;
 
-        return r ?: zfs_take_snapshot(z, family->items, ZFS_BASE_SNAPSHOT, err);
+        if (r != 0)
+                return r;
+        return zfs_take_snapshot(z, family->items, ZFS_BASE_SNAPSHOT, err);
 }
 
 int zfs_give_name(Zfs *z, const Datasets *family, const char *name, bool is_template, STORAGED_ERR)
@@ -274,7 +280,9 @@ int zfs_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, ZFS_RE
         char picked[STORAGED_VOLNAME_MAX];
         int r = refuse_template(vol, err) ?: pick_own_name(self, vmid, zfs_is_subvol(vol), name, picked, err);
 
-        return r ?: rename_volume(self, vol, picked, false, ret_volname, err);
+        if (r != 0)
+                return r;
+        return rename_volume(self, vol, picked, false, ret_volname, err);
 }
 
 int zfs_template(void *self, STORAGED_VOL, ZFS_RET, STORAGED_ERR)
@@ -283,5 +291,7 @@ int zfs_template(void *self, STORAGED_VOL, ZFS_RET, STORAGED_ERR)
         char name[STORAGED_VOLNAME_MAX];
         int r = refuse_template(vol, err) ?: zfs_pick_name(self, vol->vmid, zfs_is_subvol(vol), wanted.text, name, err);
 
-        return r ?: rename_volume(self, vol, name, true, ret_volname, err);
+        if (r != 0)
+                return r;
+        return rename_volume(self, vol, name, true, ret_volname, err);
 }

@@ -167,7 +167,9 @@ int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice whi
         JSON_EACH (bitmap, bitmaps)
                 if (which == BITMAPS_ALL || has_flag(bitmap, "in-use"))
                         batch_remove(&b, json_get_string(bitmap, "name"));
-        return r ?: batch_run(&b, err);
+        if (r < 0)
+                return r;
+        return batch_run(&b, err);
 }
 
 static void add_copy(Batch *b, json_object *bitmap, json_object *present)
@@ -213,7 +215,9 @@ int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const ch
                 if (!has_flag(bitmap, "in-use"))
                         add_copy(&b, bitmap, present);
         r = r ?: batch_run(&b, err);
-        return r ?: check_copies(dir, bitmaps, to, rel, err);
+        if (r != 0)
+                return r;
+        return check_copies(dir, bitmaps, to, rel, err);
 }
 
 int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const char *rel, uint64_t end_usec,
@@ -226,8 +230,11 @@ int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const 
         JSON_EACH (bitmap, bitmaps)
                 if (has_flag(bitmap, "in-use"))
                         return -EBUSY;
-        if (r < 0 || now_usec() >= end_usec)
-                return r ?: -ETIME;
+        if (r < 0 || now_usec() >= end_usec) {
+                if (r != 0)
+                        return r;
+                return -ETIME;
+        }
         JSON_EACH (part, parts)
                 if (json_find_row(bitmaps, "name", json_get_string(part, "name")))
                         batch_merge(&merges, json_get_string(part, "name"));
@@ -236,7 +243,9 @@ int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const 
                 if (json_get(merges.failures, json_get_string(part, "name")))
                         batch_remove(&losses, json_get_string(part, "name"));
         r = r ?: batch_run(&losses, err);
-        return r ?: bitmaps_drop(dir, lower, BITMAPS_ALL, rel, err);
+        if (r != 0)
+                return r;
+        return bitmaps_drop(dir, lower, BITMAPS_ALL, rel, err);
 }
 
 void bitmaps_warn_of_end(const ImageDir *dir, const char *volname, const char *action)

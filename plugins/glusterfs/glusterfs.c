@@ -255,8 +255,11 @@ static int gluster_scan(const struct storaged_host *host, const struct storaged_
         (void) snprintf(option, sizeof(option), "--remote-host=%s", server.name);
         r = netstore_run_scan(&server, argv, -1, "glusterfs-cli", &result, err);
         out = result.out;
-        if (r < 0 || result.status == 0)
-                return r ?: gluster_parse_list(out, fn, userdata);
+        if (r < 0 || result.status == 0) {
+                if (r != 0)
+                        return r;
+                return gluster_parse_list(out, fn, userdata);
+        }
         return error_set(err, -EIO,
                          "GlusterFS server '%s' does not list its volumes (%s): run `gluster volume list` there",
                          server.name, result.last_error[0] ? result.last_error : "no reason given");

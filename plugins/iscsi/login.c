@@ -125,7 +125,9 @@ static int define_iface(const char *iface, STORAGED_ERR)
                 if (fd >= 0 && dprintf(fd, "iface.iscsi_ifacename = %s\n", iface) > 0)
                         return (int) i;
         }
-        return r ?: error_set(err, -ENOPKG, "can't write to its database in %s or %s", databases[0], databases[1]);
+        if (r != 0)
+                return r;
+        return error_set(err, -ENOPKG, "can't write to its database in %s or %s", databases[0], databases[1]);
 }
 
 static int log_in(const Offer *o, const char *iface, const char *record, STORAGED_ERR)
@@ -134,7 +136,9 @@ static int log_in(const Offer *o, const char *iface, const char *record, STORAGE
 
         if (r >= 0)
                 r = write_record(databases[r], o, iface, record, err);
-        return r ?: ISCSIADM(err, "-m", "node", "-T", o->target, "-p", o->portal.text, "-I", iface, "--login");
+        if (r != 0)
+                return r;
+        return ISCSIADM(err, "-m", "node", "-T", o->target, "-p", o->portal.text, "-I", iface, "--login");
 }
 
 /* A site may have bound the portal to its interfaces. A session of ours would keep Proxmox VE from logging in to those.

@@ -194,8 +194,11 @@ int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
         Chap chap;
         int r = settings_get_chap(t, CHAP_DISCOVERY, &chap, err);
 
-        if (r < 0 || chap.parts[CHAP_USER][0])
-                return r ?: discover_with(t, p, &chap, ret, err);
+        if (r < 0 || chap.parts[CHAP_USER][0]) {
+                if (r != 0)
+                        return r;
+                return discover_with(t, p, &chap, ret, err);
+        }
         r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: discover_with(t, p, &chap, ret, err);
         for (int user = CHAP_MUTUAL_USER; (r == -EKEYREJECTED || r == -EPROTO) && user >= CHAP_USER; user -= 2) {
                 if (!chap.parts[user][0])

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "base/str.h"
+#include "base/try.h"
 
 #define OFFERS_MAX 65536u
 #define PARTS_MAX 256u
@@ -76,11 +77,13 @@ static int receive_all(int fd, StrBuf *text)
         for (unsigned i = 0; i < PARTS_MAX; i++) {
                 const size_t size = i == 0 ? sizeof(request) : sizeof(Header);
                 Header answer = { 0 };
-                int r = send(fd, &request, size, MSG_NOSIGNAL) == (ssize_t) size ? receive_part(fd, &answer, text)
-                                                                                 : -EPROTO;
 
-                if (r < 0 || (answer.flags & FINAL))
-                        return r;
+                if (send(fd, &request, size, MSG_NOSIGNAL) == (ssize_t) size)
+                        TRY(receive_part(fd, &answer, text));
+                else
+                        return -EPROTO;
+                if ((answer.flags & FINAL))
+                        return 0;
                 request.header = (Header) { TEXT_REQUEST | IMMEDIATE,
                                             FINAL,
                                             .lun = { answer.lun[0], answer.lun[1] },

@@ -107,7 +107,9 @@ static int find_volume(Lvm *l, const struct storaged_config *args, struct storag
         int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", vol, err);
 
         r = r ?: vg_reload(&l->state, &l->cmd, l->vg, err);
-        return r ?: lvm_find(l, vol->name, ret, err);
+        if (r != 0)
+                return r;
+        return lvm_find(l, vol->name, ret, err);
 }
 
 int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
@@ -139,13 +141,16 @@ int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **re
 static int trim(Lvm *l, const char *name, uint64_t size, struct storaged_error *err)
 {
         uint64_t end = 0, spare = 2 * l->thin_step;
-        int r = thin_end(l, name, &end, err);
+        int r;
 
-        if (r < 0 || size <= lvm_round_up(l, end + spare + MIN(spare, end / 2)))
-                return r;
+        TRY(thin_end(l, name, &end, err));
+        if (size <= lvm_round_up(l, end + spare + MIN(spare, end / 2)))
+                return 0;
         r = lvm_refuse_open(l, name, err);
         r = r ?: lvm_before(l, "thin.trim", err);
-        return r ?: thin_reduce(l, name, lvm_round_up(l, end + spare), err);
+        if (r != 0)
+                return r;
+        return thin_reduce(l, name, lvm_round_up(l, end + spare), err);
 }
 
 static int trim_snapshot(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
@@ -169,7 +174,9 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
 
         if (paused_at) { /* not even a report of LVM */
                 r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
-                return r ?: thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
+                if (r != 0)
+                        return r;
+                return thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
         }
         r = find_volume(l, args, &vol, &lv, err);
         if (r < 0 || !thin_is(lv))

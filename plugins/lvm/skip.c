@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/try.h"
 #include "common-lvm/fstab.h"
 #include "common-lvm/reserve.h"
 #include "common-lvm/signatures.h"
@@ -130,16 +131,14 @@ int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, str
 {
         for (const VgLv *lv = l->state.lvs; lv < l->state.lvs + l->state.n_lvs; lv++) {
                 const bool is_wanted = is_set && !vg_has_tag(except, lv->name);
-                int r;
 
                 if (!is_full_size_disk(l, lv) || lv->is_skipped == is_wanted)
                         continue;
-                r = lvm_cmd(&l->cmd, "change the activation-skip flag", err, "lvchange -y --setactivationskip %c %s/%s",
-                            is_wanted ? 'y' : 'n', l->vg, lv->name);
-                if (r == 0)
-                        r = add_name(names, lv, err);
-                if (r < 0 || json_count_rows(names) >= CHANGES_MAX)
-                        return r;
+                TRY(lvm_cmd(&l->cmd, "change the activation-skip flag", err, "lvchange -y --setactivationskip %c %s/%s",
+                            is_wanted ? 'y' : 'n', l->vg, lv->name));
+                TRY(add_name(names, lv, err));
+                if (json_count_rows(names) >= CHANGES_MAX)
+                        return 0;
         }
         return 0;
 }

@@ -60,8 +60,9 @@ int thin_need(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *e
 int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
-        int r = find_current(l, name, &lv, err);
+        int r;
 
+        r = find_current(l, name, &lv, err);
         if (r != 0)
                 return r;
         least = lvm_round_up(l, MIN(least, thin_limit(l, lv)));
@@ -72,9 +73,7 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct
                                  " MiB are free; remove a smaller snapshot first, free volumes, or extend the group",
                                  l->storage, name, (least - lv->bytes) >> 20, l->state.free >> 20);
         bytes = MAX(least, MIN(bytes, lv->bytes + l->state.free / 2));
-        r = lvm_extend_freely(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err);
-        if (r < 0)
-                return r;
+        TRY(lvm_extend_freely(l, lv, lvm_round_up(l, MIN(bytes, thin_limit(l, lv))), err));
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
@@ -111,13 +110,14 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
 {
         const VgLv *lv = NULL;
         uint64_t end = 0, counted = 0;
-        int r = find_current(l, name, &lv, err);
+        int r;
 
-        if (r < 0 || !thin_is(lv))
-                return r;
-        r = thin_end(l, name, &counted, err);
-        if (r < 0 || lvm_round_up(l, counted + spare) >= lv->bytes)
-                return r;
+        TRY(find_current(l, name, &lv, err));
+        if (!thin_is(lv))
+                return 0;
+        TRY(thin_end(l, name, &counted, err));
+        if (lvm_round_up(l, counted + spare) >= lv->bytes)
+                return 0;
         r = check_end(l, name, &end, err);
         end = lvm_round_up(l, MAX(end, counted) + spare);
         if (r < 0 || end >= lv->bytes)

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "multipath/actions.h"
+#include "wire/json-literal.h"
 
 #define COLUMNS "NAME,TYPE,SIZE,MODEL,VENDOR,SERIAL,WWN,ROTA,TRAN,PTTYPE,FSTYPE,MOUNTPOINT"
 
@@ -38,18 +39,14 @@ static int add_row(json_object *rows, json_object *device, const char *parent, b
         static const char *const texts[] = { "model", "vendor", "serial", "wwn" };
         AUTO_JSON *row = json_object_new_object();
 
-        if (json_add_string(row, "devpath", act_text(device, "name")) < 0 ||
-            json_add_string(row, "parent", parent) < 0 ||
-            json_add_string(row, "type", parent ? "partition" : find_type(device)) < 0 ||
-            json_add_uint(row, "size", json_get_uint(device, "size", 0)) < 0 ||
-            json_add_bool01(row, "gpt", str_eq(act_text(device, "pttype"), "gpt")) < 0 ||
-            json_add_bool01(row, "mounted", json_get(device, "mountpoint") != NULL) < 0 ||
-            json_add_string(row, "used", find_use(device, has_udev)) < 0)
-                return -ENOMEM;
+        JSON_SET(row, J_STRING("devpath", act_text(device, "name")), J_STRING("parent", parent),
+                 J_STRING("type", parent ? "partition" : find_type(device)),
+                 J_UINT("size", json_get_uint(device, "size", 0)),
+                 J_BOOL01("gpt", str_eq(act_text(device, "pttype"), "gpt")),
+                 J_BOOL01("mounted", json_get(device, "mountpoint") != NULL),
+                 J_STRING("used", find_use(device, has_udev)));
         for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-                if (json_add_string(row, texts[i],
-                                    json_get(device, texts[i]) ? act_text(device, texts[i]) : "unknown") < 0)
-                        return -ENOMEM;
+                JSON_SET(row, J_STRING(texts[i], json_get(device, texts[i]) ? act_text(device, texts[i]) : "unknown"));
         return json_push(rows, TAKE(row));
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/try.h"
 #include "multipath/daemon.h"
 #include "multipath/kmaps.h"
 #include "common/work.h"
@@ -57,10 +58,8 @@ int empty_maps_remove(Act *a, json_object *wwids, json_object **ret)
                 AUTO_JSON *all = NULL, *kept = json_object_new_array();
                 bool is_pending = false;
                 json_object *luns;
-                int r = act_collect(a, NULL, false, &all);
 
-                if (r < 0)
-                        return r;
+                TRY(act_collect(a, NULL, false, &all));
                 luns = json_get(all, "luns");
                 for (size_t i = 0; i < json_object_array_length(luns); i++) {
                         json_object *lun = json_object_array_get_idx(luns, i);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/try.h"
 #include "common/sysfs.h"
 
 #define UUID_PREFIX "mpath-"
@@ -128,10 +129,10 @@ static int on_dm_holder(void *userdata, int dir, const char *name, uint64_t inod
         known = kernel_maps_find(round->list, name);
         if (!known) {
                 KernelMap *m = map_at(round->list, name);
-                int r = m ? read_map(m, round->sys, 0) : -ENOMEM;
 
-                if (r < 0)
-                        return r;
+                if (!m)
+                        return -ENOMEM;
+                TRY(read_map(m, round->sys, 0));
                 known = m;
         }
         if (known->wwid)

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-file/layout.h"
 #include "nfs/nfs-mount.h"
@@ -33,8 +34,7 @@ static int find_hook(const FencingCall *f, const char *storage, char **ret, STOR
                 AUTO(freep) char *path = NULL;
                 struct stat st;
 
-                if (str_printf(&path, "%s" HOOKS "/%s", f->host->root, names[i]) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                path = xasprintf("%s" HOOKS "/%s", f->host->root, names[i]);
                 if (stat(path, &st) < 0)
                         continue;
                 if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) || !(st.st_mode & S_IXUSR))
@@ -87,9 +87,8 @@ static int check_export(const Link *l, const FileStore *fs, const FencingCall *f
         int r;
 
         /* With "./", no name looks like an option. */
-        if (str_printf(&images, "./%s", layout_dir(fs, STORAGED_CONTENT_IMAGES)) < 0 ||
-            str_printf(&rootdirs, "./%s", layout_dir(fs, STORAGED_CONTENT_ROOTDIR)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        images = xasprintf("./%s", layout_dir(fs, STORAGED_CONTENT_IMAGES));
+        rootdirs = xasprintf("./%s", layout_dir(fs, STORAGED_CONTENT_ROOTDIR));
         if (str_eq(images, "./images") && str_eq(rootdirs, "./private"))
                 return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
         r = run_hook(l, f, hook, "check-export", (char *[]) { images, rootdirs }, ret_line, &why);

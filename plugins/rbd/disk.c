@@ -214,11 +214,8 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
 
         CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "%s '%s'", is_writable ? "write" : "read", vol->name);
         ceph_cluster_set_streaming(&s->cluster);
-        r = store_open(s, err);
-        if (r >= 0)
-                r = image_open_whole(s, vol->name, NULL, is_writable ? IMAGE_WRITE : IMAGE_READ, &image, err);
-        if (r < 0)
-                return r;
+        TRY(store_open(s, err));
+        TRY(image_open_whole(s, vol->name, NULL, is_writable ? IMAGE_WRITE : IMAGE_READ, &image, err));
         r = rbd_get_size(image, &bytes);
         if (r < 0)
                 return image_fail(s, r, "open", vol->name, err);

@@ -9,9 +9,11 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-ceph/ceph-fence.h"
 #include "common-ceph/ceph-mon.h"
+#include "wire/json-literal.h"
 
 #define NETWORK " network "
 
@@ -51,7 +53,7 @@ static int split_grants(const RbdStore *s, const char *caps, StrList *ret, StrBu
                 if (network)
                         *network = '\0';
                 if (!strlist_has(ret, grant))
-                        TRY(strlist_adds(ret, grant));
+                        strlist_append(ret, grant);
         }
         return 0;
 }
@@ -76,8 +78,8 @@ static int set_caps(CephCluster *admin, const char *entity, json_object *caps, c
                 if (json_push(list, json_object_new_string(service)) < 0 ||
                     json_push(list, str_eq(service, "osd") ? json_object_new_string(osd) : json_object_get(text)) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        if (json_add_string(command, "prefix", "auth caps") < 0 || json_add_string(command, "entity", entity) < 0 ||
-            json_add(command, "caps", TAKE(list)) < 0)
+        JSON_SET(command, J_STRING("prefix", "auth caps"), J_STRING("entity", entity));
+        if (json_add(command, "caps", TAKE(list)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return ceph_mon_object(admin, command, NULL, err);
 }

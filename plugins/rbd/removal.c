@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-ceph/ceph-fence.h"
 #include "rbd/header.h"
@@ -43,16 +44,17 @@ static int remove_snapshots(RbdStore *s, const char *id, const char *name, STORA
 {
         AUTO(image_closep) rbd_image_t image = NULL;
         AUTO(snap_list_deinit) SnapList snaps = { 0 };
-        int r = rbd_open_by_id(s->io, id, &image, NULL);
+        int r;
 
+        r = rbd_open_by_id(s->io, id, &image, NULL);
         if (r < 0)
                 return image_fail(s, r, "open", name, err);
-        r = image_snapshots(s, image, name, &snaps, err);
-        for (int i = 0; r >= 0 && i < snaps.n; i++) {
+        TRY(image_snapshots(s, image, name, &snaps, err));
+        for (int i = 0; i < snaps.n; i++) {
                 ceph_watch_again(&s->cluster.watch);
-                r = image_remove_snapshot(s, image, name, snaps.items[i].name, err);
+                TRY(image_remove_snapshot(s, image, name, snaps.items[i].name, err));
         }
-        return r;
+        return 0;
 }
 
 /* Two workers that delete one image would each take the other for its user. Returns the descriptor to close. */
@@ -165,16 +167,12 @@ static int rename_for_removal(RbdStore *s, Removal *removal, STORAGED_ERR)
 static int check_free(RbdStore *s, const char *name, char id[static IMAGE_ID_MAX], STORAGED_ERR)
 {
         AUTO(image_closep) rbd_image_t image = NULL;
-        int r = image_open(s, name, NULL, IMAGE_READ, &image, err);
+        int r;
 
-        if (r >= 0)
-                r = image_check_unused(s, image, name, "free", err);
-        if (r >= 0)
-                r = image_check_childless(s, image, name, "free", err);
-        if (r >= 0)
-                r = image_check_groupless(s, image, name, "free", err);
-        if (r < 0)
-                return r;
+        TRY(image_open(s, name, NULL, IMAGE_READ, &image, err));
+        TRY(image_check_unused(s, image, name, "free", err));
+        TRY(image_check_childless(s, image, name, "free", err));
+        TRY(image_check_groupless(s, image, name, "free", err));
         r = rbd_get_id(image, id, IMAGE_ID_MAX);
         return r < 0 ? image_fail(s, r, "open", name, err) : 0;
 }
@@ -202,16 +200,12 @@ int removal_begin(RbdStore *s, const char *name, STORAGED_ERR)
         if (r > 0)
                 return remove_into_trash(s, name, err);
 
-        if (str_printf(&image, FREED "%s~%s~%s", removal.node, id, name) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        image = xasprintf(FREED "%s~%s~%s", removal.node, id, name);
         STORE_FREEING(s);
         removal.image = image;
         claimed = claim(s, id);
-        r = store_fault(s, "rbd.free.checked", err);
-        if (r >= 0)
-                r = rename_for_removal(s, &removal, err);
-        if (r < 0)
-                return r;
+        TRY(store_fault(s, "rbd.free.checked", err));
+        TRY(rename_for_removal(s, &removal, err));
         r = store_fault(s, "rbd.free.renamed", &why);
         if (r >= 0 && !image_is_large(s, id))
                 r = delete_data(s, &removal, &why);
@@ -349,7 +343,8 @@ int rbdstore_purge(RbdStore *s, const struct storaged_config *args, STORAGED_ERR
 
         CEPH_WATCH(&s->cluster.watch, CEPH_LONG_MS, "delete the data of '%s'", to.freed);
         ceph_cluster_set_streaming(&s->cluster);
-        return store_open(s, err) ?: each_removal(s, false, clean_one, &to);
+        TRY(store_open(s, err));
+        return each_removal(s, false, clean_one, &to);
 }
 
 /* --- health and repair */

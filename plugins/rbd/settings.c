@@ -44,7 +44,8 @@ int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_
 
         TRY(host->parse_volname(host->handle, storaged_config_get(args, "volume"), &vol, err));
         STORE_WATCH(s, "read the settings of '%s'", vol.name);
-        TRY(store_open(s, err) ?: image_open(s, vol.name, NULL, IMAGE_READ, &image, err));
+        TRY(store_open(s, err));
+        TRY(image_open(s, vol.name, NULL, IMAGE_READ, &image, err));
         r = list_settings(image, &found) ?: json_add_text(answer, "settings", found.data);
         text = r < 0 ? NULL : json_object_to_json_string(answer);
         return text ? fn(userdata, text, strlen(text))

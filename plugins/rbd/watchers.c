@@ -6,6 +6,7 @@
  * watchers of any object, and the reply lists who received it. rbd-mirror confirms messages of an unknown type and
  * ignores them.
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "rbd/watchers.h"
 
@@ -84,8 +85,7 @@ static int list_lockers(rbd_image_t image, bool by_name, StrList *ret)
                                      &n_addresses);
 
         for (const char *at = by_name ? ids : addresses; n > 0; n--, at += strlen(at) + 1)
-                if (strlist_adds(ret, at) < 0)
-                        return -ENOMEM;
+                strlist_append(ret, at);
         return n == -ENOENT ? 0 : (int) n;
 }
 

@@ -52,16 +52,17 @@ int disk_deactivate(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
 {
         Disk d = { 0 };
-        int r = zfs_resize(self, vol, bytes, err);
+        int r;
 
+        r = zfs_resize(self, vol, bytes, err);
         if (r < 0 || !is_active(self, vol->name))
                 return r;
-        r = activate(self, vol->name, &d, err);
-        if (r == 0 && d.bytes < bytes)
+        TRY(activate(self, vol->name, &d, err));
+        if (d.bytes < bytes)
                 return error_set(err, -EIO,
                                  "volume '%s' has grown, but not its device: try again when all paths are up",
                                  vol->volname);
-        return r;
+        return 0;
 }
 
 /* --- for the shared operations */
@@ -93,7 +94,9 @@ static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
                 r = zfs_commit(z, "unmap.before", err);
         if (r == 0 && b)
                 r = server_remove_lun(s, b, d->full, err);
-        return r ?: was_active;
+        if (r != 0)
+                return r;
+        return was_active;
 }
 
 static int attach(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR)

@@ -218,16 +218,20 @@ int paths_add(const Target *t, unsigned lun, const char *wwid, const char *link_
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         AUTO(closep) int lock = lock_paths(t, err);
-        int r = lock < 0 ? lock : refresh(t, lun, wwid, err) ?: target_list_sessions(t, &sessions, err);
+        int r;
 
-        r = r ?: node_mark_lun(wwid, err);
-        if (r < 0)
-                return r;
+        if (lock < 0) {
+                TRY(lock);
+        } else {
+                TRY(refresh(t, lun, wwid, err));
+                TRY(target_list_sessions(t, &sessions, err));
+        }
+        TRY(node_mark_lun(wwid, err));
         VEC_EACH (s, &sessions)
                 scan(s, lun);
-        r = wait_for_device(t, lun, wwid, ret, err);
-        if (r < 0 || !link_name)
-                return r;
+        TRY(wait_for_device(t, lun, wwid, ret, err));
+        if (!link_name)
+                return 0;
         (void) snprintf(ret->volname, sizeof(ret->volname), "%.255s", link_name);
         r = luns_make_link(t, ret);
         return r < 0 ? error_set(err, r, "can't create %s/%s: %s", t->link_dir, link_name, strerror(-r)) : 0;

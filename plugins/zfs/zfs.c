@@ -82,11 +82,10 @@ static int check_config(const struct storaged_host *host, const struct storaged_
 
 static int note_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
 {
-        int r = zfs_need_active(&s->zfs, ret, err);
-
-        if (r == 0 && dirs_make(s->target->run_dir, 0700) == 0) /* or the next poll writes it */
+        TRY(zfs_need_active(&s->zfs, ret, err));
+        if (dirs_make(s->target->run_dir, 0700) == 0) /* or the next poll writes it */
                 (void) text_write(SPACE_FILE(s), ZFS_WORD("%" PRIu64 " %" PRIu64, ret->avail_bytes, ret->used_bytes));
-        return r;
+        return 0;
 }
 
 /* -ENODEV: the storage can't be used. Any other error leaves running guests alone. */
@@ -134,7 +133,9 @@ static int activate_storage(void *self, STORAGED_ERR)
         if (r == -EHOSTUNREACH && access(s->target->link_dir, F_OK) == 0) /* its guests must be able to stop */
                 return reconcile_activate(s->target, err);
         r = r ?: reconcile_activate(s->target, err) ?: node_configure_multipath(self, true, err);
-        return r ?: zfs_sweep(self, err);
+        if (r != 0)
+                return r;
+        return zfs_sweep(self, err);
 }
 
 static int deactivate_storage(void *self, STORAGED_ERR)

@@ -40,7 +40,8 @@ static int activate_storage(void *self, STORAGED_ERR)
         Local *l = self;
 
         l->last = (struct storaged_status) { sizeof(l->last) };
-        return zfs_need_active(self, &l->last, err) ?: zfs_sweep(self, err);
+        TRY(zfs_need_active(self, &l->last, err));
+        return zfs_sweep(self, err);
 }
 
 /* Writes the status twice. The first one counts if the check of the devices takes too long. */
@@ -91,8 +92,8 @@ static int identify(void *self, const struct storaged_identify_spec *spec, struc
         uint64_t guid = 0;
 
         (void) spec;
-        TRY(zfs_need_active(z, &(struct storaged_status) { 0 }, err)
-                    ?: zfs_get_number(z, z->dataset, "guid", &guid, err));
+        TRY(zfs_need_active(z, &(struct storaged_status) { 0 }, err));
+        TRY(zfs_get_number(z, z->dataset, "guid", &guid, err));
         (void) snprintf(ret->kind, sizeof(ret->kind), "zfs-dataset");
         (void) snprintf(ret->id, sizeof(ret->id), "%" PRIu64, guid);
         (void) snprintf(ret->detail, sizeof(ret->detail), "%s", z->dataset);

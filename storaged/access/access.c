@@ -272,21 +272,18 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         AUTO(strbuf_deinit) StrBuf before = STRBUF_INIT, after = STRBUF_INIT;
         AUTO(users_freep) UserConfig *u = NULL;
         const UsersEdit *e = data;
-        int r = users_parse(text, len, &u);
+        int r;
 
+        r = users_parse(text, len, &u);
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
                                  r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
         (void) cluster_file_refresh(job_get_core(j), &users_file); /* this change must not hide the last one */
-        r = users_format(u, &before);
-        if (r >= 0)
-                r = e->edit(j, u, e->data, err);
-        if (r >= 0 && u->acls.n > ACLS_MAX)
-                r = error_set(err, -EFBIG, "user.cfg would have more than %d ACL entries: use groups", ACLS_MAX);
-        if (r >= 0)
-                r = users_format(u, &after);
-        if (r < 0)
-                return r;
+        TRY(users_format(u, &before));
+        TRY(e->edit(j, u, e->data, err));
+        if (u->acls.n > ACLS_MAX)
+                return error_set(err, -EFBIG, "user.cfg would have more than %d ACL entries: use groups", ACLS_MAX);
+        TRY(users_format(u, &after));
         if (str_eq(before.data, after.data))
                 strbuf_add(to, text, len);
         else

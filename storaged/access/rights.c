@@ -6,6 +6,7 @@
 #include "access/rights.h"
 
 #include "access/names.h"
+#include "base/alloc.h"
 #include "base/try.h"
 
 /* Two more bits while a check runs. A role without privileges still replaces what was inherited. */
@@ -63,9 +64,8 @@ static int index_acl(UserConfig *u, const Acl *acl)
         place = ensure_place(u, acl->path, "");
         if (!place)
                 return -ENOMEM;
-        if ((grants->n == 0 || grants->items[grants->n - 1].place != place) &&
-            VEC_PUSH(grants, (Grant) { .place = place }) < 0)
-                return -ENOMEM;
+        if ((grants->n == 0 || grants->items[grants->n - 1].place != place))
+                VEC_APPEND(grants, (Grant) { .place = place });
         privileges = role->privileges | HAS_ROLE | (str_eq(acl->role, "NoAccess") ? NO_ACCESS : 0);
         rights = &grants->items[grants->n - 1].rights;
         rights->all |= privileges;
@@ -96,8 +96,8 @@ int rights_index(UserConfig *u)
                 for (size_t k = 0; k < group->users.n; k++) {
                         User *user = records_find(&u->users, group->users.items[k]);
 
-                        if (user && VEC_PUSH(&user->groups, group) < 0)
-                                return -ENOMEM;
+                        if (user)
+                                VEC_APPEND(&user->groups, group);
                 }
         }
         for (size_t i = 0; i < u->acls.n; i++)

@@ -388,8 +388,11 @@ static int filter_object(View v, JsonScan *s, StrBuf *to)
         }
         jsonw_object_end(&small);
         r = r ?: strbuf_error(&small) ?: json_parse(small.data, small.len, &o);
-        if (r < 0 || prune_object(v, o))
-                return r ?: HIDDEN_E_ALL;
+        if (r < 0 || prune_object(v, o)) {
+                if (r != 0)
+                        return r;
+                return HIDDEN_E_ALL;
+        }
         jsonw_members(to, o);
         jsonw_object_end(to);
         return 0;
@@ -413,9 +416,9 @@ static int filter(View v, Slice name, Slice json, StrBuf *to)
                 return r;
         }
         (void) snprintf(key, sizeof(key), "%.*s", (int) name.len - 2, name.data + 1);
-        r = json_parse(json.data, json.len, &o);
-        if (r < 0 || prune(v, key, o))
-                return r ?: HIDDEN_E_ALL;
+        TRY(json_parse(json.data, json.len, &o));
+        if (prune(v, key, o))
+                return HIDDEN_E_ALL;
         jsonw_tree(to, o);
         return 0;
 }

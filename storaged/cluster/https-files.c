@@ -215,9 +215,7 @@ static int make_own(const char *dir, const X509Pair *ca, const StrList *required
                 r = x509_make_server(&own, ca, &names);
         if (r < 0)
                 return error_set(err, -EIO, "can't create a certificate for HTTPS: %s", gnutls_strerror(r));
-        r = write_pair(dir, HTTPS_CA, &(X509Pair) { .cert = ca->cert }, err);
-        if (r < 0)
-                return r;
+        TRY(write_pair(dir, HTTPS_CA, &(X509Pair) { .cert = ca->cert }, err));
         return write_pair(dir, HTTPS_OWN, &own, err);
 }
 

@@ -132,13 +132,14 @@ static int load_plugins(Core *c, const DaemonOptions *o, struct storaged_error *
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT, texts = STRLIST_INIT;
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool has_all;
-        int r = schema_set_plugin_dir(c->schema, o->plugin_dir);
+        int r;
 
+        r = schema_set_plugin_dir(c->schema, o->plugin_dir);
         if (r < 0)
                 return error_set(err, r, "out of memory");
-        r = list_plugins(o->plugin_dir, &paths, err);
-        if (r < 0 || paths.n == 0)
-                return r;
+        TRY(list_plugins(o->plugin_dir, &paths, err));
+        if (paths.n == 0)
+                return 0;
         has_all = paths.n > 1 && describe(o->worker_path, paths.items, paths.n, &texts, &ignored) >= 0;
         for (size_t i = 0; i < paths.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -523,9 +524,12 @@ static int open_all(Core *c, const DaemonOptions *o, struct storaged_error *err)
                         module->init(c);
         TRY(load_plugins(c, o, err));
         c->is_config_unknown = c->is_late;
-        r = c->is_late ? config_parse(c->schema, "", 0, &c->config) : config_reload(c, err);
-        if (r < 0 || c->is_passive)
-                return r;
+        if (c->is_late)
+                TRY(config_parse(c->schema, "", 0, &c->config));
+        else
+                TRY(config_reload(c, err));
+        if (c->is_passive)
+                return 0;
         TRY(cluster_locks_new(&c->locks, c->paths.cluster, c->paths.lib, c->node, c->event, err));
         if (schema_is_beside_pve(c->schema) && cluster_locks_share_with_pve(c->locks, c->paths.root) < 0)
                 return error_set(err, -ENOMEM, "out of memory");

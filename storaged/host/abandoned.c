@@ -44,9 +44,8 @@ int abandoned_count_all(const WorkerPool *pool, const char *run_dir)
         if ((fs_read_file(path, FILE_MAX, &old, NULL) >= 0 && strlist_split(&known, old, "\n") < 0))
                 return -ENOMEM;
         for (const Process *p = pool->processes; p; p = p->next)
-                if (p->is_abandoned && describe_process(p->pid, line) && !strlist_has(&known, line) &&
-                    strlist_adds(&known, line) < 0)
-                        return -ENOMEM;
+                if (p->is_abandoned && describe_process(p->pid, line) && !strlist_has(&known, line))
+                        strlist_append(&known, line);
         for (size_t i = 0; i < known.n; i++)
                 if (describe_process(strtol(known.items[i], NULL, 10), line) && str_eq(line, known.items[i])) {
                         strbuf_addf(&text, "%s\n", line);

@@ -120,7 +120,9 @@ static int redirect(Lvm *l, STORAGED_VOL, const Links *all, const char *old, con
                 else
                         r = layer_set_backing(l, child, new, err);
         }
-        return r ?: n_open;
+        if (r != 0)
+                return r;
+        return n_open;
 }
 
 static int finish_rename(Lvm *l, STORAGED_VOL, const Tagged *t, struct storaged_error *err)
@@ -394,8 +396,8 @@ static int tend(Lvm *l, STORAGED_VOL, const struct storaged_chain_spec *spec, st
                         chain_drop_unused(l, vol->name);
                 return r;
         }
-        r = lvm_snapshot_name(vol, spec->image, lv, err);
-        return r ?: trim_snapshot(l, lv, err);
+        TRY(lvm_snapshot_name(vol, spec->image, lv, err));
+        return trim_snapshot(l, lv, err);
 }
 
 static int take_step(Lvm *l, STORAGED_VOL, Links *all, const struct storaged_chain_spec *spec,
@@ -433,8 +435,9 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
         Lvm *l = self;
         AUTO(freep) LiveChain *c = calloc(1, sizeof(*c));
         AUTO(freep) Links *all = NULL;
-        int r = c ? begin(l, vol, err) : error_set(err, -ENOMEM, "out of memory");
+        int r;
 
+        r = c ? begin(l, vol, err) : error_set(err, -ENOMEM, "out of memory");
         if (r == 0)
                 r = template_refuse(l, vol, err) ?: owner_need_certain(l, vol->name, err);
         if (r == 0)
@@ -455,9 +458,7 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
                 r = lvm_fault(l, "chain.done", err);
         if (r < 0 || spec->step != STORAGED_CHAIN_ADD)
                 return r;
-        r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-        if (r < 0)
-                return r;
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
         return lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* for QEMU to open */
 }
 

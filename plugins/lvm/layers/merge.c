@@ -81,7 +81,9 @@ static int make_room(const Merge *m, const char *name, uint64_t data, uint64_t s
         r = thin_end(l, name, &end, err) ?: thin_need(l, name, end + data + spare, err);
         if (r == -ENOSPC && links_users(m->all, m->snapshot->lv, m->vol->name, &user) == 1)
                 r = thin_borrow(l, name, end + data, end + data + spare, err);
-        return r ?: lvm_fault(l, "merge.extended", err);
+        if (r < 0)
+                return r;
+        return lvm_fault(l, "merge.extended", err);
 }
 
 /* The data that `to` gets from `from`, of at most `most` bytes. Only a full group is worth reading all their tables. */
@@ -125,10 +127,9 @@ static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const 
         if (is_top(m, child) && layer_is_thin(m->l, target) && thin_end(m->l, target, &end, NULL) == 0)
                 (void) thin_need(m->l, target, end + more + m->l->thin_step, NULL);
         for (;; more = MAX(2 * more, m->l->thin_step)) {
-                int r = make_room(m, target, more, 0, err);
+                int r;
 
-                if (r < 0)
-                        return r;
+                TRY(make_room(m, target, more, 0, err));
                 r = copy(m, child, err);
                 if (r != -ENOSPC || !can_grow(m->l, target))
                         return r;
@@ -224,7 +225,9 @@ static int merge(const Merge *m, const char *last, struct storaged_error *err)
         if (r == 0 && last)
                 r = raise_bitmaps(m, last, err) ?: pull(m, last, err);
         r = r ?: lvm_before(m->l, "snapshot.detached", err);
-        return r ?: replace_drop(m->l, m->vol, m->snapshot->lv, err);
+        if (r != 0)
+                return r;
+        return replace_drop(m->l, m->vol, m->snapshot->lv, err);
 }
 
 static int delete_snapshot(void *self, STORAGED_VOL, const char *snap, bool is_dry_run, struct storaged_error *err)
@@ -287,7 +290,9 @@ int chain_check_merge(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_er
 
         r = r ?: links_find(l, vol, all, snap, &m.snapshot, err);
         r = r ?: links_need_own(l, vol, all, m.snapshot, err);
-        return r ?: refuse_inner_snapshots(&m, err);
+        if (r != 0)
+                return r;
+        return refuse_inner_snapshots(&m, err);
 }
 
 int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, struct storaged_error *err)

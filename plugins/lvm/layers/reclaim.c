@@ -54,7 +54,9 @@ static int run_convert(Lvm *l, const Link *k, const char *copy, struct storaged_
         (void) snprintf(rate, sizeof(rate), "%" PRIu64, layer_get_rate(l));
         if (k->on[0])
                 (void) snprintf(below, sizeof(below), "-B%s", k->on);
-        return r ?: layer_copy(l, argv, "compact", k->lv, err);
+        if (r < 0)
+                return r;
+        return layer_copy(l, argv, "compact", k->lv, err);
 }
 
 static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct storaged_error *err)
@@ -68,9 +70,10 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
         if (k->is_deleting || !layer_is_thin(l, k->lv) || places_read_header(l, NULL, k->lv, &info) < 0 ||
             info.n_snapshots > 0)
                 return 0;
-        r = thin_end(l, k->lv, &end, err) ?: measure_copy(l, k, &needed, err);
-        if (r < 0 || needed + MAX(l->state.extent, end / 100 * GAIN_MIN_PERCENT) > end)
-                return r;
+        TRY(thin_end(l, k->lv, &end, err));
+        TRY(measure_copy(l, k, &needed, err));
+        if (needed + MAX(l->state.extent, end / 100 * GAIN_MIN_PERCENT) > end)
+                return 0;
         if (lvm_round_up(l, needed + spare) >= vg_find(&l->state, k->lv)->bytes)
                 return 0; /* with its spare room, the copy would be no smaller */
         replace_name_copy(vol, copy);
@@ -85,7 +88,9 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
         if (r < 0 && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 &&
             l->host->may_commit(l->host->handle, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)
                 (void) replace_reconcile(l, vol, true, NULL); /* else its next use does it */
-        return r ?: thin_trim(l, k->lv, spare, err);
+        if (r != 0)
+                return r;
+        return thin_trim(l, k->lv, spare, err);
 }
 
 static int reclaim_layers(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
@@ -99,7 +104,9 @@ static int reclaim_layers(Lvm *l, STORAGED_VOL, const Links *all, struct storage
                 r = links_need_own(l, vol, all, k, err) ?: lvm_refuse_open(l, k->lv, err) ?: thin_trim(l, k->lv, 0, err);
         for (size_t i = 0; r == 0 && i < all->n; i++)
                 r = compact(l, vol, &all->links[i], 0, err);
-        return r ?: compact(l, vol, &top, l->thin_step, err);
+        if (r != 0)
+                return r;
+        return compact(l, vol, &top, l->thin_step, err);
 }
 
 int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, struct storaged_error *err)

@@ -66,7 +66,10 @@ static int purge(Lvm *l, STORAGED_VOL, const char *name, struct storaged_error *
         r = lvm_refuse_open(l, name, err) ?: lvm_before(l, "replace.purge", err);
         if (r == 0 && !lvm_wipes_removed(l))
                 (void) lvm_clear_from(l, name, 0, NULL); /* it is not active after a reboot */
-        return r ?: lvm_discard(l, name, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
+        if (r != 0)
+                return r;
+        TRY(lvm_discard(l, name, err));
+        return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
 static int mark_heir(Lvm *l, const char *name, const char *heir, struct storaged_error *err)
@@ -92,7 +95,9 @@ int replace_swap(Lvm *l, STORAGED_VOL, const char *name, const char *heir, struc
         r = r ?: lvm_before(l, "replace.tagged", err);
         r = r ?: layer_rename(l, name, old, err);
         r = r ?: lvm_fault(l, "replace.decided", err);
-        return r ?: inherit(l, heir, name, err);
+        if (r != 0)
+                return r;
+        return inherit(l, heir, name, err);
 }
 
 int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *heir, struct storaged_error *err)

@@ -82,8 +82,9 @@ static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error 
         KeyRing ring = login_get_keys(c);
         char owner[LOGIN_ID_SIZE];
         Slice text = { ticket, strlen(ticket) };
-        int r = signed_check_ticket(&ring, text, time(NULL), owner, sizeof(owner));
+        int r;
 
+        r = signed_check_ticket(&ring, text, time(NULL), owner, sizeof(owner));
         if (r == -EBADMSG)
                 return r;
         if (r < 0)
@@ -91,12 +92,11 @@ static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error 
         o->is_renewal = str_eq(owner, o->user);
         if (!o->is_renewal && !str_eq(owner, ROOT_USER))
                 return error_set(err, -EKEYREJECTED, "the ticket belongs to '%s'", owner);
-        r = check_user(c, owner, err);
-        if (r >= 0)
-                r = login_check_session(c, owner, signed_get_time(SIGNED_TICKET, text), err);
-        if (r >= 0 && !o->is_renewal)
+        TRY(check_user(c, owner, err));
+        TRY(login_check_session(c, owner, signed_get_time(SIGNED_TICKET, text), err));
+        if (!o->is_renewal)
                 log_info(ROOT_USER " asks for a ticket of user '%s'", o->user);
-        return r;
+        return 0;
 }
 
 static int prove(Job *j, const LoginAttempt *a, Outcome *o, struct storaged_error *err)
@@ -110,9 +110,7 @@ static int prove(Job *j, const LoginAttempt *a, Outcome *o, struct storaged_erro
 
                 if (signed_check(&ring, SIGNED_CHALLENGE, o->user, text, time(NULL)) < 0)
                         return error_set(err, -EKEYREJECTED, "the tfa-challenge is invalid or has expired");
-                r = login_check_session(c, o->user, signed_get_time(SIGNED_CHALLENGE, text), err);
-                if (r < 0)
-                        return r;
+                TRY(login_check_session(c, o->user, signed_get_time(SIGNED_CHALLENGE, text), err));
                 return job_tfa_verify(j, o->user, a->password, err);
         }
         r = renew(c, a->password, o, err);

@@ -195,13 +195,14 @@ int job_tfa_verify(Job *j, const char *userid, const char *text, struct storaged
         Core *c = job_get_core(j);
         AUTO_JSON *attempts = get_attempts(c, userid);
         AUTO_JSON *factors = NULL;
-        int r = attempts ? get_factors(c, userid, &factors, err) : -ENOMEM;
+        int r;
 
-        if (r >= 0)
-                r = factors ? copy_locks(factors, attempts, err)
-                            : error_set(err, -ENOKEY, "the user has no second factor");
-        if (r < 0)
-                return r;
+        if (!attempts)
+                return -ENOMEM;
+        TRY(get_factors(c, userid, &factors, err));
+        if (!factors)
+                return error_set(err, -ENOKEY, "the user has no second factor");
+        TRY(copy_locks(factors, attempts, err));
         if (json_get_int(factors, FACTORS_LOCKED_UNTIL, 0) > response.now ||
             (!response.key && json_get_bool(factors, FACTORS_TOTP_LOCKED, false)))
                 return error_set(err, -EKEYREJECTED, "the second factor is locked");

@@ -401,7 +401,6 @@ bool storage_aliases_id_was_elsewhere(Core *c, const StorageConfig *s)
 int job_storage_aliases_update(Job *j, const char *storage, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        int r = 0;
 
         if (is_on_record(c, storage))
                 return 0;
@@ -414,8 +413,8 @@ int job_storage_aliases_update(Job *j, const char *storage, struct storaged_erro
                 c->storage_aliases.wait_end_usec = now_usec() + UPDATE_WAIT_USEC;
                 background_task_begin(c, &storage_aliases_background_task);
         }
-        while (r >= 0 && now_usec() < c->storage_aliases.wait_end_usec &&
+        while (now_usec() < c->storage_aliases.wait_end_usec &&
                background_task_is_running(c, &storage_aliases_background_task))
-                r = job_sleep(j, UPDATE_PAUSE_USEC, err);
-        return r;
+                TRY(job_sleep(j, UPDATE_PAUSE_USEC, err));
+        return 0;
 }

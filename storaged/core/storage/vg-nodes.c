@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/vec.h"
 #include "cluster/membership.h"
@@ -60,8 +61,8 @@ int vg_list_bystanders(const Core *c, const char *vg, const char *users, StrList
                 const char *node = m->is_local ? c->node : m->name;
                 const bool is_user = named.n > 0 ? strlist_has(&named, node) : vg_is_used_on(c->config, vg, node);
 
-                if (!is_user && strlist_adds(ret, node) < 0)
-                        return error_oom(err);
+                if (!is_user)
+                        strlist_append(ret, node);
         }
         return 0;
 }

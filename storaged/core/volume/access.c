@@ -100,7 +100,7 @@ static int check_lease(const VolumeRecords *v, const VolumeAccess *a, struct sto
                         "on another node",
                         v->volid, a->node, a->node);
         if ((rule & NO_CONFLICT) && v->conflict.code < 0)
-                return error_set(err, v->conflict.code, "%s", v->rival.text);
+                return error_set(err, v->conflict.code, "%s", v->conflict.text);
         if ((rule & NOT_SPLIT) && l->is_split)
                 return lease_refuse(l, err);
         if ((rule & NOT_ELSEWHERE) && is_held_elsewhere)

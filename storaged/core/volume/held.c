@@ -351,15 +351,13 @@ int job_held_describe(Job *j, const StorageConfig *s, json_object *rows, bool wi
 {
         AUTO_JSON *names = json_object_new_object();
         Listing l = { .is_local = !s->is_shared, .rows = rows, .leases = names };
-        int r;
 
         (void) snprintf(l.storage, sizeof(l.storage), "%s", s->id);
-        r = job_in_io_thread(j, list_leases, &l, err);
+        TRY(job_in_io_thread(j, list_leases, &l, err));
         JSON_EACH (row, rows)
-                if (r >= 0 && has_lease(&l, row) &&
-                    json_add_bool01(leased, json_get_string(row, "volid") ?: "", true) < 0)
-                        r = error_oom(err);
-        while (r >= 0 && with_holders && l.n_done < json_count_rows(rows))
-                r = job_in_io_thread(j, read_leases, &l, err);
-        return r;
+                if (has_lease(&l, row) && json_add_bool01(leased, json_get_string(row, "volid") ?: "", true) < 0)
+                        return error_oom(err);
+        while (with_holders && l.n_done < json_count_rows(rows))
+                TRY(job_in_io_thread(j, read_leases, &l, err));
+        return 0;
 }

@@ -151,11 +151,11 @@ int job_lock_volume(Job *j, const char *volid, enum lock_scope scope, uint64_t w
                 return -EOPNOTSUPP;
         for (size_t i = 0; i < p.names.n + (p.device != NULL); i++) {
                 ClusterLock *next = NULL;
-                int r = i < p.names.n ? job_lock(j, p.names.items[i], p.is_local, wait_usec, &next, err)
-                                      : job_lock(j, p.device, false, wait_usec, &next, err);
 
-                if (r < 0)
-                        return r;
+                if (i < p.names.n)
+                        TRY(job_lock(j, p.names.items[i], p.is_local, wait_usec, &next, err));
+                else
+                        TRY(job_lock(j, p.device, false, wait_usec, &next, err));
                 if (first)
                         cluster_lock_couple(first, next);
                 else

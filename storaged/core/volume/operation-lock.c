@@ -243,13 +243,13 @@ static int remove_leftovers(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
         const Core *c = job_get_core(j);
-        int r = job_record_list(j, &op_lock_record_kind, &records, err);
 
         (void) data;
+        TRY(job_record_list(j, &op_lock_record_kind, &records, err));
         VEC_EACH (e, &records)
-                if (r >= 0 && str_eq(json_get_string(e->data, "node"), c->node) && !is_in_use(c, e->name))
-                        r = job_record_remove(j, &op_lock_record_kind, e->name, NULL, err);
-        return r;
+                if (str_eq(json_get_string(e->data, "node"), c->node) && !is_in_use(c, e->name))
+                        TRY(job_record_remove(j, &op_lock_record_kind, e->name, NULL, err));
+        return 0;
 }
 
 const BackgroundTask op_lock_background_task = {

@@ -369,12 +369,10 @@ static int store(Core *c, void *data, struct storaged_error *err)
 
 static int remove_move_states(Job *j, VolumeRecords *v, const ClusterLock *lock, struct storaged_error *err)
 {
-        int r = 0;
-
         EACH_ID (id, v)
-                if (r >= 0 && id->has_move_state)
-                        r = job_record_remove(j, volume_move_state_get_kind(v->is_local), id->volid, lock, err);
-        return r;
+                if (id->has_move_state)
+                        TRY(job_record_remove(j, volume_move_state_get_kind(v->is_local), id->volid, lock, err));
+        return 0;
 }
 
 int job_store_records(Job *j, VolumeRecords *v, enum records_part part, const ClusterLock *lock,

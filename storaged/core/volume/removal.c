@@ -167,8 +167,9 @@ static int take_over(Attempt *a, const char *volid)
         const uint64_t begun = now_usec();
 
         for (;;) {
-                int r = read_record(a, volid);
+                int r;
 
+                r = read_record(a, volid);
                 if (r >= 0)
                         r = hold(a, volid);
                 if (r != -EBUSY || now_usec() - begun > START_WAIT_USEC)
@@ -176,9 +177,7 @@ static int take_over(Attempt *a, const char *volid)
                 if (a->removal.upid && now_usec() - begun > TASK_WAIT_USEC) /* the task may have ended already */
                         (void) job_task_stop(a->job, &(NodeTask) { job_get_core(a->job)->node, a->removal.upid },
                                              a->err);
-                r = job_sleep(a->job, POLL_USEC, a->err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(a->job, POLL_USEC, a->err));
         }
 }
 

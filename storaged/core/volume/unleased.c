@@ -132,8 +132,8 @@ static int check_no_readers(Job *j, const VolumeJob *v, const Answers *asked, st
         if (!frees_snapshots(v) || !unleased_can_be_active(v->core, s))
                 return 0;
         for (size_t i = 0; i < asked->n; i++)
-                if (asked->items[i].err.code == 0 && strlist_adds(&nodes, asked->items[i].node) < 0)
-                        return error_oom(err);
+                if (asked->items[i].err.code == 0)
+                        strlist_append(&nodes, asked->items[i].node);
         (void) snprintf(vg, sizeof(vg), "%s", storage_get_volume_group(s));
         r = job_group_ask_active(j, vg, (const char *const *) nodes.items, &answers, err);
         for (const NodeAnswer *one = answers.items; r >= 0 && one < answers.items + answers.n; one++)
@@ -317,7 +317,6 @@ static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct 
         AUTO(freep) char *volid = NULL;
         AUTO(freep) char *path = NULL;
         const char *name = a->first.items[node].node;
-        int r;
 
         volid = xasprintf("%s:%s", a->defining->id, lv);
         if (lease_path(&c->paths, a->defining->id, lv, false, &path) < 0)
@@ -333,9 +332,9 @@ static int give_lease(Core *c, Adoption *a, size_t node, const char *lv, struct 
                                      volid, name, a->first.items[other].node, volid);
                         return 0;
                 }
-        r = lease_load(path, volid, lease, err);
-        if (r < 0 || lease_is_held(lease))
-                return r;
+        TRY(lease_load(path, volid, lease, err));
+        if (lease_is_held(lease))
+                return 0;
         lease_take(lease, volid, name, clock_usec(CLOCK_REALTIME));
         return lease_store(path, lease, c->node, &a->fence, err);
 }
@@ -393,8 +392,9 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         const StorageConfig *s = a->defining->storage;
         bool is_any_active = false;
-        int r = sharing_list_nodes(job_get_core(j), s, &nodes);
+        int r;
 
+        r = sharing_list_nodes(job_get_core(j), s, &nodes);
         if (r < 0)
                 return error_set(err, r, "out of memory");
         r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->first, err);
@@ -407,14 +407,9 @@ static int adopt(Job *j, Adoption *a, struct storaged_error *err)
         }
         if (r < 0 || !is_any_active)
                 return r;
-        r = job_lock_storage(j, s->id, LOCK_WAIT_BRIEF_USEC, &a->lock, err);
-        if (r >= 0)
-                r = job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->second,
-                                         err);
-        if (r >= 0)
-                r = cluster_lock_prove(a->lock, &a->fence, err);
-        if (r < 0)
-                return r;
+        TRY(job_lock_storage(j, s->id, LOCK_WAIT_BRIEF_USEC, &a->lock, err));
+        TRY(job_group_ask_active(j, storage_get_volume_group(s), (const char *const *) nodes.items, &a->second, err));
+        TRY(cluster_lock_prove(a->lock, &a->fence, err));
         return job_in_io_thread(j, give_leases, a, err);
 }
 

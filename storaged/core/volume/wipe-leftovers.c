@@ -6,6 +6,7 @@
  */
 #include "core/volume/wipe-leftovers.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -92,8 +93,8 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         for (size_t i = 0; config && i < config->n_storages; i++)
-                if (wipe_is_wanted(config->storages[i]) && strlist_adds(&ids, config->storages[i]->id) < 0)
-                        return error_oom(err);
+                if (wipe_is_wanted(config->storages[i]))
+                        strlist_append(&ids, config->storages[i]->id);
         for (size_t i = 0; i < ids.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 int r = finish(j, ids.items[i], &why);

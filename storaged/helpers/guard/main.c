@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/paths.h"
+#include "base/try.h"
 #include "helpers/guard/guard.h"
 
 #define USAGE "Usage: storaged-guard [--root DIR]\n"
@@ -51,8 +52,9 @@ static int run(const char *root, struct storaged_error *err)
         AUTO(guard_close)
         Guard g = { .root = root, .directory = -EBADF, .quorum_check_file = -EBADF, .device = -EBADF };
         sigset_t signals;
-        int r = sd_event_new(&event);
+        int r;
 
+        r = sd_event_new(&event);
         (void) sigemptyset(&signals);
         (void) sigaddset(&signals, SIGTERM);
         (void) sigaddset(&signals, SIGINT);
@@ -66,11 +68,8 @@ static int run(const char *root, struct storaged_error *err)
                 return error_set(err, r, "can't create the event loop: %s", strerror(-r));
         g.event = event;
         stay_responsive();
-        r = guard_open(&g, err);
-        if (r >= 0)
-                r = guard_serve(&g, err);
-        if (r < 0)
-                return r;
+        TRY(guard_open(&g, err));
+        TRY(guard_serve(&g, err));
         (void) sd_notify(false, "READY=1");
         r = sd_event_loop(event);
         return r < 0 ? error_set(err, r, "the event loop has failed: %s", strerror(-r)) : 0;

@@ -223,10 +223,11 @@ static int handle(Guard *g, json_object *call, int *passed, struct storaged_erro
 {
         AUTO(guard_request_deinit) GuardRequest q = { 0 };
         AUTO_JSON *before = NULL, *after = NULL;
-        int r = json_struct_read(guard_request_fields, call, &q, err);
+        int r;
 
-        if (r < 0 || q.op == GUARD_OP_PING)
-                return r;
+        TRY(json_struct_read(guard_request_fields, call, &q, err));
+        if (q.op == GUARD_OP_PING)
+                return 0;
         guard_act(g); /* a pause may be due */
         before = describe(g);
         drop_ended(g);

@@ -57,7 +57,9 @@ static int act(Qmp *q, const char *op, json_object *args, struct storaged_error 
                         return r;
                 command = str_eq(json_get_string(status, "state"), "concluded") ? "job-dismiss" : "job-cancel";
         }
-        return r ?: qmp_call(q, command, request, NULL, err);
+        if (r < 0)
+                return r;
+        return qmp_call(q, command, request, NULL, err);
 }
 
 /* A job refuses each command in some of the states that it passes through. */

@@ -50,7 +50,9 @@ static int clear_capabilities(Qmp *q, struct storaged_error *err)
         JSON_EACH (one, all)
                 (void) json_object_set_boolean(json_get(one, "state"), false);
         r = r ?: json_add(args, "capabilities", json_object_get(all));
-        return r ?: qmp_call(q, "migrate-set-capabilities", args, NULL, err);
+        if (r < 0)
+                return r;
+        return qmp_call(q, "migrate-set-capabilities", args, NULL, err);
 }
 
 /*
@@ -67,7 +69,9 @@ static int begin_release(Qmp *q, json_object *answer, struct storaged_error *err
         r = r ?: clear_capabilities(q, err);
         r = r ?: qmp_call(q, "migrate", args, NULL, err);
         r = r ?: set_bandwidth(q, RELEASE_BANDWIDTH, err);
-        return r ?: json_add_string(answer, "status", "releasing");
+        if (r < 0)
+                return r;
+        return json_add_string(answer, "status", "releasing");
 }
 
 /* Takes the next step for a guest in finish-migrate or postmigrate. */
@@ -77,14 +81,19 @@ static int release(Qmp *q, bool is_migrating, json_object *answer, struct storag
         int r = qmp_call(q, "query-migrate-parameters", NULL, &parameters, err);
         bool is_ours = json_get_int(parameters, "max-bandwidth", 0) == RELEASE_BANDWIDTH;
 
-        if (r < 0 || is_migrating)
-                return r ?: json_add_string(answer, "status", is_ours ? "releasing" : "migrating");
+        if (r < 0 || is_migrating) {
+                if (r < 0)
+                        return r;
+                return json_add_string(answer, "status", is_ours ? "releasing" : "migrating");
+        }
         if (str_eq(json_get_string(answer, "status"), "finish-migrate"))
                 return begin_release(q, answer, err);
         if (!is_ours)
                 return error_set(err, -EBUSY, "it was migrated: if it has run nowhere else, run `qm resume`");
         r = qmp_call(q, "cont", NULL, NULL, err) ?: set_bandwidth(q, DEFAULT_BANDWIDTH, err);
-        return r ?: json_add_string(answer, "status", "io-error");
+        if (r < 0)
+                return r;
+        return json_add_string(answer, "status", "io-error");
 }
 
 static int resume(Qmp *q, json_object *args, json_object **ret, struct storaged_error *err)

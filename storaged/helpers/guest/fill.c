@@ -4,6 +4,7 @@
 
 #include <poll.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/procfs.h"
 #include "base/try.h"
@@ -41,9 +42,8 @@ static int add_socket(json_object *row, const char *key, const char *path)
 {
         AUTO(freep) char *whole = NULL;
 
-        if (path && path[0] != '/' &&
-            str_printf(&whole, "/proc/%d/cwd/%s", (int) json_get_int(row, "pid", 0), path) < 0)
-                return -ENOMEM;
+        if (path && path[0] != '/')
+                whole = xasprintf("/proc/%d/cwd/%s", (int) json_get_int(row, "pid", 0), path);
         return json_add_string(row, key, whole ?: path);
 }
 
@@ -52,15 +52,15 @@ static int add_user(json_object *process, json_object *guests, json_object *devi
         static const char *const members[] = { "name", "uuid", "pid", "started", NULL };
         json_object *monitors = json_get(process, "monitors"), *row;
         Users u = { devices, json_count_rows(guests) };
-        int r = procfs_each_file_of((pid_t) json_get_int(process, "pid", 0), add_device, &u);
+        int r;
 
+        r = procfs_each_file_of((pid_t) json_get_int(process, "pid", 0), add_device, &u);
         if (r < 0 || !u.has_any)
                 return r;
         row = json_push_object(guests);
-        r = json_copy_members(row, process, members) ?: add_socket(row, "events", json_get_string(process, "events"));
-        return r
-                       ?: add_socket(row, "qmp",
-                                     json_object_get_string(json_get_row(monitors, json_count_rows(monitors) - 1)));
+        TRY(json_copy_members(row, process, members));
+        TRY(add_socket(row, "events", json_get_string(process, "events")));
+        return add_socket(row, "qmp", json_object_get_string(json_get_row(monitors, json_count_rows(monitors) - 1)));
 }
 
 int fill_find_users(const char *root, json_object **ret, struct storaged_error *err)

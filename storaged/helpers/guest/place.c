@@ -170,8 +170,8 @@ static int find_links(json_object *places, dev_t device, StrList *ret)
 
                 if (json_get_bool(place, "flat", false) && (path_is_device(dir) || (dir = get_real_dir(place))))
                         path = find_entry(dir, device, NULL) ?: wwid ? find_entry(dir, device, wwid) : NULL;
-                if (path && strlist_adds(ret, path) < 0)
-                        return -ENOMEM;
+                if (path)
+                        strlist_append(ret, path);
         }
         return 0;
 }

@@ -54,10 +54,7 @@ static int fill(Qmp *q, uint64_t deadline)
 static int receive_any(Qmp *q, uint64_t deadline, json_object **ret)
 {
         while (q->n_parsed < MESSAGE_MAX) {
-                int r = q->at < q->len ? 0 : fill(q, deadline);
-
-                if (r < 0)
-                        return r;
+                TRY(q->at < q->len ? 0 : fill(q, deadline));
                 *ret = json_tokener_parse_ex(q->tokener, q->buffer + q->at, (int) (q->len - q->at));
                 if (!*ret && json_tokener_get_error(q->tokener) != json_tokener_continue)
                         return -EPROTO;
@@ -76,10 +73,8 @@ static int receive(Qmp *q, const char *id, unsigned timeout_s, json_object **ret
 
         for (q->n_parsed = 0;;) {
                 AUTO_JSON *message = NULL;
-                int r = receive_any(q, deadline, &message);
 
-                if (r < 0)
-                        return r;
+                TRY(receive_any(q, deadline, &message));
                 if (id ? str_eq(json_get_string(message, "id"), id) : json_get(message, "QMP") != NULL) {
                         *ret = TAKE(message);
                         return 0;

@@ -114,7 +114,9 @@ static int read_graph(Stack *s)
                 return error_set(s->err, -EBUSY, "QEMU has a stream job: wait for it, and dismiss it");
         if (r >= 0)
                 r = qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err);
-        return r ?: execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
+        if (r < 0)
+                return r;
+        return execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
 }
 
 static int find_top(Stack *s, json_object *args)
@@ -198,7 +200,9 @@ static int check_access(const Stack *s)
                                  "QEMU runs as user %u, who can't open %s: give that user access to the volume group's "
                                  "devices, or stop the guest",
                                  get_user(s), path);
-        return r ?: execute(s, "blockdev-del", TEXTS("node-name", PROBE), NULL);
+        if (r < 0)
+                return r;
+        return execute(s, "blockdev-del", TEXTS("node-name", PROBE), NULL);
 }
 
 static int op_check(Stack *s)
@@ -226,14 +230,14 @@ static int op_check(Stack *s)
 static int op_show(Stack *s)
 {
         json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
-        int r = paths ? read_disk(s) : -ENOMEM;
 
+        if (!paths)
+                return -ENOMEM;
+        TRY(read_disk(s));
         LAYER_EACH (layer, s->top)
-                r = r ?: json_push(paths, json_object_new_string(get_path(s, layer)));
-        return r
-                       ?: json_add_uint(
-                                  *s->ret, "written",
-                                  json_get_uint(json_get(json_get(s->top, "parent"), "stats"), "wr_highest_offset", 0));
+                TRY(json_push(paths, json_object_new_string(get_path(s, layer))));
+        return json_add_uint(*s->ret, "written",
+                             json_get_uint(json_get(json_get(s->top, "parent"), "stats"), "wr_highest_offset", 0));
 }
 
 /* --- transactions */
@@ -336,14 +340,14 @@ static int op_push(Stack *s)
 {
         AUTO_JSON *args = json_object_new_object();
         json_object *actions = json_ensure(args, "actions", json_object_new_array);
-        int r = read_graph(s);
 
-        JSON_EACH (disk, json_get(s->args, "disks"))
-                if (r >= 0)
-                        r = find_top(s, disk) ?: add_overlay(s, json_get_string(disk, "path") ?: "", actions);
-        if (r >= 0)
-                r = fault_point("snap.added");
-        return r ?: execute(s, "transaction", TAKE(args), NULL);
+        TRY(read_graph(s));
+        JSON_EACH (disk, json_get(s->args, "disks")) {
+                TRY(find_top(s, disk));
+                TRY(add_overlay(s, json_get_string(disk, "path") ?: "", actions));
+        }
+        TRY(fault_point("snap.added"));
+        return execute(s, "transaction", TAKE(args), NULL);
 }
 
 static int op_inside(Stack *s)
@@ -404,12 +408,11 @@ static int op_flush(Stack *s)
 
 static int op_flush_all(Stack *s)
 {
-        int r = execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
-
+        TRY(execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes));
         JSON_EACH (node, s->nodes)
-                if (r >= 0 && str_eq(json_get_string(node, "drv"), "qcow2") && !json_get_bool(node, "ro", false))
-                        r = flush_node(s, json_get_string(node, "node-name") ?: "");
-        return r;
+                if (str_eq(json_get_string(node, "drv"), "qcow2") && !json_get_bool(node, "ro", false))
+                        TRY(flush_node(s, json_get_string(node, "node-name") ?: ""));
+        return 0;
 }
 
 /* An earlier attempt may have filled the base, so that is flushed first (decision 0076). */
@@ -447,18 +450,17 @@ static bool is_ours(const Stack *s, const char *path)
 static int close_unused(Stack *s)
 {
         AUTO_JSON *layers = NULL;
-        int r = block_job_finish(s->qmp, "abort", GUEST_MERGE_JOB, s->err);
 
-        r = r ?: read_graph(s);
-        if (r >= 0)
-                r = execute(s, "query-blockstats", with_flag(json_object_new_object(), "query-nodes", true), &layers);
+        TRY(block_job_finish(s->qmp, "abort", GUEST_MERGE_JOB, s->err));
+        TRY(read_graph(s));
+        TRY(execute(s, "query-blockstats", with_flag(json_object_new_object(), "query-nodes", true), &layers));
         JSON_EACH (layer, layers)
-                if (r >= 0 && (is_ours(s, get_path(s, layer)) || str_eq(get_name(layer), PARKING)))
-                        r = attempt(s, "blockdev-del", TEXTS("node-name", get_name(layer)));
+                if ((is_ours(s, get_path(s, layer)) || str_eq(get_name(layer), PARKING)))
+                        TRY(attempt(s, "blockdev-del", TEXTS("node-name", get_name(layer))));
         JSON_EACH (node, s->nodes)
-                if (r >= 0 && is_ours(s, json_get_string(node, "file")))
-                        r = attempt(s, "blockdev-del", TEXTS("node-name", get_name(node)));
-        return r;
+                if (is_ours(s, json_get_string(node, "file")))
+                        TRY(attempt(s, "blockdev-del", TEXTS("node-name", get_name(node))));
+        return 0;
 }
 
 /* --- parking */
@@ -535,17 +537,16 @@ static json_object *describe_by_links(const Stack *s, json_object *layer)
 static int op_pin(Stack *s)
 {
         AUTO_JSON *stack = NULL, *changes = json_object_new_array();
-        int r;
 
         TRY(read_disk(s));
         TRY(park(s));
         TRY(fault_point("snap.parked"));
         stack = with_flag(describe_by_links(s, s->top), "read-only", true);
-        r = json_push(changes, json_with(describe_parking(json_object_new_string(PARKING "-file")), "backing",
-                                         json_object_new_string(get_name(stack))));
-        r = r ?: execute(s, "blockdev-add", TAKE(stack), NULL);
-        r = r ?: execute(s, "blockdev-reopen", json_with(json_object_new_object(), "options", TAKE(changes)), NULL);
-        return r ?: op_tidy(s);
+        TRY(json_push(changes, json_with(describe_parking(json_object_new_string(PARKING "-file")), "backing",
+                                         json_object_new_string(get_name(stack)))));
+        TRY(execute(s, "blockdev-add", TAKE(stack), NULL));
+        TRY(execute(s, "blockdev-reopen", json_with(json_object_new_object(), "options", TAKE(changes)), NULL));
+        return op_tidy(s);
 }
 
 int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object **ret, struct storaged_error *err)

@@ -197,8 +197,8 @@ static int add_disk(Appliance *a, const xmlNode *item)
         strbuf_addf(&a->boot, "%s%s", a->boot.len > 0 ? ";" : "order=", slot);
         volid = xasprintf("%s:%s/%s", a->storage, a->is_archive ? a->volname : "import", name);
         JSON_SET(row, J_STRING("volid", volid));
-        if ((bytes > 0 && json_add_uint(row, "size", bytes) < 0))
-                return -ENOMEM;
+        if (bytes > 0)
+                JSON_SET(row, J_UINT("size", bytes));
         return json_add(a->disks, slot, TAKE(row));
 }
 

@@ -4,6 +4,7 @@
  * and renamed. What has arrived outlives a failed transfer only if a checksum will prove the whole.
  */
 #include "base/fs.h"
+#include "base/try.h"
 #include "base/untrusted.h"
 #include "host/worker/partial.h"
 
@@ -81,11 +82,8 @@ static int publish(Partial *p)
 
         if (!compression)
                 return partial_publish(p, STORAGED_PARTIAL_PUBLISH);
-        r = partial_init(&plain, p->call, "decompressed");
-        if (r >= 0)
-                r = partial_step(&plain, STORAGED_PARTIAL_DISCARD, p->call->err); /* of an attempt that was killed */
-        if (r < 0)
-                return r;
+        TRY(partial_init(&plain, p->call, "decompressed"));
+        TRY(partial_step(&plain, STORAGED_PARTIAL_DISCARD, p->call->err)); /* of an attempt that was killed */
         r = partial_open(&plain, STORAGED_PARTIAL_CREATE);
         if (r >= 0)
                 r = partial_reserve(&plain, 0, p->call->err);
@@ -115,16 +113,13 @@ int call_fetch(Call *c)
 {
         const char *checksum = json_get_string(c->args, "checksum");
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
-        int r = partial_init(&p, c, checksum ? checksum : "download");
+        int r;
 
-        if (r >= 0)
-                r = partial_open(&p, STORAGED_PARTIAL_OPEN_VOLUME);
-        if (r >= 0 && p.fd >= 0)
+        TRY(partial_init(&p, c, checksum ? checksum : "download"));
+        TRY(partial_open(&p, STORAGED_PARTIAL_OPEN_VOLUME));
+        if (p.fd >= 0)
                 return keep_existing(&p);
-        if (r >= 0)
-                r = partial_open(&p, STORAGED_PARTIAL_CREATE);
-        if (r < 0)
-                return r;
+        TRY(partial_open(&p, STORAGED_PARTIAL_CREATE));
         r = partial_reserve(&p, 0, c->err);
         if (r >= 0)
                 r = download(&p);

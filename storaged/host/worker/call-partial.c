@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/try.h"
 #include "host/worker/partial.h"
@@ -191,12 +192,12 @@ int call_partial_rest(Call *c)
 {
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
         uint64_t offset = json_get_uint(c->args, "offset", 0), size = json_get_uint(c->args, "size", 0);
-        int r = c->ops->partial ? partial_init(&p, c, "upload") : -EOPNOTSUPP;
+        int r;
 
-        if (r >= 0)
-                r = partial_open(&p, offset == 0 ? STORAGED_PARTIAL_CREATE : STORAGED_PARTIAL_OPEN);
-        if (r < 0)
-                return r;
+        if (!c->ops->partial)
+                return -EOPNOTSUPP;
+        TRY(partial_init(&p, c, "upload"));
+        TRY(partial_open(&p, offset == 0 ? STORAGED_PARTIAL_CREATE : STORAGED_PARTIAL_OPEN));
         if (offset > MIN(p.bytes, size))
                 return refuse_offset(&p, offset);
         r = partial_reserve(&p, size, c->err);
@@ -229,8 +230,8 @@ static int partial_row(void *userdata, const struct storaged_partial *p)
         Call *c = userdata;
         AUTO(freep) char *volid = NULL;
 
-        if (p->volname && str_printf(&volid, "%s:%s", c->target->storage, p->volname) < 0)
-                return -ENOMEM;
+        if (p->volname)
+                volid = xasprintf("%s:%s", c->target->storage, p->volname);
         jsonw_object_begin(c->reply);
         call_add_text(c->reply, "id", p->key);
         call_add_text(c->reply, "volid", volid);

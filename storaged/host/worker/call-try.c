@@ -35,16 +35,12 @@ int call_try(Call *c)
         AUTO(call_close_secrets) SecretFiles files = { 0 };
         struct storaged_identify_spec spec;
         void *self = NULL;
-        int r = call_get_mark(c, true, &spec);
+        int r;
 
-        if (r >= 0)
-                r = call_place_secrets(c, json_get(c->args, "secrets"), &files);
-        if (r >= 0)
-                r = args_config(c->args, &config, c->err);
-        if (r >= 0)
-                r = c->ops->start(c->target->host, &config.config, &self, c->err);
-        if (r < 0)
-                return r;
+        TRY(call_get_mark(c, true, &spec));
+        TRY(call_place_secrets(c, json_get(c->args, "secrets"), &files));
+        TRY(args_config(c->args, &config, c->err));
+        TRY(c->ops->start(c->target->host, &config.config, &self, c->err));
         r = try_started(c, self, &spec);
         c->ops->stop(self);
         return r;

@@ -19,6 +19,7 @@
 #include <storaged/cleanup.h>
 
 #include "base/fault.h"
+#include "base/try.h"
 #include "host/worker/checksum.h"
 
 #define THREADS 8
@@ -437,10 +438,8 @@ static int hash_piece(Thread *t, Piece *k, bool is_zero[static OFFLOAD_MAX / COP
 {
         for (size_t at = 0; at < k->n; at += DISK_CHUNK) {
                 size_t n = (size_t) MIN(DISK_CHUNK, k->n - at);
-                int r = read_source(t, n, k->offset + at);
 
-                if (r < 0)
-                        return r;
+                TRY(read_source(t, n, k->offset + at));
                 k->checksum ^= checksum_range(t->data, roundup(n, COPY_BLOCK), k->offset + at);
                 for (size_t i = 0; i < n; i += COPY_BLOCK)
                         is_zero[(at + i) / COPY_BLOCK] = bytes_are_zero(t->data + i, COPY_BLOCK);

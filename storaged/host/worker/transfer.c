@@ -22,6 +22,7 @@
 
 #include "base/fs.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
@@ -225,11 +226,9 @@ static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool 
         int r = 0;
 
         if (at >= 0)
-                r = disk_open_fd(&target, "the stream", s->fd, (uint64_t) at, err);
+                TRY(disk_open_fd(&target, "the stream", s->fd, (uint64_t) at, err));
         else
                 disk_open_stream(&target, s->fd, 0, is_sparse);
-        if (r < 0)
-                return r;
         target.size = source->size;
         (void) setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &(int) { SOCKET_BUFFER }, sizeof(int)); /* only for speed */
         r = transfer_run(t, &c, err);

@@ -307,10 +307,9 @@ static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error 
         VEC_EACH (loss, lost) {
                 const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .storage = loss->id };
                 AUTO(inventory_deinit) Inventory v = { 0 };
-                int r = loss->contents & STORAGED_CONTENT_IMAGES ? job_add_ha_volumes(j, &query, &v, err) : 0;
 
-                if (r < 0)
-                        return r;
+                if (loss->contents & STORAGED_CONTENT_IMAGES)
+                        TRY(job_add_ha_volumes(j, &query, &v, err));
                 if (v.ha_volumes.n > 0)
                         return refuse_loss(loss, v.ha_volumes.items[0].resource, err);
         }
@@ -320,18 +319,17 @@ static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error 
 /* The old definitions would give each side the storages of the other. */
 static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 {
-        int r = find_separations(j, x, err);
-
-        if (r >= 0 && *x->separating)
+        TRY(find_separations(j, x, err));
+        if (*x->separating)
                 return error_set(err, -EBUSY,
                                  "node '%s' is being separated: finish or abort that before you restore storage.cfg",
                                  x->separating);
-        if (r >= 0 && *x->separated)
+        if (*x->separated)
                 return error_set(err, -EBUSY,
                                  "the backup is from before node '%s' was separated, and would give this side the "
                                  "other's storages: take a later one, or leave storage.cfg out with --only",
                                  x->separated);
-        return r;
+        return 0;
 }
 
 /* A definition that is gone or damaged can't be compared, so only the user knows whether the old one is right. */
@@ -354,7 +352,6 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
         AUTO(losses_deinit) Losses lost = { 0 };
         AUTO(config_freep) Config *old = NULL;
         const Core *c = job_get_core(j);
-        int r;
 
         TRY(job_read_config(j, err));
         if (config_parse(c->schema, text->data, text->len, &old) < 0 || note_storages(x, c->config, old) < 0)
@@ -367,12 +364,13 @@ static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_gues
 
                 if (now->is_implied && !x->has_storages) /* nobody has chosen that definition */
                         continue;
-                if (loss.contents && VEC_PUSH(&lost, loss) < 0)
-                        return error_oom(err);
+                if (loss.contents)
+                        VEC_APPEND(&lost, loss);
         }
-        r = job_in_io_thread(j, check_unused, &lost, err) ?: check_no_separation(j, x, err);
-        if (r < 0 || !with_guests)
-                return r;
+        TRY(job_in_io_thread(j, check_unused, &lost, err));
+        TRY(check_no_separation(j, x, err));
+        if (!with_guests)
+                return 0;
         TRY(check_no_guests(j, &lost, err));
         return check_no_ha_guests(j, &lost, err);
 }

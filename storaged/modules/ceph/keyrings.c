@@ -2,8 +2,10 @@
 /* Usually nothing is missing, so the lock of storage.cfg is taken only after a check without it. */
 #include "modules/ceph/keyrings.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "base/vec.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
@@ -45,8 +47,8 @@ static int run_round(Job *j, Round *round, struct storaged_error *err)
         for (size_t i = 0; c->config && i < c->config->n_storages; i++) {
                 PveCephLogin login;
 
-                if (pve_ceph_get_login(c->config->storages[i], &login) && VEC_PUSH(&round->logins, login) < 0)
-                        return error_oom(err);
+                if (pve_ceph_get_login(c->config->storages[i], &login))
+                        VEC_APPEND(&round->logins, login);
         }
         if (round->logins.n == 0 || !pve_ceph_exists(&c->paths))
                 return 0;
@@ -62,9 +64,9 @@ static int provide_all(Job *j, void *data, struct storaged_error *err)
         (void) data;
         if (!membership_is_quorate(job_get_core(j)->members))
                 return 0;
-        r = run_round(j, &check, err);
-        if (r < 0 || !check.has_found_any)
-                return r;
+        TRY(run_round(j, &check, err));
+        if (!check.has_found_any)
+                return 0;
         r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err);
         if (r >= 0)
                 r = job_read_config(j, err);

@@ -2,6 +2,7 @@
 /* Either mistake is safe: a wrong yes makes a failover wait for the fence, and a wrong no makes a lost node reset. */
 #include "modules/fencing/ability.h"
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/macro.h"
@@ -43,8 +44,8 @@ static int probe(Job *j, size_t i, void *data, struct storaged_error *err)
                 r = fault_point("fencing.probe")
                             ?: job_fencing_step(j, &(FencingStep) { c->node, id, action, params }, NULL, &why);
         survey->is_able[i] = r >= 0 || r == -ESHUTDOWN; /* it is reserved, and this node's key is yet to come */
-        if (survey->silent && !survey->is_able[i] && !fencing_is_refusal(r) && strlist_adds(survey->silent, id) < 0)
-                return error_oom(err);
+        if (survey->silent && !survey->is_able[i] && !fencing_is_refusal(r))
+                strlist_append(survey->silent, id);
         if (!survey->is_able[i])
                 log_debug("storage '%s' can't fence this node: %s", id, why.text);
         return job_check_stop(j, err);
@@ -60,7 +61,7 @@ int job_fencing_list_able(Job *j, const StrList *storages, StrList *ret, StrList
         if (r >= 0)
                 r = job_each(j, storages->n, FENCING_STEPS_AT_ONCE, probe, &s, err);
         for (size_t i = 0; r >= 0 && i < storages->n; i++)
-                if (s.is_able[i] && strlist_adds(ret, storages->items[i]) < 0)
-                        return error_oom(err);
+                if (s.is_able[i])
+                        strlist_append(ret, storages->items[i]);
         return r;
 }

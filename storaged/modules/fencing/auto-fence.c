@@ -149,8 +149,8 @@ static int is_silent(Job *j, const FencingState *fencing_state, const char *node
                 Knock one = { .port = links_get_port(c->links) };
 
                 (void) snprintf(one.ip, sizeof(one.ip), "%s", own.items[i]);
-                if (!strlist_has(&others, one.ip) && VEC_PUSH(&knocks, one) < 0)
-                        return error_oom(err);
+                if (!strlist_has(&others, one.ip))
+                        VEC_APPEND(&knocks, one);
         }
         TRY(job_thread(j, "trying the addresses of a lost node", knock, &knocks, err));
         for (size_t i = 0; i < knocks.n; i++)

@@ -381,16 +381,15 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
 {
         bool has_keys = uses_keys(x);
         AUTO_JSON *answer = NULL, *ours = NULL;
-        int r = has_keys ? register_others(x, err) : cutoff_check_own_access(x, err);
+        int r;
 
-        if (r >= 0)
-                r = make_params(x, &ours, err);
-        if (r >= 0)
-                r = save_row(x, NULL, "not finished", ours, err);
-        if (r >= 0)
-                r = pass("cutoff.noted", err);
-        if (r < 0)
-                return r;
+        if (has_keys)
+                TRY(register_others(x, err));
+        else
+                TRY(cutoff_check_own_access(x, err));
+        TRY(make_params(x, &ours, err));
+        TRY(save_row(x, NULL, "not finished", ours, err));
+        TRY(pass("cutoff.noted", err));
         r = act(x, pick_agent(x), "fence", ours, &answer, err);
         if (has_keys || (r != -EOPNOTSUPP && r != -EINVAL)) {
                 json_object_put(*params);
@@ -580,8 +579,8 @@ int cutoff_list_reserved(const Core *c, json_object *fenced, const char *node, S
         json_object_object_foreach (json_get(json_get(fenced, node), "storages"), id, row) {
                 const StorageConfig *s = config_find(c->config, id);
 
-                if (storage_get_volume_group(s) && json_get(row, "params") && strlist_adds(ret, id) < 0)
-                        return -ENOMEM;
+                if (storage_get_volume_group(s) && json_get(row, "params"))
+                        strlist_append(ret, id);
         }
         return 0;
 }

@@ -132,12 +132,8 @@ static int check_pair(const char *key, const char *value, struct storaged_error 
 
 int device_check(json_object *device, struct storaged_error *err)
 {
-        json_object_object_foreach (device, key, value) {
-                int r = check_pair(key, json_object_get_string(value), err);
-
-                if (r < 0)
-                        return r;
-        }
+        json_object_object_foreach (device, key, value)
+                TRY(check_pair(key, json_object_get_string(value), err));
         if (!json_get(device, "agent"))
                 return error_set_param(err, -EINVAL, "agent",
                                        "the device has no agent: name one, such as fence_ipmilan");
@@ -179,12 +175,9 @@ static int check_edit(const DeviceEdit *edit, const Section *s, struct storaged_
                                        edit->node);
         if (edit->op != DEVICE_ADD && !s)
                 return error_set_param(err, -ENOENT, "member", "node '%s' has no fence device", edit->node);
-        json_object_object_foreach (edit->pairs, key, value) {
-                int r = value ? check_pair(key, json_object_get_string(value), err) : 0;
-
-                if (r < 0)
-                        return r;
-        }
+        json_object_object_foreach (edit->pairs, key, value)
+                if (value)
+                        TRY(check_pair(key, json_object_get_string(value), err));
         return 0;
 }
 
@@ -243,8 +236,9 @@ int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *t
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         const Section *s = NULL;
         StrBuf *lines;
-        int r = section_edit_begin(&e, text, len, SECTION_EDIT_TIGHT);
+        int r;
 
+        r = section_edit_begin(&e, text, len, SECTION_EDIT_TIGHT);
         if (r < 0)
                 return error_set(err, r, "can't read fence-devices.cfg: %s", strerror(-r));
         for (size_t i = e.file.n_sections; i-- > 0;)
@@ -253,12 +247,9 @@ int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *t
                         if (edit->op == DEVICE_REMOVE)
                                 section_edit_remove(&e, s);
                 }
-        r = check_edit(edit, s, err);
-        if (r < 0 || edit->op == DEVICE_REMOVE) {
-                if (r < 0)
-                        return r;
+        TRY(check_edit(edit, s, err));
+        if (edit->op == DEVICE_REMOVE)
                 return section_edit_finish(&e, to);
-        }
         lines = section_edit_extend(&e, s, SECTION_TYPE, edit->node);
         json_object_object_foreach (edit->pairs, key, value) {
                 section_edit_unset(&e, s, key);

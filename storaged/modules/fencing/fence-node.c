@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -301,24 +302,21 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, open = STRLIST_INIT, done = STRLIST_INIT;
         const Membership *members = job_get_core(j)->members;
         bool is_retry = kind == FENCE_KIND_RETRY;
-        int r = list_storages(j, node, &storages, err);
 
-        if (r >= 0 && str_eq(json_get_string(json_get(fencing_state->fenced, node), "state"), "separated"))
+        TRY(list_storages(j, node, &storages, err));
+        if (str_eq(json_get_string(json_get(fencing_state->fenced, node), "state"), "separated"))
                 job_log(j, "node %s is being separated; the storages that it has left stay as they are", node);
-        if (r >= 0)
-                r = is_retry ? filter_proven(fencing_state, node, &storages, false, &open, err)
-                             : begin_fence(j, fencing_state, node, &storages, kind == FENCE_KIND_AUTOMATIC, err);
-        if (r >= 0)
-                r = sweep(j, &(Sweep) { fencing_state, node, is_retry ? &open : &storages, cut_off_storage }, err);
-        if (r >= 0)
-                r = filter_proven(fencing_state, node, &storages, true, &done, err);
-        if (r < 0)
-                return r;
+        if (is_retry)
+                TRY(filter_proven(fencing_state, node, &storages, false, &open, err));
+        else
+                TRY(begin_fence(j, fencing_state, node, &storages, kind == FENCE_KIND_AUTOMATIC, err));
+        TRY(sweep(j, &(Sweep) { fencing_state, node, is_retry ? &open : &storages, cut_off_storage }, err));
+        TRY(filter_proven(fencing_state, node, &storages, true, &done, err));
         release_locks(j, fencing_state, node, &done);
         break_locks(j, node, &done, done.n == storages.n);
         log_warning("node '%s' is fenced from %zu of %zu shared storages", node, done.n, storages.n);
-        r = set_state(j, fencing_state, node, done.n == storages.n ? "fenced" : "incomplete", err);
-        if (r >= 0 && done.n < storages.n)
+        TRY(set_state(j, fencing_state, node, done.n == storages.n ? "fenced" : "incomplete", err));
+        if (done.n < storages.n)
                 return error_set(err, -EBUSY,
                                  "node '%s' is not fenced from %zu of %zu shared storages: power it off%s, or "
                                  "remove the cause and fence it again",
@@ -327,7 +325,7 @@ static int fence(Job *j, FencingState *fencing_state, const char *node, enum fen
                                                  schema_is_beside_pve(job_get_core(j)->schema)
                                          ? ""
                                          : " and remove it with `pvecm delnode --force`");
-        return r;
+        return 0;
 }
 
 /* --- unfence */
@@ -387,8 +385,8 @@ static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node
         int r = list_storages(j, node, &all, err);
 
         for (size_t i = 0; r >= 0 && i < all.n; i++)
-                if (!fenced_get_row(fencing_state->fenced, node, all.items[i]) && strlist_adds(ret, all.items[i]) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                if (!fenced_get_row(fencing_state->fenced, node, all.items[i]))
+                        strlist_append(ret, all.items[i]);
         return r < 0 || str_eq(node, job_get_core(j)->node) ? r : check_not_shut_out(j, fencing_state, node, ret, err);
 }
 
@@ -624,12 +622,10 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
 static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r = job_fencing_state_lock(j, ret, err);
+        int r;
 
-        if (r >= 0)
-                r = job_read_config(j, err);
-        if (r < 0)
-                return r;
+        TRY(job_fencing_state_lock(j, ret, err));
+        TRY(job_read_config(j, err));
         if (fenced_has(ret->fenced, c->node) || str_eq(order->node, c->node))
                 return error_set(err, -EBUSY, "node '%s' can't fence or unfence node '%s': another one has to", c->node,
                                  order->node);

@@ -54,14 +54,14 @@ int job_locks_list_holders(Job *j, StrList *ret, struct storaged_error *err)
         int r = 0;
 
         for (size_t i = 0; i < n; i++)
-                if (!members[i].is_online && strlist_adds(&offline, members[i].name) < 0)
-                        return error_oom(err);
+                if (!members[i].is_online)
+                        strlist_append(&offline, members[i].name);
         for (size_t i = 0; r >= 0 && i < offline.n; i++) {
                 AUTO(breaking_deinit) Breaking b = { .is_dry_run = true };
 
                 r = job_visit(j, offline.items[i], &b, err);
-                if (b.found.n > 0 && strlist_adds(ret, offline.items[i]) < 0)
-                        return error_oom(err);
+                if (b.found.n > 0)
+                        strlist_append(ret, offline.items[i]);
         }
         return r;
 }

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -126,8 +127,8 @@ int job_power_list_nodes(Job *j, StrList *ret, struct storaged_error *err)
 
         TRY(read_devices(j, &devices, err));
         json_object_object_foreach (devices, node, device)
-                if (device_check(device, NULL) >= 0 && strlist_adds(ret, node) < 0)
-                        return error_oom(err);
+                if (device_check(device, NULL) >= 0)
+                        strlist_append(ret, node);
         return 0;
 }
 
@@ -162,16 +163,15 @@ int job_power_on(Job *j, const char *node, struct storaged_error *err)
 {
         for (unsigned pause_s = 2;; pause_s *= 2) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                int r = switch_on(j, node, &why);
+                int r;
 
+                r = switch_on(j, node, &why);
                 if (r >= 0)
                         return 0;
                 if (r == -ECANCELED || r == -ENOENT || pause_s > ON_PAUSE_MAX_S)
                         return error_set(err, r, "%s; switch node '%s' on by hand", why.text, node);
                 job_log(j, "%s; trying again in %u s", why.text, pause_s);
-                r = job_sleep(j, pause_s * USEC_PER_SEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, pause_s * USEC_PER_SEC, err));
         }
 }
 
@@ -269,9 +269,8 @@ static int check_all(Job *j, void *data, struct storaged_error *err)
                 return error_oom(err);
         TRY(read_devices(j, &k.devices, err));
         json_object_object_foreach (k.devices, node, device)
-                if (device && !str_eq(node, c->node) && membership_find(c->members, node) &&
-                    strlist_adds(&k.nodes, node) < 0)
-                        return error_oom(err);
+                if (device && !str_eq(node, c->node) && membership_find(c->members, node))
+                        strlist_append(&k.nodes, node);
         TRY(job_each(j, k.nodes.n, CHECKS_AT_ONCE, check_one, &k, err));
         if (json_object_object_length(k.devices) > 0)
                 background_task_schedule(c, &power_background_task, CHECK_PERIOD_USEC);

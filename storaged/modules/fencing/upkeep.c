@@ -10,6 +10,7 @@
 #include <linux/rtnetlink.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -175,9 +176,8 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
                 const StorageConfig *s = config->storages[i];
 
                 if (s->is_shared && fencing_step_is_offered(s, "fence-register") &&
-                    (has_fences(f) || storage_config_is_enabled_on(s, f->core->node)) &&
-                    strlist_adds(&storages, s->id) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                    (has_fences(f) || storage_config_is_enabled_on(s, f->core->node)))
+                        strlist_append(&storages, s->id);
         }
         for (size_t i = 0; r != -ECANCELED && i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -280,9 +280,8 @@ static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
 
         TRY(job_fencing_state_lock(j, &fencing_state, err));
         json_object_object_foreach (fencing_state.fenced, node, entry)
-                if (entry && follow_up_is_retry_due(job_get_core(j), &fencing_state, node) &&
-                    strlist_adds(ret, node) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                if (entry && follow_up_is_retry_due(job_get_core(j), &fencing_state, node))
+                        strlist_append(ret, node);
         return 0;
 }
 

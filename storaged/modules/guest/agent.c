@@ -79,8 +79,8 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
         if ((guest && add_guest(all, guest) < 0) || json_add(all, "args", json_object_get(call.args)) < 0 ||
             (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
                 return error_oom(err);
-        if (agent == AGENT_LIBVIRT && json_add_bool01(all, "has-older-nodes", releases_find_older(c) != NULL) < 0)
-                return error_oom(err);
+        if (agent == AGENT_LIBVIRT)
+                JSON_SET(all, J_BOOL01("has-older-nodes", releases_find_older(c) != NULL));
         call.label = programs[agent];
         call.step = step ?: "looking for guests";
         call.subject = subject;

@@ -3,6 +3,7 @@
 #include "modules/guest/block-job.h"
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "modules/guest/places.h"
 #include "wire/json-struct.h"
 #include "wire/json.h"
@@ -76,14 +77,10 @@ int job_block_job_linger(Job *j, const BlockJob *b, uint64_t begun_usec, struct 
 int job_block_job_pivot(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)
 {
         for (uint64_t begun = now_usec();;) {
-                int r = call(j, b, "pivot", 0, ret, err);
-
-                if (r < 0 || !ret->is_refused || ret->is_full || ret->state == BLOCK_JOB_PENDING ||
-                    block_job_has_ended(ret))
-                        return r;
-                r = job_block_job_linger(j, b, begun, err);
-                if (r < 0)
-                        return r;
+                TRY(call(j, b, "pivot", 0, ret, err));
+                if (!ret->is_refused || ret->is_full || ret->state == BLOCK_JOB_PENDING || block_job_has_ended(ret))
+                        return 0;
+                TRY(job_block_job_linger(j, b, begun, err));
         }
 }
 
@@ -91,13 +88,10 @@ int job_block_job_await(Job *j, const BlockJob *b, enum block_job_state state, B
                         struct storaged_error *err)
 {
         for (uint64_t begun = now_usec();;) {
-                int r = job_block_job_read(j, b, ret, err);
-
-                if (r < 0 || ret->state == state || block_job_has_ended(ret))
-                        return r;
-                r = job_block_job_linger(j, b, begun, err);
-                if (r < 0)
-                        return r;
+                TRY(job_block_job_read(j, b, ret, err));
+                if (ret->state == state || block_job_has_ended(ret))
+                        return 0;
+                TRY(job_block_job_linger(j, b, begun, err));
         }
 }
 
@@ -106,12 +100,11 @@ int job_block_job_end(Job *j, const BlockJob *b, struct storaged_error *err)
         AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
 
         for (uint64_t begun = now_usec();;) {
-                int r = job_block_job_abort(j, b, &s, err);
+                int r;
 
+                r = job_block_job_abort(j, b, &s, err);
                 if (r < 0 || s.state == BLOCK_JOB_NONE)
                         return r == -ESRCH ? 0 : r;
-                r = job_block_job_linger(j, b, begun, err);
-                if (r < 0)
-                        return r;
+                TRY(job_block_job_linger(j, b, begun, err));
         }
 }

@@ -7,6 +7,7 @@
 
 #include <sys/inotify.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -102,13 +103,15 @@ static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, 
         VolumeCall call = { op, storage, .is_part = true };
         GuestVolumeState state;
         pid_t pid = 0;
-        int r = job_guest_volume_state(j, volid, &state, err);
+        int r;
 
-        if (r < 0 || !state.is_contested || state.is_moving || state.is_held == (op == VOLUME_ACTIVATE))
-                return r;
-        r = job_lock_leases(j, g, &lock, err) ?: domain_read_pid(job_get_core(j), f->name, &pid, err);
-        if (r < 0 || pid != f->pid)
-                return r;
+        TRY(job_guest_volume_state(j, volid, &state, err));
+        if (!state.is_contested || state.is_moving || state.is_held == (op == VOLUME_ACTIVATE))
+                return 0;
+        TRY(job_lock_leases(j, g, &lock, err));
+        TRY(domain_read_pid(job_get_core(j), f->name, &pid, err));
+        if (pid != f->pid)
+                return 0;
         r = op == VOLUME_ACTIVATE ? job_lapse_ask(j, volid, err) : 0;
         if (r >= 0)
                 r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
@@ -379,9 +382,7 @@ static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct stor
         r = g->owner == GUEST_PVE ? job_managed_get(j, storage, err) : 1;
         if (r <= 0)
                 return r;
-        r = job_guest_volume_state(j, v->volid, &state, err);
-        if (r < 0)
-                return r;
+        TRY(job_guest_volume_state(j, v->volid, &state, err));
         return state.is_contested && !state.is_held;
 }
 
@@ -451,8 +452,8 @@ int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrLi
                 const char *volid = json_object_get_string(row) ?: "";
                 bool is_kept = is_needed(running, volid) || may_be_needed_unseen(j, volid);
 
-                if (is_kept && strlist_adds(ret_kept, volid) < 0)
-                        return error_oom(err);
+                if (is_kept)
+                        strlist_append(ret_kept, volid);
                 if (!is_kept && follow_volume(j, VOLUME_DEACTIVATE, volid, 0, &why) < 0)
                         log_info("volume '%s' keeps its lease: %s", volid, why.text);
         }

@@ -68,7 +68,8 @@ const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid)
 
 int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err)
 {
-        return job_add_recorded_domains(j, ret, err) ?: job_inventory_of_configs(j, NULL, ret, err);
+        TRY(job_add_recorded_domains(j, ret, err));
+        return job_inventory_of_configs(j, NULL, ret, err);
 }
 
 static int list_run(Job *j, void *query, json_object **ret, struct storaged_error *err)

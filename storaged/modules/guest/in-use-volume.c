@@ -4,6 +4,7 @@
  * stopped guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
  * goes for the size in a <vmid>.conf, if the argument "follow-size" is "try" or "must".
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/in-use.h"
 
@@ -97,8 +98,8 @@ static int prepare_follower(Job *j, Checked *g, const Guest *guest, const DiskRe
                 closep(&fd);
                 return error_set(err, -ENOMEM, "out of memory");
         }
-        if (r >= 0 && VEC_PUSH(&g->followers, (size_t) (guest - g->guests.guests.items)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        if (r >= 0)
+                VEC_APPEND(&g->followers, (size_t) (guest - g->guests.guests.items));
         return r;
 }
 
@@ -178,8 +179,11 @@ static int check_chain(Job *j, Checked *g, struct storaged_error *err)
         AUTO(freep) char *deleted = NULL;
         int r = is_device && is_op(g->request, VOLUME_SNAPSHOT) ? check_device_paths(g, s, err) : 0;
 
-        if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT))
-                return r ?: in_use_check_chain(&g->guests, g->volid, NULL, err);
+        if (!is_op(g->request, VOLUME_DELETE_SNAPSHOT)) {
+                if (r < 0)
+                        return r;
+                return in_use_check_chain(&g->guests, g->volid, NULL, err);
+        }
         deleted = volid_of_snapshot(g->volid, json_get_string(g->request->args, "snapshot") ?: "");
         if (!deleted)
                 return error_oom(err);

@@ -347,10 +347,8 @@ static int trust_fences(Job *j, const char *volid, Inventory *v, struct storaged
         AUTO_JSON *fenced = NULL;
 
         INVENTORY_EACH (g, v) {
-                int r = storage && g->is_unasked && !fenced ? job_in_io_thread(j, read_fenced, &fenced, err) : 0;
-
-                if (r < 0)
-                        return r;
+                if (storage && g->is_unasked && !fenced)
+                        TRY(job_in_io_thread(j, read_fenced, &fenced, err));
                 if (fenced && json_get_bool(fenced_get_row(fenced, g->node, storage), "fenced", false))
                         g->is_unasked = false;
         }

@@ -193,12 +193,11 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
                 const char *node = absent.items[i];
 
                 r = a->query->volid ? job_read_configs(j, node, &confs, err) : 0;
-                if (r >= 0 &&
-                    strlist_adds(confs.guests.n > 0 && inventory_find_configured(&confs, a->query->volid, NULL)
-                                         ? &a->nodes
-                                         : &a->absent,
-                                 node) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                if (r >= 0)
+                        strlist_append(confs.guests.n > 0 && inventory_find_configured(&confs, a->query->volid, NULL)
+                                               ? &a->nodes
+                                               : &a->absent,
+                                       node);
         }
         return r;
 }
@@ -321,8 +320,8 @@ static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct stor
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
         for (size_t i = 0; i < n; i++)
-                if (is_silent(a, members[i].name) && strlist_adds(&silent, members[i].name) < 0)
-                        return error_oom(err);
+                if (is_silent(a, members[i].name))
+                        strlist_append(&silent, members[i].name);
         return job_add_published_guests(j, &silent, v, err);
 }
 

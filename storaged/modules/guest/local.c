@@ -366,8 +366,8 @@ static int add_conf(Local *l, const uint32_t *vmids, size_t n_processes, Guest *
         for (size_t i = 0; conf->is_container && i < json_count_rows(containers); i++)
                 conf->is_running |= json_object_get_uint64(json_get_row(containers, i)) == conf->vmid;
         conf->is_running |= conf->is_container && str_eq(conf->lock, "mounted"); /* by `pct mount` */
-        if (conf->is_running && str_printf(&conf->problem, "it is a running container: stop it first") < 0)
-                return -ENOMEM;
+        if (conf->is_running)
+                conf->problem = xasprintf("it is a running container: stop it first");
         return inventory_add(&l->found, conf);
 }
 

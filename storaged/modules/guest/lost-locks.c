@@ -2,6 +2,7 @@
 /* The test is a read from the guest's own descriptors: see helpers/guest/reach.c. */
 #include "modules/guest/lost-locks.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
@@ -47,9 +48,8 @@ static int note_readings(Pauses *pauses, const Inventory *guests, json_object *r
         strlist_deinit(&pauses->lost_locks);
         JSON_EACH (row, readings)
                 INVENTORY_EACH (g, guests)
-                        if (g->pid == json_get_uint(row, "pid", 0) && json_get_bool(row, "lock-lost", false) &&
-                            strlist_adds(&pauses->lost_locks, g->id) < 0)
-                                return -ENOMEM;
+                        if (g->pid == json_get_uint(row, "pid", 0) && json_get_bool(row, "lock-lost", false))
+                                strlist_append(&pauses->lost_locks, g->id);
         return 0;
 }
 

@@ -136,14 +136,15 @@ static int check_locks(Job *j, Check *c, struct storaged_error *err)
 {
         const StorageConfig *s;
         Sharing sharing;
-        int r = c->guest->owner == GUEST_PVE ? job_managed_get(j, c->storage, err) : 1;
+        int r;
 
+        r = c->guest->owner == GUEST_PVE ? job_managed_get(j, c->storage, err) : 1;
         s = config_find(job_get_core(j)->config, c->storage);
         if (r != 0 || !s)
                 return r;
-        r = job_ask_sharing(j, s, &sharing, err);
-        if (r < 0 || !sharing.locking[0])
-                return r;
+        TRY(job_ask_sharing(j, s, &sharing, err));
+        if (!sharing.locking[0])
+                return 0;
         return error_set(
                 err, -ENOLCK,
                 "storage '%s' has %s locks, which Proxmox VE's own code can't hand over: run 'pvesm manage %s'",

@@ -321,12 +321,9 @@ int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err)
 
 int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err)
 {
-        int r = 0;
-
         GUEST_EACH_DISK_REF (n, g)
-                if (r >= 0)
-                        r = job_guest_choose_volume(j, n, err);
-        return r;
+                TRY(job_guest_choose_volume(j, n, err));
+        return 0;
 }
 
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err)

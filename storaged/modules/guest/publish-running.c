@@ -184,7 +184,9 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
         state.is_held = strlist_has(&guest_module_state(job_get_core(j))->running_publisher->leased, key);
         if (!state.is_held && job_guest_volume_state(j, n->volid, &state, &ignored) < 0)
                 return job_check_stop(j, err);
-        return state.is_held && strlist_adds(leased, key) < 0 ? error_oom(err) : state.is_held;
+        if (state.is_held)
+                strlist_append(leased, key);
+        return state.is_held;
 }
 
 /* A lease says the same and ends on time, so leased volumes are left out. Then an ordinary start writes nothing. */

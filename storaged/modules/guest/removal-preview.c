@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -23,8 +24,8 @@ static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
         for (const Member *m = members; m < members + n; m++) {
                 if (!storage_config_is_enabled_on(s, m->name))
                         continue;
-                if (!s->is_shared && strlist_adds(ret, m->name) < 0)
-                        return -ENOMEM;
+                if (!s->is_shared)
+                        strlist_append(ret, m->name);
                 if (!best || !best->is_online || m->is_local)
                         best = m;
         }
@@ -53,7 +54,10 @@ static int add_answer(json_object *o, const NodeAnswer *a)
                     json_increase(contents, json_get_string(volume, "content"), 1) < 0)
                         return -ENOMEM;
         }
-        return r ?: json_increase(o, "volumes", n) ?: json_increase(o, "size", size);
+        if (r != 0)
+                return r;
+        TRY(json_increase(o, "volumes", n));
+        return json_increase(o, "size", size);
 }
 
 static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_error *err)
@@ -84,18 +88,21 @@ static int add_volumes(Job *j, char *storage, json_object *o, struct storaged_er
 static int add_guests(const Inventory *guests, const char *storage, json_object *o)
 {
         json_object *rows = json_ensure(o, "guests", json_object_new_array);
-        int r = guests_add_users(guests, storage, NULL, rows);
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+        TRY(guests_add_users(guests, storage, NULL, rows));
+        for (size_t i = 0; i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
                 const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0))
                                          ?: inventory_find_named(guests, json_get_string(row, "guest"));
 
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && volid_is_on(n->volid, storage))
-                                r = volumes ? json_push_unique(volumes, n->volid) : -ENOMEM;
+                        if (volid_is_on(n->volid, storage)) {
+                                if (!volumes)
+                                        return -ENOMEM;
+                                TRY(json_push_unique(volumes, n->volid));
+                        }
         }
-        return r;
+        return 0;
 }
 
 static int removal_preview_run(Job *j, void *storage, json_object **ret, struct storaged_error *err)

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
@@ -66,7 +67,9 @@ int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guest
         JSON_EACH (row, rows)
                 strlist_append(&m.before, json_get_string(row, "volid"));
         record = json_struct_new(fields, &m);
-        return r ?: job_record_write(j, &rename_record_kind, volid, record, NULL, err);
+        if (r < 0)
+                return r;
+        return job_record_write(j, &rename_record_kind, volid, record, NULL, err);
 }
 
 int job_rename_forget(Job *j, const char *volid, struct storaged_error *err)
@@ -79,15 +82,18 @@ static int is_candidate(Job *j, const Rename *m, const char *volid, struct stora
 {
         AUTO(inventory_deinit) Inventory users = { 0 };
         AUTO_JSON *stat = NULL;
-        int r = ask(j, VOLUME_STAT, volid, &stat, err);
+        int r;
 
-        if (r < 0 || json_get_uint(stat, "size", 0) != m->size || !str_eq(json_get_string(stat, "format"), m->format))
-                return r;
+        TRY(ask(j, VOLUME_STAT, volid, &stat, err));
+        if (json_get_uint(stat, "size", 0) != m->size || !str_eq(json_get_string(stat, "format"), m->format))
+                return 0;
         r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &users, err);
         INVENTORY_EACH (g, &users)
                 if (guest_find_drive(g, volid) && !json_find_row(m->guests, "id", g->id))
                         return r;
-        return r ?: 1;
+        if (r != 0)
+                return r;
+        return 1;
 }
 
 static int switch_guests(Job *j, const Rename *m, const char *to, struct storaged_error *err)
@@ -141,14 +147,17 @@ static int settle(Job *j, void *volid, struct storaged_error *err)
 {
         AUTO(rename_deinit) Rename m = { 0 };
         AUTO_JSON *record = NULL;
-        int r = job_record_read(j, &rename_record_kind, volid, &record, err);
+        int r;
 
-        if (r < 0 || !record)
-                return r;
+        TRY(job_record_read(j, &rename_record_kind, volid, &record, err));
+        if (!record)
+                return 0;
         r = json_struct_read(fields, record, &m, NULL) < 0 ? 0 : ask(j, VOLUME_STAT, volid, NULL, err);
         if (r == -ENOENT)
                 r = follow(j, &m, err);
-        return r ?: job_rename_forget(j, volid, err);
+        if (r != 0)
+                return r;
+        return job_rename_forget(j, volid, err);
 }
 
 void rename_reconcile_later(Core *c, const char *volid)

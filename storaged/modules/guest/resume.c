@@ -113,13 +113,13 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
         AUTO(round_deinit) Round round = { 0 };
         char storage[STORAGE_ID_MAX];
         const char *volname;
-        int r = 0;
 
         GUEST_EACH_DISK_REF (disk_ref, g)
-                if (r >= 0 && disk_ref->volid && disk_ref_is_current(disk_ref))
-                        r = volid_split(disk_ref->volid, storage, &volname, err)
-                                    ?: check_storage(j, &round, storage, disk_ref, err);
-        return r;
+                if (disk_ref->volid && disk_ref_is_current(disk_ref)) {
+                        TRY(volid_split(disk_ref->volid, storage, &volname, err));
+                        TRY(check_storage(j, &round, storage, disk_ref, err));
+                }
+        return 0;
 }
 
 /* While the guest was paused, another node may have taken its disk over and written to it. */
@@ -129,20 +129,16 @@ static int check_owner(Job *j, const Guest *g, const char *volid, struct storage
         AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
         const StorageConfig *s = storage ? config_find(c->config, storage) : NULL;
         AUTO(freep) VolumeRecords *v = NULL;
-        int r;
 
         if (!s || !s->is_shared || !membership_is_cluster(c->members))
                 return storage ? 0 : error_oom(err);
-        r = membership_check_quorum(c->members, err);
-        if (r >= 0)
-                r = job_read_records(j, volid, &v, err);
+        TRY(membership_check_quorum(c->members, err));
+        TRY(job_read_records(j, volid, &v, err));
         /* Until the migration is committed, its manager may still continue the source's copy. */
-        if (r >= 0 && volume_get_place(v, c->node) == HELD_ARRIVING && !guest_find_failed_disk(g))
+        if (volume_get_place(v, c->node) == HELD_ARRIVING && !guest_find_failed_disk(g))
                 return error_set(err, -EBUSY, "its migration to this node is not committed yet");
         /* Under Proxmox VE, a guest whose configuration is still on this node has run on no other. */
-        return r
-                       ?: volume_access_next(
-                                  v, &(VolumeAccess) { TO_RESUME, c->node, .needs_lease = g->owner != GUEST_PVE }, err);
+        return volume_access_next(v, &(VolumeAccess) { TO_RESUME, c->node, .needs_lease = g->owner != GUEST_PVE }, err);
 }
 
 static int check_grown(const Round *round, const DiskRef *disk, struct storaged_error *err)
@@ -185,13 +181,11 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         bool has_cause = false;
-        int r = job_guest_volumes(j, g, &volumes, err);
 
+        TRY(job_guest_volumes(j, g, &volumes, err));
         VEC_EACH (v, &volumes)
-                if (r >= 0 && v->lease == DISK_REF_LEASE_TAKE)
-                        r = check_owner(j, g, v->volid, err);
-        if (r < 0)
-                return r;
+                if (v->lease == DISK_REF_LEASE_TAKE)
+                        TRY(check_owner(j, g, v->volid, err));
         /* After an unfinished hibernation, its next start would load the saved memory over newer disks. */
         if (guest_state_is_after_save(g->state) && g->lock && !str_eq(g->lock, "snapshot"))
                 return error_set(err, -EBUSY, "it is locked (%s): wait for that task, or clean up and run `qm unlock`",
@@ -205,13 +199,15 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
                 if (!disk_ref_is_drive(disk) || !disk->volid || !disk->is_attached)
                         continue;
                 has_cause |= disk->io_status != NULL;
-                r = volid_split(disk->volid, storage, &volname, err);
-                if (r >= 0 && disk->io_status)
-                        r = round->grown ? check_grown(round, disk, err) : check_storage(j, round, storage, disk, err);
-                if (r >= 0 && !round->grown && str_eq(disk->io_status, "nospace"))
-                        r = check_device_size(j, g, disk, err);
-                if (r < 0)
-                        return r;
+                TRY(volid_split(disk->volid, storage, &volname, err));
+                if (disk->io_status) {
+                        if (round->grown)
+                                TRY(check_grown(round, disk, err));
+                        else
+                                TRY(check_storage(j, round, storage, disk, err));
+                }
+                if (!round->grown && str_eq(disk->io_status, "nospace"))
+                        TRY(check_device_size(j, g, disk, err));
         }
         /* A migration brings the pause along, but not its cause. */
         return has_cause || round->grown ? 0 : error_set(err, -ENOENT, "none of its disks reports an error");

@@ -178,9 +178,10 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
                  J_STRING("owner", guest_owners[g->owner].name), J_STRING("role", disk_ref_role_to_string(n->role)),
                  J_TEXT("section", n->section), J_BOOL01("current", disk_ref_is_current(n)),
                  J_BOOL01("open", disk_ref_is_in_use(g, n)));
-        if ((volume_is_lease_only(c, volid) && json_add_bool01(row, "loose", true) < 0) ||
-            (guest_is_stalled(g) && json_add_bool01(row, "io-error", true) < 0))
-                return -ENOMEM;
+        if (volume_is_lease_only(c, volid))
+                JSON_SET(row, J_BOOL01("loose", true));
+        if (guest_is_stalled(g))
+                JSON_SET(row, J_BOOL01("io-error", true));
         return json_add_string(row, "state", state);
 }
 

@@ -116,16 +116,14 @@ int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err)
 {
         AUTO(freep) VolumeRecords *v = NULL;
-        int r = job_read_records(j, volid, &v, err);
 
-        if (r >= 0)
-                *ret = (GuestVolumeState) { .is_held = volume_is_held_by(v, job_get_core(j)->node),
-                                            .is_contested = !v->is_local && !v->is_shared_disk,
-                                            .is_moving = v->is_moving,
-                                            .is_migrating = volume_is_migrating(v),
-                                            .is_followed =
-                                                    volume_may_have_lapsed(v, NULL) && volume_get_activator(v) > 0 };
-        return r;
+        TRY(job_read_records(j, volid, &v, err));
+        *ret = (GuestVolumeState) { .is_held = volume_is_held_by(v, job_get_core(j)->node),
+                                    .is_contested = !v->is_local && !v->is_shared_disk,
+                                    .is_moving = v->is_moving,
+                                    .is_migrating = volume_is_migrating(v),
+                                    .is_followed = volume_may_have_lapsed(v, NULL) && volume_get_activator(v) > 0 };
+        return 0;
 }
 
 static bool lacks_layers(const Guest *g, const DiskRef *drive)

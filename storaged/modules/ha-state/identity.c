@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/ha-state/identity.h"
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -69,11 +70,10 @@ bool ha_is_defined_here(const Paths *p, const char *record)
 int job_ha_uuid_read(Job *j, const char *id, HaUuid *ret, struct storaged_error *err)
 {
         AUTO(freep) char *xml = NULL;
-        int r = job_ha_definition_read(j, id, &xml, err);
 
-        if (r >= 0)
-                *ret = find_uuid(xml);
-        return r;
+        TRY(job_ha_definition_read(j, id, &xml, err));
+        *ret = find_uuid(xml);
+        return 0;
 }
 
 static bool has_had_guest(const Core *c, const char *id)
@@ -86,11 +86,11 @@ static bool has_had_guest(const Core *c, const char *id)
 static int list_own_disks(const char *xml, StrList *ret)
 {
         AUTO(domain_disks_deinit) DomainDisks disks = { 0 };
-        int r = domain_xml_read_disks(xml, &disks);
 
+        TRY(domain_xml_read_disks(xml, &disks));
         VEC_EACH (disk, &disks.all)
-                r = r < 0 ? r : strlist_adds(ret, disk->image);
-        return r;
+                strlist_append(ret, disk->image);
+        return 0;
 }
 
 int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
@@ -145,9 +145,8 @@ int job_ha_list_shared_volumes(Job *j, const char *id, StrList *ret, struct stor
                 const StorageConfig *s = config_find(job_get_core(j)->config, profile.storages.items[i]);
 
                 for (size_t k = 0; s && s->is_shared && k < profile.volumes.n; k++)
-                        if (volid_is_on(profile.volumes.items[k], s->id) &&
-                            strlist_adds(ret, profile.volumes.items[k]) < 0)
-                                return error_oom(err);
+                        if (volid_is_on(profile.volumes.items[k], s->id))
+                                strlist_append(ret, profile.volumes.items[k]);
         }
         return 0;
 }

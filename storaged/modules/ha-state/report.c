@@ -2,6 +2,7 @@
 /* A write wakes the manager, so an unchanged file is not written again. */
 #include "modules/ha-state/report.h"
 
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/ha-state/record-kinds.h"
 #include "wire/json-struct.h"
@@ -87,10 +88,11 @@ static int load(const Paths *p, const RecordKind *kind, const char *name, const 
                 struct storaged_error *err)
 {
         AUTO_JSON *o = NULL;
-        int r = record_load(p, kind, name, &o, err);
+        int r;
 
-        if (r < 0 || !o)
-                return r;
+        TRY(record_load(p, kind, name, &o, err));
+        if (!o)
+                return 0;
         r = json_struct_read(fields, o, ret, NULL);
         return r == -ENOMEM ? error_oom(err) : r >= 0;
 }

@@ -121,10 +121,11 @@ static int load_struct(const Paths *p, const RecordKind *kind, const char *name,
                        struct storaged_error *err)
 {
         AUTO_JSON *o = NULL;
-        int r = record_load(p, kind, name, &o, err);
+        int r;
 
-        if (r < 0 || !o)
-                return r;
+        TRY(record_load(p, kind, name, &o, err));
+        if (!o)
+                return 0;
         r = json_struct_read(fields, o, ret, NULL);
         if (r == -ENOMEM)
                 return error_oom(err);
@@ -350,8 +351,8 @@ static int load_store(Job *j, HaStore *s, const char *only, struct storaged_erro
                 return error_set(err, -ECANCELED, "storaged is stopping");
         for (size_t i = 0; i < n; i++) {
                 strlist_append(&s->names, members[i].name);
-                if ((!members[i].is_online && !members[i].is_local && strlist_adds(&offline, members[i].name) < 0))
-                        return error_oom(err);
+                if (!members[i].is_online && !members[i].is_local)
+                        strlist_append(&offline, members[i].name);
         }
         strlist_sort(&s->names);
         r = job_in_io_thread(j, load, &(Loading) { s, only, schema_is_beside_pve(c->schema), &offline }, err);
@@ -421,8 +422,8 @@ static int write_record(Job *j, const HaStore *s, const char *name, const HaReco
 
         HA_EACH_NODE (node, record->tried) {
                 strlist_append(&tried, s->names.items[node]);
-                if ((record->lacking & ha_node_bit(node) && strlist_adds(&lacking, s->names.items[node]) < 0))
-                        return error_oom(err);
+                if (record->lacking & ha_node_bit(node))
+                        strlist_append(&lacking, s->names.items[node]);
         }
         stored.tried = tried;
         stored.lacking = lacking;
@@ -447,9 +448,9 @@ int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct 
 /* The record goes last: it is how the others are found after a crash. */
 static int forget(Job *j, const HaStore *s, const char *name, struct storaged_error *err)
 {
-        return job_record_remove(j, &ha_definition_record_kind, name, s->lock, err)
-                ?: job_record_remove(j, &ha_profile_record_kind, name, s->lock, err)
-                ?: job_record_remove(j, &ha_guest_record_kind, name, s->lock, err);
+        TRY(job_record_remove(j, &ha_definition_record_kind, name, s->lock, err));
+        TRY(job_record_remove(j, &ha_profile_record_kind, name, s->lock, err));
+        return job_record_remove(j, &ha_guest_record_kind, name, s->lock, err);
 }
 
 int job_ha_store_forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err)
@@ -463,17 +464,16 @@ int job_ha_store_reconcile_orphans(Job *j, const HaStore *s, struct storaged_err
 {
         VEC_EACH (o, &s->orphans) {
                 HaRecord released = HA_RECORD_INIT;
-                int r;
 
                 released.number = o->record.number + 1;
                 released.order = o->record.order + 1;
                 released.owner = o->record.owner;
                 released.state = HA_STATE_IGNORED;
                 released.is_released = true;
-                r = o->fate == HA_ORPHAN_FORGET ? forget(j, s, o->name, err)
-                                                : write_record(j, s, o->name, &released, err);
-                if (r < 0)
-                        return r;
+                if (o->fate == HA_ORPHAN_FORGET)
+                        TRY(forget(j, s, o->name, err));
+                else
+                        TRY(write_record(j, s, o->name, &released, err));
         }
         return 0;
 }

@@ -255,14 +255,16 @@ int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_obj
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
         AUTO_JSON *o = json_object_new_object();
         int i = lock_resource(j, id, &v, err), to = i < 0 ? i : ha_locate_node(&v.store.policy, "node", node, err);
-        int r = to < 0 ? to : ha_command_move(&v.cluster, i, to, is_live, &d, err);
 
-        if (r >= 0 && describe_move(&v.store.policy, &d, i, to, o) < 0)
-                r = error_oom(err);
-        r = r ?: job_ha_view_write(j, &v, &d, err);
-        if (r >= 0)
-                *ret = TAKE(o);
-        return r;
+        if (to < 0)
+                TRY(to);
+        else
+                TRY(ha_command_move(&v.cluster, i, to, is_live, &d, err));
+        if (describe_move(&v.store.policy, &d, i, to, o) < 0)
+                return error_oom(err);
+        TRY(job_ha_view_write(j, &v, &d, err));
+        *ret = TAKE(o);
+        return 0;
 }
 
 int job_ha_stop(Job *j, const char *id, unsigned timeout_s, struct storaged_error *err)
@@ -298,13 +300,15 @@ int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
         int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
-        int r = i < 0 ? i : ha_command_confirm_off(&v.cluster, i, &d, err);
 
-        if (r == 0)
-                r = job_ha_view_write(j, &v, &d, err);
-        if (r == 0) /* without HA resources, no agent reads the record */
-                membership_set_confirmed_off(job_get_core(j)->members, node, true);
-        return r;
+        if (i < 0)
+                TRY(i);
+        else
+                TRY(ha_command_confirm_off(&v.cluster, i, &d, err));
+        TRY(job_ha_view_write(j, &v, &d, err));
+        /* without HA resources, no agent reads the record */
+        membership_set_confirmed_off(job_get_core(j)->members, node, true);
+        return 0;
 }
 
 int job_ha_set_mode(Job *j, enum ha_mode mode, struct storaged_error *err)

@@ -2,6 +2,7 @@
 /* The record names a storage before the guard relies on it, and for as long as the guard does. */
 #include "modules/ha/can-fence.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/nodes/guard-client.h"
@@ -34,17 +35,19 @@ static int ask_storages(Job *j, const StrList *before, StrList *ret, struct stor
                 is_active = storage_get_status(c, s)->state == STORAGE_ACTIVE;
                 if (!is_active)
                         result = BACKGROUND_E_AGAIN;
-                if ((is_active || strlist_has(before, s->id)) && strlist_adds(is_active ? &active : ret, s->id) < 0)
-                        return error_oom(err);
+                if ((is_active || strlist_has(before, s->id)))
+                        strlist_append(is_active ? &active : ret, s->id);
         }
         r = job_fencing_list_able(j, &active, ret, &silent, err);
         VEC_EACH (id, &silent) {
                 log_info("storage '%s' has not said whether it can fence this node, and will be asked again", *id);
-                if (strlist_has(before, *id) && strlist_adds(ret, *id) < 0)
-                        return error_oom(err);
+                if (strlist_has(before, *id))
+                        strlist_append(ret, *id);
                 result = BACKGROUND_E_AGAIN;
         }
-        return r ?: result;
+        if (r != 0)
+                return r;
+        return result;
 }
 
 static bool has_all(const StrList *list, const StrList *wanted)
@@ -92,7 +95,8 @@ static int keep_list(Job *j, struct storaged_error *err)
                 r = job_guard_set_fenceable(j, false, err);
         if (r < 0)
                 return r;
-        return write_list(j, &list, err) ?: asked;
+        TRY(write_list(j, &list, err));
+        return asked;
 }
 
 static int keep_flag(Job *j, struct storaged_error *err)

@@ -2,6 +2,7 @@
 /* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
 #include "modules/ha/disks.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -11,6 +12,7 @@
 #include "core/volume/state.h"
 #include "core/volume/volume.h"
 #include "modules/fencing/fencing-state.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TAKEOVERS_AT_ONCE 8
@@ -46,9 +48,10 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
         size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
         AUTO_JSON *args = json_object_new_object();
         char storage[STORAGE_ID_MAX];
-        int r = volid_split(v->volid, storage, &volname, err);
+        int r;
 
-        for (size_t i = 0; r >= 0 && i < n; i++) {
+        TRY(volid_split(v->volid, storage, &volname, err));
+        for (size_t i = 0; i < n; i++) {
                 int node = ha_policy_find_node(&s->policy, holders[i]);
                 enum ha_holder verdict;
 
@@ -57,23 +60,27 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
                                           : ha_judge_holder(&s->nodes[node], strlist_has(&s->can_fence[node], storage));
                 job_log(j, "node '%s' holds volume '%s': %s", holders[i], v->volid,
                         verdict == HA_HOLDER_ASK ? "asking it to release that" : "taking it over");
-                if (verdict == HA_HOLDER_ASK)
-                        r = job_node_call(j,
+                if (verdict == HA_HOLDER_ASK) {
+                        TRY(job_node_call(j,
                                           &(NodeCall) { holders[i],
                                                         "POST",
                                                         { "storage", storage, "release" },
                                                         .form = { { "volume", v->volid } } },
-                                          NULL, err);
-                else if (json_add_bool01(args, "force", true) < 0 ||
-                         (verdict == HA_HOLDER_GONE &&
-                          json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), holders[i], true) <
-                                  0))
-                        r = error_oom(err);
+                                          NULL, err));
+                } else {
+                        JSON_SET(args, J_BOOL01("force", true));
+                        if ((verdict == HA_HOLDER_GONE &&
+                             json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), holders[i],
+                                             true) < 0))
+                                return error_oom(err);
+                }
         }
-        if (r < 0 || !json_get(args, "force"))
-                return r;
+        if (!json_get(args, "force"))
+                return 0;
         r = call(j, VOLUME_ACTIVATE, v->volid, args, err);
-        return r >= 0 && strlist_adds(active, v->volid) < 0 ? error_oom(err) : r;
+        if (r >= 0)
+                strlist_append(active, v->volid);
+        return r;
 }
 
 static bool is_elsewhere(const VolumeRecords *v, const char *node)
@@ -204,13 +211,11 @@ int job_ha_disks_check_not_moving(Job *j, const StrList *volumes, struct storage
 {
         for (size_t i = 0; i < volumes->n; i++) {
                 AUTO(freep) VolumeRecords *v = NULL;
-                int r = job_read_records(j, volumes->items[i], &v, err);
 
-                if (r >= 0 && v->is_moving && volume_is_held_by(v, v->move_state.node) &&
+                TRY(job_read_records(j, volumes->items[i], &v, err));
+                if (v->is_moving && volume_is_held_by(v, v->move_state.node) &&
                     fencing_state_is_online(job_get_core(j), v->move_state.node))
-                        r = volume_access_next(v, &(VolumeAccess) { TO_RUN, v->move_state.node }, err);
-                if (r < 0)
-                        return r;
+                        TRY(volume_access_next(v, &(VolumeAccess) { TO_RUN, v->move_state.node }, err));
         }
         return 0;
 }
@@ -225,16 +230,14 @@ int job_ha_disks_activate(Job *j, const StrList *volumes, const StrList *except,
 
 int job_ha_disks_release(Job *j, const StrList *volumes, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < volumes->n; i++) {
+        for (size_t i = 0; i < volumes->n; i++) {
                 AUTO(freep) VolumeRecords *v = NULL;
 
-                r = job_read_records(j, volumes->items[i], &v, err);
-                if (r >= 0 && volume_is_held_by(v, job_get_core(j)->node))
-                        r = call(j, VOLUME_DEACTIVATE, volumes->items[i], NULL, err);
+                TRY(job_read_records(j, volumes->items[i], &v, err));
+                if (volume_is_held_by(v, job_get_core(j)->node))
+                        TRY(call(j, VOLUME_DEACTIVATE, volumes->items[i], NULL, err));
         }
-        return r;
+        return 0;
 }
 
 static enum ha_disks_place locate(const Core *c, const VolumeRecords *v)
@@ -258,10 +261,8 @@ int job_ha_disks_locate(Job *j, const StrList *volumes, enum ha_disks_place *ret
 
         for (size_t i = 0; i < volumes->n && place != HA_DISKS_ELSEWHERE; i++) {
                 AUTO(freep) VolumeRecords *v = NULL;
-                int r = job_read_records(j, volumes->items[i], &v, err);
 
-                if (r < 0)
-                        return r;
+                TRY(job_read_records(j, volumes->items[i], &v, err));
                 if (locate(job_get_core(j), v) > place)
                         place = locate(job_get_core(j), v);
         }

@@ -52,7 +52,9 @@ static int get_id(const Request *r, enum ha_file file, char **ret, struct storag
                 typed = xasprintf("%s%s", strchr(id, ':') ? "" : "vm:", id);
                 return ha_resource_id_parse(typed, ret, err);
         }
-        return id && str_set(ret, id) < 0 ? error_oom(err) : 0;
+        if (id)
+                str_assign(ret, id);
+        return 0;
 }
 
 /* --- resources, groups and rules; `op` is the file */

@@ -4,6 +4,7 @@
 
 #include "base/fault.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/ha/actions.h"
 #include "modules/ha/presence.h"
@@ -37,7 +38,11 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
         VEC_EACH (a, &d->actions)
                 if (r >= 0 && a->kind == HA_ACTION_FENCE)
                         ha_action_begin(job_get_core(j), read, a);
-        return r ?: job_ha_view_write_resources(j, &now, d, err) ?: job_ha_store_reconcile_orphans(j, &now.store, err) ?: 1;
+        if (r < 0)
+                return r;
+        TRY(job_ha_view_write_resources(j, &now, d, err));
+        TRY(job_ha_store_reconcile_orphans(j, &now.store, err));
+        return 1;
 }
 
 static int manage(Job *j, void *data, struct storaged_error *err)

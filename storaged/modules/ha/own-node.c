@@ -69,7 +69,8 @@ int job_ha_node_join(Job *j, const char *node, const char *boot_id, unsigned wat
                 return i;
         n = s.nodes[i];
         result = ha_node_join(&n, boot_id, watchdog_s);
-        return (n.number == s.nodes[i].number ? 0 : job_ha_store_write_node(j, &s, i, &n, err)) ?: (int) result;
+        TRY(n.number == s.nodes[i].number ? 0 : job_ha_store_write_node(j, &s, i, &n, err));
+        return (int) result;
 }
 
 /* Returns an enum ha_join, or `failure` if no other node has written it. */
@@ -423,21 +424,20 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        int r = 0;
 
         if (announce(j, is_reboot, &why) < 0) {
                 log_warning("can't announce this node's shutdown: %s", why.text);
                 a->is_stopping = true;
         }
         background_task_schedule(c, &ha_agent_background_task, 0);
-        while (r >= 0 && (!a->is_stopping || find_active(a))) {
+        while ((!a->is_stopping || find_active(a))) {
                 if (!a->is_stopping && (!membership_is_quorate(c->members) || !ha_is_used(c) || a->is_rebooting)) {
                         a->is_stopping = true;
                         background_task_schedule(c, &ha_agent_background_task, 0);
                 }
-                r = job_sleep(j, POLL_USEC, err);
+                TRY(job_sleep(j, POLL_USEC, err));
         }
-        return r;
+        return 0;
 }
 
 /* Other guests end with the node. But nothing may run on what HA is about to start elsewhere. 1: something may. */
@@ -520,10 +520,10 @@ static int leave(Job *j, HaAgent *a, struct storaged_error *err)
                 return r;
         if (r < 0)
                 job_log(j, "warning: %s", err->text);
-        r = job_guard_arm(j, NULL, 0, &timeout_s, err);
-        while (r >= 0 && is_vote_needed(j, now_usec() - begun_usec))
-                r = job_sleep(j, POLL_USEC, err);
-        return r;
+        TRY(job_guard_arm(j, NULL, 0, &timeout_s, err));
+        while (is_vote_needed(j, now_usec() - begun_usec))
+                TRY(job_sleep(j, POLL_USEC, err));
+        return 0;
 }
 
 static int shut_down_run(Job *j, void *data, json_object **ret, struct storaged_error *err)

@@ -5,6 +5,7 @@
  */
 #include "modules/ha/presence.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -234,8 +235,8 @@ static int give_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
                 p->cold_start_usec = now_usec();
         JSON_SET(beat, J_UINT("usec", clock_usec(CLOCK_REALTIME)), J_STRING("boot", json_get_string(self, "boot")),
                  J_BOOL01("manager", p->manager_usec > 0));
-        if (((!is_behind || is_behind(c)) && json_add_bool01(beat, "behind", true) < 0))
-                return error_oom(err);
+        if ((!is_behind || is_behind(c)))
+                JSON_SET(beat, J_BOOL01("behind", true));
         p->is_hearing = job_heartbeats_exchange(j, &p->fd, beat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;
         json_object_object_foreach (heard, node, theirs)
@@ -274,9 +275,8 @@ static int break_locks_of_silent(Job *j, struct storaged_error *err)
         const Member *members = membership_get_members(c->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
-                if (m->is_online && get_heartbeat(c, m->name) && !ha_presence_is_alive(c, m->name) &&
-                    strlist_adds(&silent, m->name) < 0)
-                        return error_oom(err);
+                if (m->is_online && get_heartbeat(c, m->name) && !ha_presence_is_alive(c, m->name))
+                        strlist_append(&silent, m->name);
         for (size_t i = 0; i < silent.n; i++)
                 TRY(job_locks_break_hung(j, silent.items[i], err));
         return 0;

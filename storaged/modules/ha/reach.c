@@ -5,6 +5,7 @@
  */
 #include "modules/ha/reach.h"
 
+#include "base/alloc.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
@@ -133,8 +134,8 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
-                if (r->pid > 0 && (loss.has_any || r->has_lost_storage) && strlist_adds(&ids, r->guest.id) < 0)
-                        return error_oom(err);
+                if (r->pid > 0 && (loss.has_any || r->has_lost_storage))
+                        strlist_append(&ids, r->guest.id);
         for (size_t i = 0; n >= 0 && i < ids.n; i++)
                 n = examine(j, ids.items[i], &loss, &has_read, err);
         if (n < 0) /* an old finding must not kill a guest */

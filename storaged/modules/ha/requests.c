@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What libvirt, systemd and their users ask of the agent. */
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/guest/domain/portable.h"
 #include "modules/ha-state/gate.h"
@@ -73,12 +74,11 @@ static int await_agent(Job *j, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
         Core *c = job_get_core(j);
-        int r = 0;
 
-        while (r >= 0 && now_usec() < end_usec && ha_is_used(c) && membership_is_quorate(c->members) &&
+        while (now_usec() < end_usec && ha_is_used(c) && membership_is_quorate(c->members) &&
                !(ha_module_state(c)->agent && ha_module_state(c)->agent->has_answers))
-                r = job_sleep(j, POLL_USEC, err);
-        return r;
+                TRY(job_sleep(j, POLL_USEC, err));
+        return 0;
 }
 
 /* The resource whose domain has just been renamed to `name`, or from it. Borrowed, or NULL. */
@@ -126,12 +126,10 @@ bool ha_agent_is_starting(Core *c, const char *name)
 int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        int r = await_agent(j, err);
+        int r;
 
-        if (r >= 0)
-                r = await_rename(j, name, err);
-        if (r < 0)
-                return r;
+        TRY(await_agent(j, err));
+        TRY(await_rename(j, name, err));
         /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
         r = admit(j, name, choose_entry(c, name), err);
         if (r >= 0 || r == -EPERM)

@@ -37,10 +37,11 @@ FsSeen ha_domain_query_live(const Core *c, const char *name)
 static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
+        int r;
 
-        if (r < 0 || ret->pid > 0 || !is_thorough)
-                return r;
+        TRY(domain_read_pid(job_get_core(j), g->name, &ret->pid, err));
+        if (ret->pid > 0 || !is_thorough)
+                return 0;
         /* This waits for the hook, which may be starting the guest or releasing its disks. */
         r = job_domain_get(j, g->name, &d, err);
         if (r < 0 && r != -ESRCH && r != -ECONNREFUSED && r != -ENOPKG)
@@ -254,15 +255,11 @@ static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
 
 static int undefine(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        int r = job_definition_check_takeover(j, g->id, g->name, err);
-
-        if (r >= 0)
-                r = job_definition_set_aside(j, g->id, g->name, err);
-        if (r >= 0)
-                r = job_domain_do(j, g->name, DOMAIN_UNDEFINE, err);
-        if (r >= 0)
-                definition_forget(job_get_core(j), g->id);
-        return r;
+        TRY(job_definition_check_takeover(j, g->id, g->name, err));
+        TRY(job_definition_set_aside(j, g->id, g->name, err));
+        TRY(job_domain_do(j, g->name, DOMAIN_UNDEFINE, err));
+        definition_forget(job_get_core(j), g->id);
+        return 0;
 }
 
 const HaRunner ha_domain_runner = {

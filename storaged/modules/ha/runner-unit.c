@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* systemd's units. They have no hook, so the agent activates their volumes before a start, and releases them after. */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/ha/runner.h"
 
@@ -82,12 +83,10 @@ static int make_profile(const HaGuest *g, uint64_t memory, HaProfile *ret, struc
         for (size_t i = 0; i < g->volumes.n; i++) {
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
-                int r = volid_split(g->volumes.items[i], storage, &volname, err);
 
-                if (r < 0)
-                        return r;
-                if (!strlist_has(&ret->storages, storage) && strlist_adds(&ret->storages, storage) < 0)
-                        return error_oom(err);
+                TRY(volid_split(g->volumes.items[i], storage, &volname, err));
+                if (!strlist_has(&ret->storages, storage))
+                        strlist_append(&ret->storages, storage);
         }
         return 0;
 }

@@ -435,7 +435,8 @@ int job_ha_view_write_resources(Job *j, const HaView *v, const HaDecision *d, st
 
 int job_ha_view_write(Job *j, const HaView *v, const HaDecision *d, struct storaged_error *err)
 {
-        return job_ha_view_write_nodes(j, v, d, err) ?: job_ha_view_write_resources(j, v, d, err);
+        TRY(job_ha_view_write_nodes(j, v, d, err));
+        return job_ha_view_write_resources(j, v, d, err);
 }
 
 int ha_view_explain(const HaView *v, HaDecision *ret)

@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/cluster-file.h"
 #include "modules/guest/domain/definitions.h"
@@ -94,14 +95,13 @@ static int run(Job *j, void *data, struct storaged_error *err)
         Core *c = job_get_core(j);
         const UserConfig *u = access_get_users(c);
         KnownGuests known;
-        int r;
 
         (void) data;
         if (!u || !membership_is_quorate(c->members) || (u->bindings.n == 0 && !users_name_guest(u, NULL)))
                 return 0;
-        r = list_guests(j, &guests, &known, err);
-        if (r < 0 || bindings_are_current(access_get_users(c), &known))
-                return r;
+        TRY(list_guests(j, &guests, &known, err));
+        if (bindings_are_current(access_get_users(c), &known))
+                return 0;
         return job_edit_users(j, update, NULL, err);
 }
 

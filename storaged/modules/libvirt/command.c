@@ -48,10 +48,12 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
         const Guest *g = r < 0 ? NULL : inventory_find_named(&guests, name);
 
         (void) ret;
-        if (!g)
-                return r
-                               ?: error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
-                                            job_get_core(j)->node, name);
+        if (!g) {
+                if (r != 0)
+                        return r;
+                return error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
+                                 job_get_core(j)->node, name);
+        }
         if (g->owner != GUEST_LIBVIRT)
                 return error_set(err, -EOPNOTSUPP,
                                  "guest %s does not belong to libvirt: use the tools of its own manager", g->id);
@@ -61,9 +63,14 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
         if (r >= 0 && command == GUEST_START && g->is_running && g->state && !str_eq(g->state, "running"))
                 return error_set(err, -EBUSY, "guest %s is already started, but paused: see `virsh domstate --reason`",
                                  g->id);
-        if (command == GUEST_SHUTDOWN)
-                return r ?: shut_down(j, g, err);
-        return r ?: job_domain_do(j, g->name, command == GUEST_START ? DOMAIN_START : DOMAIN_KILL, err);
+        if (command == GUEST_SHUTDOWN) {
+                if (r != 0)
+                        return r;
+                return shut_down(j, g, err);
+        }
+        if (r != 0)
+                return r;
+        return job_domain_do(j, g->name, command == GUEST_START ? DOMAIN_START : DOMAIN_KILL, err);
 }
 
 void guest_command_begin(Core *c, enum guest_command command, const char *guest, const char *directory,

@@ -222,12 +222,11 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
         AUTO(freep) VolumeRecords *v = NULL;
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { VOLUME_ACTIVATE, storage, .args = args };
-        int r = volid_split(volid, storage, &call.volname, err);
 
-        if (r >= 0)
-                r = job_read_records(j, volid, &v, err);
-        if (r < 0 || !volume_is_held_by(v, node))
-                return r;
+        TRY(volid_split(volid, storage, &call.volname, err));
+        TRY(job_read_records(j, volid, &v, err));
+        if (!volume_is_held_by(v, node))
+                return 0;
         if (json_add_bool01(args, "force", true) < 0 ||
             (rec->is_node_off &&
              json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), node, true) < 0))
@@ -238,17 +237,12 @@ static int take_volume(Job *j, const Recovery *rec, const char *volid, struct st
 /* Defines the guest and takes its volumes. libvirt comes first, because it may reject the definition. */
 static int take_guest(Job *j, Recovery *rec, struct storaged_error *err)
 {
-        int r = job_definition_set_aside(j, "recovered", rec->guest->name, err);
-
-        if (r >= 0)
-                r = job_domain_define(j, rec->portable.domain.xml, err);
-        if (r >= 0)
-                r = job_portable_make_media_optional(j, rec->guest->name, &rec->portable, err);
+        TRY(job_definition_set_aside(j, "recovered", rec->guest->name, err));
+        TRY(job_domain_define(j, rec->portable.domain.xml, err));
+        TRY(job_portable_make_media_optional(j, rec->guest->name, &rec->portable, err));
         VEC_EACH (volume, &rec->volumes)
-                if (r >= 0 && volume->lease != DISK_REF_LEASE_READ)
-                        r = take_volume(j, rec, volume->volid, err);
-        if (r < 0)
-                return r;
+                if (volume->lease != DISK_REF_LEASE_READ)
+                        TRY(take_volume(j, rec, volume->volid, err));
         return job_superseded_note(j, rec->guest, rec->options.only_defines ? NULL : rec->portable.domain.xml, err);
 }
 
@@ -294,9 +288,9 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
                 r = recover_locked(j, rec, err);
         if (r < 0 || rec->options.only_defines)
                 return r;
-        r = job_domain_do(j, rec->guest->name, DOMAIN_START, err);
-        if (r < 0 || !json_get(rec->record, "autostart"))
-                return r;
+        TRY(job_domain_do(j, rec->guest->name, DOMAIN_START, err));
+        if (!json_get(rec->record, "autostart"))
+                return 0;
         /* Afterwards, because the hook refuses a guest with autostart until its turn has come. */
         return job_domain_do(j, rec->guest->name, DOMAIN_AUTOSTART_ON, err);
 }

@@ -6,6 +6,7 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 
+#include "base/try.h"
 #include "core/job/thread.h"
 
 const char *const link_params[COROCONF_LINKS] = {
@@ -101,10 +102,9 @@ int link_set_parse(json_object *args, LinkSet *ret, struct storaged_error *err)
         memset(ret, 0, sizeof(*ret));
         for (unsigned i = 0; i < COROCONF_LINKS; i++) {
                 const char *text = json_get_string(args, link_params[i]);
-                int r = text ? coroconf_parse_link(link_params[i], text, &ret->items[i], err) : 0;
 
-                if (r < 0)
-                        return r;
+                if (text)
+                        TRY(coroconf_parse_link(link_params[i], text, &ret->items[i], err));
                 ret->n += text != NULL;
         }
         return 0;

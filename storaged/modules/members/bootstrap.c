@@ -291,11 +291,9 @@ static int forget(Job *j, struct storaged_error *err)
 
 static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 {
-        int r = note(j, run->data, "step", run->step->name, err);
-
-        if (r >= 0)
-                job_log(j, "%s", run->step->title);
-        return r;
+        TRY(note(j, run->data, "step", run->step->name, err));
+        job_log(j, "%s", run->step->title);
+        return 0;
 }
 
 static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *err)

@@ -372,15 +372,15 @@ static int set_expected(Job *j, json_object *args, json_object **ret, struct sto
         const uint64_t expected = coroconf_get_number(args, "expected", 0);
         Membership *members = job_get_core(j)->members;
         AUTO_JSON *conf = NULL;
-        int r = job_conf_read(j, &conf, err);
+        int r;
 
         (void) ret;
-        if (r >= 0 && ha_is_used(job_get_core(j)) && !member_get_flag(args, "force"))
-                r = error_set(err, -EBUSY,
-                              "with a quorum, HA would start the guests of the missing nodes here, and they may still "
-                              "run there: switch those nodes off, and add --force");
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, &conf, err));
+        if (ha_is_used(job_get_core(j)) && !member_get_flag(args, "force"))
+                return error_set(
+                        err, -EBUSY,
+                        "with a quorum, HA would start the guests of the missing nodes here, and they may still "
+                        "run there: switch those nodes off, and add --force");
         r = job_run(j, (const char *[]) { "corosync-quorumtool", "-e", votes, NULL }, RUNTIME_TIMEOUT_S, NULL, err);
         if (r < 0) {
                 TRY(check_voters(job_get_core(j), expected, err));

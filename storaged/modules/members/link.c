@@ -123,15 +123,14 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
 {
         struct storaged_error why;
         StepRun run = { &link_procedure, c };
-        int r = job_steps_run(j, &run, err);
+        int r;
 
+        r = job_steps_run(j, &run, err);
         if (r >= 0 || run.step->run == drop)
                 return r;
         why = *err;
         job_log(j, "%s; undoing the change", why.text);
-        r = job_steps_undo(j, &run, err);
-        if (r < 0)
-                return r;
+        TRY(job_steps_undo(j, &run, err));
         return error_set(err, -EIO, "link %u does not work, so the change was undone: %s", c->link, why.text);
 }
 

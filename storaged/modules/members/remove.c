@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/thread.h"
@@ -75,12 +76,12 @@ static int list_held(Job *j, const char *name, StrList *ret, struct storaged_err
         if (m && node_has_own_name(c, m) > 0)
                 return job_held_volumes(j, name, ret, err);
         for (size_t i = 0; i < n; i++)
-                if (&members[i] != m && strlist_adds(&others, members[i].is_local ? c->node : members[i].name) < 0)
-                        return error_oom(err);
+                if (&members[i] != m)
+                        strlist_append(&others, members[i].is_local ? c->node : members[i].name);
         TRY(job_in_io_thread(j, load_removed, &removed, err));
         for (size_t i = 0; i < removed.n; i++)
-                if (!str_eq(removed.items[i].name, name) && strlist_adds(&others, removed.items[i].name) < 0)
-                        return error_oom(err);
+                if (!str_eq(removed.items[i].name, name))
+                        strlist_append(&others, removed.items[i].name);
         return job_held_by_rest(j, &others, ret, err);
 }
 

@@ -150,15 +150,13 @@ static int check_gone(Job *j, void *line, struct storaged_error *err)
 static int note_removal(Job *j, const char *node, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(freep) char *line = NULL, *old = NULL, *text = NULL;
-        int r = job_record_read_text(j, &leaving_record_kind, node, &line, err);
+        int r;
 
-        if (r < 0 || !line)
-                return r;
-        r = job_retry(j, GONE_S, check_gone, line, err);
-        if (r >= 0)
-                r = job_record_read_text(j, &removed_nodes_record_kind, NULL, &old, err);
-        if (r < 0)
-                return r;
+        TRY(job_record_read_text(j, &leaving_record_kind, node, &line, err));
+        if (!line)
+                return 0;
+        TRY(job_retry(j, GONE_S, check_gone, line, err));
+        TRY(job_record_read_text(j, &removed_nodes_record_kind, NULL, &old, err));
         text = xasprintf("%s%s", old ?: "", old && strstr(old, line) ? "" : line);
         r = job_record_write_text(j, &removed_nodes_record_kind, NULL, text, lock, err);
         if (r >= 0)

@@ -9,6 +9,7 @@
 #include "cluster/membership.h"
 #include "core/job/thread.h"
 #include "modules/members/files.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define RETRY_USEC (200 * USEC_PER_MSEC)
@@ -28,8 +29,8 @@ int job_runtime_read(Job *j, const char *map, const char *prefix, json_object **
                 char *line = strsep(&rest, "\n");
                 const char *value = strstr(line, ") = ");
 
-                if (value && json_add_string(keys, strsep(&line, " "), value + strlen(") = ")) < 0)
-                        return error_oom(err);
+                if (value)
+                        JSON_SET(keys, J_STRING(strsep(&line, " "), value + strlen(") = ")));
         }
         *ret = TAKE(keys);
         return 0;
@@ -51,15 +52,14 @@ int job_retry(Job *j, unsigned timeout_s, job_part check, void *data, struct sto
         uint64_t end = now_usec() + timeout_s * USEC_PER_SEC;
 
         for (;;) {
-                int r = check(j, data, err);
+                int r;
 
+                r = check(j, data, err);
                 if (r >= 0)
                         *err = (struct storaged_error) STORAGED_ERROR_INIT;
                 if (r >= 0 || r == -ECANCELED || now_usec() >= end)
                         return r;
-                r = job_sleep(j, RETRY_USEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, RETRY_USEC, err));
         }
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/members/storages.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "core/config/traits.h"
@@ -47,8 +48,8 @@ int job_member_list_storages(Job *j, StrBuf *ret, struct storaged_error *err)
 
         TRY(job_add_recorded_domains(j, &guests, err));
         for (size_t i = 0; i < c->config->n_storages; i++) /* each cluster has `local` */
-                if (!str_eq(c->config->storages[i]->id, "local") && strlist_adds(&ids, c->config->storages[i]->id) < 0)
-                        return error_oom(err);
+                if (!str_eq(c->config->storages[i]->id, "local"))
+                        strlist_append(&ids, c->config->storages[i]->id);
         VEC_EACH (id, &ids) {
                 const StorageConfig *s =
                         is_needed(&guests, *id) || may_have_disks(j, *id) ? config_find(c->config, *id) : NULL;

@@ -190,8 +190,8 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 /* Notes that the guest needs no further start. */
 static int finish(const Core *c, Autostart *a, const Guest *g, struct storaged_error *err)
 {
-        if (!strlist_has(&a->tried, g->name) && strlist_adds(&a->tried, g->name) < 0)
-                return error_oom(err);
+        if (!strlist_has(&a->tried, g->name))
+                strlist_append(&a->tried, g->name);
         TRY(store(c, a, err));
         return dequeue(c, g->uuid, err);
 }
@@ -287,11 +287,12 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
         AUTO(strlist_deinit) StrList links = STRLIST_INIT;
         AUTO(autostart_deinit) Autostart a = { 0 };
         Core *c = job_get_core(j);
-        int r = load(c, &a, err);
+        int r;
 
         (void) data;
-        if (r < 0 || (a.is_done && a.queued.n == 0))
-                return r;
+        TRY(load(c, &a, err));
+        if ((a.is_done && a.queued.n == 0))
+                return 0;
         a.is_postponed = false;
         r = a.is_done ? 0 : list_links(c, &links, err);
         if (r >= 0 && (links.n > 0 || a.queued.n > 0)) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the source finds out by itself before a migration. It changes nothing. */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/nodes/node-call.h"
@@ -75,8 +76,8 @@ static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged
 
                 if (r >= 0 && v->lease != DISK_REF_LEASE_READ)
                         r = job_guest_volume_state(j, v->volid, &state, err);
-                if (state.is_held && state.is_contested && strlist_adds(ret, v->volid) < 0)
-                        return error_oom(err);
+                if (state.is_held && state.is_contested)
+                        strlist_append(ret, v->volid);
         }
         return r;
 }

@@ -2,6 +2,7 @@
 #include "modules/migration/command.h"
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/options.h"
 #include "core/job/task.h"
 #include "core/nodes/node-call.h"
@@ -172,10 +173,9 @@ static int collect(Job *j, Batch *b, struct storaged_error *err)
                 json_object *row = b->running.items[i];
                 const NodeTask task = { job_get_core(j)->node, json_get_string(row, "upid") };
                 AUTO(task_status_deinit) TaskStatus status = { .state = TASK_FAILED };
-                int r = task.upid ? job_task_status(j, &task, &status, err) : 0;
 
-                if (r < 0)
-                        return r;
+                if (task.upid)
+                        TRY(job_task_status(j, &task, &status, err));
                 if (status.state == TASK_RUNNING)
                         continue;
                 if (status.state == TASK_FAILED && json_add_string(row, "error", status.exit_status) < 0)
@@ -190,9 +190,7 @@ static int collect(Job *j, Batch *b, struct storaged_error *err)
 
 static int run_batch(Job *j, const Command *c, Batch *b, struct storaged_error *err)
 {
-        int r = 0;
-
-        while (r >= 0 && b->n_ended < json_count_rows(b->rows)) {
+        while (b->n_ended < json_count_rows(b->rows)) {
                 while (b->n_started < json_count_rows(b->rows) && b->running.n < c->max_workers) {
                         json_object *row = json_get_row(b->rows, b->n_started++);
                         MigrationRequest one = c->request;
@@ -202,9 +200,10 @@ static int run_batch(Job *j, const Command *c, Batch *b, struct storaged_error *
                         job_log(j, "migrating guest %s", one.guest);
                         migration_start(job_get_core(j), &one, on_started, row);
                 }
-                r = job_sleep(j, PAUSE_USEC, err) ?: collect(j, b, err);
+                TRY(job_sleep(j, PAUSE_USEC, err));
+                TRY(collect(j, b, err));
         }
-        return r;
+        return 0;
 }
 
 static void stop_batch(Job *j, const Batch *b)

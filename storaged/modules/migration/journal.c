@@ -121,15 +121,15 @@ int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err)
 int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err)
 {
         AUTO(migrations_deinit) Migrations all = { 0 };
-        int r = migrations_load(c, &all, err);
 
+        TRY(migrations_load(c, &all, err));
         VEC_EACH (m, &all)
-                if (r >= 0 && str_eq(m->name, name) && migration_has_guest(m)) {
+                if (str_eq(m->name, name) && migration_has_guest(m)) {
                         *ret = *m;
                         *m = (Migration) { 0 };
                         return 1;
                 }
-        return r;
+        return 0;
 }
 
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err)

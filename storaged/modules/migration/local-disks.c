@@ -92,7 +92,9 @@ static int read_fingerprint(Job *j, const LocalMedium *d, char **ret, struct sto
         int r = args ? job_libvirt_within(j, d->is_base ? BASE_USEC : MEDIUM_USEC, "fingerprint", args, &answer, err)
                      : error_oom(err);
 
-        return r >= 0 && str_set(ret, json_get_string(answer, "fingerprint")) < 0 ? error_oom(err) : r;
+        if (r >= 0)
+                str_assign(ret, json_get_string(answer, "fingerprint"));
+        return r;
 }
 
 static int add_medium(const DiskRef *n, Migration *m, struct storaged_error *err)
@@ -141,18 +143,15 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
                 const StorageConfig *s = migration_find_storage(job_get_core(j), n->volid);
                 const bool is_volume = s && !volume_is_lease_only(job_get_core(j), n->volid);
                 const bool is_regular = path_is_local(n->path) && !path_is_device(n->path);
-                int r;
 
                 if (!disk_ref_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
                         continue;
                 if (n->role != DISK_REF_DISK || !disk_ref_is_unshared(n) || !(is_volume || is_regular))
                         continue;
                 if (find_obstacle(g, n, !is_volume))
-                        r = error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
+                        return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
                 else
-                        r = add_disk(j, n, is_volume ? n->volid : n->path, target, m, err);
-                if (r < 0)
-                        return r;
+                        TRY(add_disk(j, n, is_volume ? n->volid : n->path, target, m, err));
                 strlist_append(slots, n->slot);
         }
         return 0;
@@ -263,7 +262,9 @@ static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *e
                              json_with(args, "size", json_object_new_uint64(d->size)), &volid, err));
         str_assign(&d->to, json_object_get_string(volid) ?: "");
         r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err) ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_object_new_object(), &path, err);
-        return r >= 0 && str_set(&d->to_path, json_get_string(path, "path")) < 0 ? error_oom(err) : r;
+        if (r >= 0)
+                str_assign(&d->to_path, json_get_string(path, "path"));
+        return r;
 }
 
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err)
@@ -281,11 +282,10 @@ int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err)
 int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err)
 {
         const Guest g = { .id = m->name, .uuid = m->uuid, .owner = GUEST_LIBVIRT };
-        int r = 0;
 
         VEC_EACH (d, &m->disks)
-                r = r ?: job_guest_agent(j, &g, NULL, "grant", TEXTS("path", d->to_path, "disk", d->slot), NULL, err);
-        return r;
+                TRY(job_guest_agent(j, &g, NULL, "grant", TEXTS("path", d->to_path, "disk", d->slot), NULL, err));
+        return 0;
 }
 
 static bool is_sparse_raw(const LocalDisk *d)

@@ -78,29 +78,28 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(migration_deinit) Migration m = { 0 };
         Core *c = job_get_core(j);
-        int r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
+        int r;
 
+        r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         if (!migration_is_outgoing(&m))
                 return m.state == MIGRATION_TAKEN ? 0 : abandon_incoming(j, &m, err);
         free(relay_stop(c, &m));
         /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
-        r = job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err);
-        if (r < 0)
-                return r;
+        TRY(job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err));
         return migration_forget(c, &m, err);
 }
 
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(migrations_deinit) Migrations all = { 0 };
-        int r = migrations_load(job_get_core(j), &all, err);
 
+        TRY(migrations_load(job_get_core(j), &all, err));
         VEC_EACH (m, &all)
-                if (r >= 0 && str_eq(m->name, name))
-                        r = abandon(j, m->id, err);
-        return r;
+                if (str_eq(m->name, name))
+                        TRY(abandon(j, m->id, err));
+        return 0;
 }
 
 /* --- the background tasks */

@@ -37,13 +37,13 @@ const GuestManager *migration_get_manager(void)
 int migration_check_alone(const Core *c, const char *name, struct storaged_error *err)
 {
         AUTO(migrations_deinit) Migrations all = { 0 };
-        int r = migrations_load(c, &all, err);
 
+        TRY(migrations_load(c, &all, err));
         VEC_EACH (m, &all)
-                if (r >= 0 && str_eq(m->name, name) && m->state != MIGRATION_TAKEN)
+                if (str_eq(m->name, name) && m->state != MIGRATION_TAKEN)
                         return error_set(err, -EBUSY, "its migration from node %s to %s has not ended yet", m->source,
                                          m->target);
-        return r;
+        return 0;
 }
 
 /* After a start, Corosync may report the quorum first. Until its list follows, this node is the only member. */

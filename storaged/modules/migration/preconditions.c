@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/migration/preconditions.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -93,9 +94,8 @@ static int list_targets(const Core *c, const Question *q, StrList *ret, struct s
         const Member *members = membership_get_members(c->members, &n);
 
         for (size_t i = 0; i < n; i++)
-                if (!str_eq(members[i].name, c->node) && (!q->target[0] || str_eq(members[i].name, q->target)) &&
-                    strlist_adds(ret, members[i].name) < 0)
-                        return error_oom(err);
+                if (!str_eq(members[i].name, c->node) && (!q->target[0] || str_eq(members[i].name, q->target)))
+                        strlist_append(ret, members[i].name);
         return q->target[0] && ret->n == 0 ? migration_check_target(c, q->target, err) : 0;
 }
 

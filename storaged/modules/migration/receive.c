@@ -130,8 +130,8 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
                                            .address = json_get_string(*ret, "address"),
                                            .uid = (unsigned) json_get_uint(*ret, "uid", 0),
                                            .gid = (unsigned) json_get_uint(*ret, "gid", 0) },
-                            &port, err)
-                    ?: relay_get_certificate(c, &cert, err));
+                            &port, err));
+        TRY(relay_get_certificate(c, &cert, err));
         return json_add_uint(*ret, "port", port) < 0 || json_add_string(*ret, "cert", cert) < 0 ? error_oom(err) : 0;
 }
 
@@ -173,10 +173,8 @@ static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
 {
         for (size_t i = 0; i < m->volumes.n; i++) {
                 AUTO(freep) VolumeRecords *v = NULL;
-                int r = job_read_records(j, m->volumes.items[i], &v, err);
 
-                if (r < 0)
-                        return r;
+                TRY(job_read_records(j, m->volumes.items[i], &v, err));
                 if (!volume_is_held_by(v, m->target) || v->ticket.state == TICKET_ABORTING)
                         return error_set(err, -EPERM, "the migration of volume '%s' was aborted", v->volid);
         }
@@ -227,10 +225,11 @@ static int update_definition(Job *j, const Migration *m, struct storaged_error *
 static int define(Job *j, const Migration *m, struct storaged_error *err)
 {
         enum domain_action autostart = m->has_autostart ? DOMAIN_AUTOSTART_ON : DOMAIN_AUTOSTART_OFF;
-        int r = m->is_transient ? 0 : update_definition(j, m, err) ?: job_domain_do(j, m->name, autostart, err);
 
-        if (r < 0)
-                return r;
+        if (!m->is_transient) {
+                TRY(update_definition(j, m, err));
+                TRY(job_domain_do(j, m->name, autostart, err));
+        }
         set_checkpoints(j, m);
         return job_migration_attach_snapshots(j, m, err);
 }
@@ -377,12 +376,9 @@ static int receive_run(Job *j, void *data, json_object **ret, struct storaged_er
 
         if (v->op == OP_CHECK)
                 return check_with_media(j, v, ret, err);
-        r = job_migration_lock(j, v->told.id, LOCK_USEC, &lock, err);
-        if (r < 0 || v->op == OP_PREPARE) {
-                if (r < 0)
-                        return r;
+        TRY(job_migration_lock(j, v->told.id, LOCK_USEC, &lock, err));
+        if (v->op == OP_PREPARE)
                 return prepare(j, v, ret, err);
-        }
         *ret = json_object_new_object();
         if (v->op == OP_RESUME)
                 return take_word(j, v, *ret, err);

@@ -163,18 +163,16 @@ static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_ob
         AUTO_JSON *options = NULL, *needs = NULL, *job = NULL, *far = NULL;
         MigrationRoute route;
         const char *cert;
-        int r = job_read_options(j, &options, err) ?: migration_choose_route(request, options, &route, err);
+        int r;
 
-        if (r >= 0)
-                r = ask_libvirt(j, s, "migrate-look", NULL, &job, err);
-        if (r >= 0 && json_get_bool(job, "migrating", false))
+        TRY(job_read_options(j, &options, err));
+        TRY(migration_choose_route(request, options, &route, err));
+        TRY(ask_libvirt(j, s, "migrate-look", NULL, &job, err));
+        if (json_get_bool(job, "migrating", false))
                 return error_set(err, -EBUSY, "libvirt is already migrating it");
-        if (r >= 0)
-                r = ask_libvirt(j, s, "migrate-describe", NULL, &needs, err);
-        if (r >= 0)
-                r = relay_get_certificate(job_get_core(j), &cert, err) ?: job_local_disks_fingerprint(j, s->m, err);
-        if (r < 0)
-                return r;
+        TRY(ask_libvirt(j, s, "migrate-describe", NULL, &needs, err));
+        TRY(relay_get_certificate(job_get_core(j), &cert, err));
+        TRY(job_local_disks_fingerprint(j, s->m, err));
         if (json_add(args, "needs", TAKE(needs)) < 0 || json_add_string(args, "cert", cert) < 0 ||
             json_add_string(args, "network", route.network) < 0 || json_add_bool01(args, "secure", route.is_secure) < 0)
                 return error_oom(err);
@@ -331,23 +329,22 @@ static int watch_traces(Job *j, void *sender, struct storaged_error *err)
 static int watch(Job *j, Sender *s, struct storaged_error *err)
 {
         Migration *m = s->m;
-        int r;
 
         if (!m->is_online)
                 return migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err);
         s->is_looking = true;
-        r = job_both(j, watch_libvirt, watch_traces, s, err);
-        if (r < 0 || m->state != MIGRATION_SENDING)
-                return r;
+        TRY(job_both(j, watch_libvirt, watch_traces, s, err));
+        if (m->state != MIGRATION_SENDING)
+                return 0;
         if (s->unseen.code < 0)
                 return error_set(err, s->unseen.code, "%s", s->unseen.text);
         /* The call of a killed process may have reached libvirtd only now. Without the relay, no later one succeeds. */
         if (s->verdict == VERDICT_ABORT) {
                 stop_relay(j, s);
-                r = look(j, s, err);
+                TRY(look(j, s, err));
         }
-        if (r < 0 || s->verdict == VERDICT_WAIT)
-                return r;
+        if (s->verdict == VERDICT_WAIT)
+                return 0;
         return s->verdict == VERDICT_ABORT ? migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err)
                                            : enter_handing(j, s, err);
 }
@@ -456,14 +453,12 @@ static int advance(Job *j, Sender *s, struct storaged_error *err)
 int job_send_continue(Job *j, Migration *m, struct storaged_error *err)
 {
         AUTO(sender_deinit) Sender s = { .m = m, .outcome = MIGRATION_UNSETTLED };
-        int r = 0;
 
-        while (r >= 0 && s.outcome == MIGRATION_UNSETTLED)
-                r = advance(j, &s, err);
-        if (r >= 0)
-                log_warning("guest %s: its interrupted migration to node %s was %s", m->name, m->target,
-                            s.outcome == MIGRATION_MOVED ? "completed" : "undone");
-        return r;
+        while (s.outcome == MIGRATION_UNSETTLED)
+                TRY(advance(j, &s, err));
+        log_warning("guest %s: its interrupted migration to node %s was %s", m->name, m->target,
+                    s.outcome == MIGRATION_MOVED ? "completed" : "undone");
+        return 0;
 }
 
 /* The end of storaged does not cancel it: libvirt and the relay continue, and the next storaged takes over. */

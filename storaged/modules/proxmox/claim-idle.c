@@ -6,6 +6,7 @@
  */
 #include "modules/proxmox/claim-idle.h"
 
+#include "base/alloc.h"
 #include "base/guard.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -86,19 +87,17 @@ static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         AUTO(inventory_deinit) Inventory configs = { 0 };
         Core *c = job_get_core(j);
-        int r;
 
-        r = job_in_io_thread(j, read_managed, &s->managed, err);
-        if (r < 0 || s->managed.n == 0)
-                return r;
-        r = job_held_volumes(j, c->node, &held, err);
-        if (r < 0 || held.n == 0)
-                return r;
+        TRY(job_in_io_thread(j, read_managed, &s->managed, err));
+        if (s->managed.n == 0)
+                return 0;
+        TRY(job_held_volumes(j, c->node, &held, err));
+        if (held.n == 0)
+                return 0;
         TRY(job_inventory_of_configs(j, NULL, &configs, err));
         VEC_EACH (volid, &held)
-                if (is_on_active_managed_storage(c, s, *volid) && is_candidate(j, s, &configs, *volid) &&
-                    strlist_adds(&s->candidates, *volid) < 0)
-                        return error_oom(err);
+                if (is_on_active_managed_storage(c, s, *volid) && is_candidate(j, s, &configs, *volid))
+                        strlist_append(&s->candidates, *volid);
         return job_check_stop(j, err);
 }
 
@@ -114,10 +113,11 @@ static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err
 {
         AUTO(sweep_deinit) Sweep s = { .occasion = occasion };
         AUTO(inventory_deinit) Inventory running = { 0 };
-        int r = find_candidates(j, &s, err);
+        int r;
 
-        if (r < 0 || s.candidates.n == 0)
-                return r;
+        TRY(find_candidates(j, &s, err));
+        if (s.candidates.n == 0)
+                return 0;
         /* At a restart most of them belong to running guests, which one look finds for all. */
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES }, &running, err);
         for (size_t i = 0; r >= 0 && i < s.candidates.n; i++) {

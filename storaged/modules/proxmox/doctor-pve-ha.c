@@ -55,11 +55,11 @@ static int load(Job *j, PveHa *h, struct storaged_error *err)
                 r = read_ha_file(j, i, &h->config, err);
         if (r < 0 || h->config.files[HA_FILE_RESOURCES].n == 0)
                 return r;
-        r = job_read_file(j, &(ClusterFileType) { "replication.cfg" }, &h->replication_text, &n, err);
-        if (r >= 0 && section_edit_begin(&h->replication, h->replication_text, n, 0) < 0)
+        TRY(job_read_file(j, &(ClusterFileType) { "replication.cfg" }, &h->replication_text, &n, err));
+        if (section_edit_begin(&h->replication, h->replication_text, n, 0) < 0)
                 return error_oom(err);
-        return r ?: ha_policy_init(&h->policy, &h->config, (const char *const *) h->nodes.items, h->nodes.n, err)
-                ?: job_inventory_of_configs(j, NULL, &h->inventory, err);
+        TRY(ha_policy_init(&h->policy, &h->config, (const char *const *) h->nodes.items, h->nodes.n, err));
+        return job_inventory_of_configs(j, NULL, &h->inventory, err);
 }
 
 /* A job is `local: VMID-N` with a `target`. */

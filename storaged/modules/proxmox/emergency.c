@@ -77,10 +77,11 @@ static int job_settle_storage(Job *j, const char *storage, struct storaged_error
 {
         AUTO(freep) char *path = NULL;
         const Core *c = job_get_core(j);
-        int r = job_take_leases(j, storage, err);
+        int r;
 
-        if (r < 0 || is_start_under_way(c))
-                return r;
+        TRY(job_take_leases(j, storage, err));
+        if (is_start_under_way(c))
+                return 0;
         path = xasprintf(FOLDER "/unleased/%s", c->paths.root, storage);
         r = fs_unlink(path);
         return r < 0 ? error_set(err, r, "can't remove %s: %s", path, strerror(-r)) : 0;

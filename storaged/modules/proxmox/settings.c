@@ -145,15 +145,14 @@ const BackgroundTask pve_settings_background_task = {
 int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, struct storaged_error *err)
 {
         AUTO_JSON *copy = NULL;
-        int r;
 
         background_task_schedule(job_get_core(j), &pve_settings_background_task,
                                  USEC_PER_SEC); /* storage.cfg may not have changed */
         if (!keys)
                 return job_record_remove(j, &pve_settings_record_kind, storage, NULL, err);
-        r = job_record_read(j, &pve_settings_record_kind, storage, &copy, err);
-        if (r < 0 || !copy)
-                return r;
+        TRY(job_record_read(j, &pve_settings_record_kind, storage, &copy, err));
+        if (!copy)
+                return 0;
         for (size_t i = 0; i < keys->n; i++)
                 json_object_object_del(json_get(copy, "settings"), keys->items[i]);
         return job_record_write(j, &pve_settings_record_kind, storage, copy, NULL, err);

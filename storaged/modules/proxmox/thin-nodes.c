@@ -92,13 +92,14 @@ int thin_on_defining(Job *j, Defining *d, struct storaged_error *err)
         if (warn_of_votes(job_get_core(j), d) < 0)
                 return error_oom(err);
         r = !d->is_new && pve_is_host(job_get_core(j)) ? job_managed_get(j, d->id, err) : 1;
-        if (r <= 0)
-                return r
-                               ?: error_set_param(
-                                          err, -EOPNOTSUPP, "thin",
-                                          "storage '%s' is not managed, so Proxmox VE could not start guests on thin "
-                                          "disks: run `pvesm manage %s` first",
-                                          d->id, d->id);
+        if (r <= 0) {
+                if (r != 0)
+                        return r;
+                return error_set_param(err, -EOPNOTSUPP, "thin",
+                                       "storage '%s' is not managed, so Proxmox VE could not start guests on thin "
+                                       "disks: run `pvesm manage %s` first",
+                                       d->id, d->id);
+        }
         r = job_thin_check_nodes(j, d->storage, &why);
         if (r < 0 && d->is_forced) {
                 strlist_append(&d->warnings, why.text);

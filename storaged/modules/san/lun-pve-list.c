@@ -7,6 +7,7 @@
 #include "modules/san/lun-storages.h"
 #include "modules/san/lun.h"
 #include "modules/san/multipath-pve.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static bool is_on_san(json_object *lun)
@@ -125,12 +126,12 @@ static int add_row(json_object *rows, const Core *c, const MultipathEntries *ent
             json_add_text(row, "used-by-storage", json_object_get_string(json_get_row(json_get(lun, "storages"), 0))) <
                     0)
                 return -ENOMEM;
-        if (n_expected > 0 && json_add_int(row, "paths-expected", n_expected) < 0)
-                return -ENOMEM;
-        if (!str_eq(name, json_get_string(lun, "wwid")) && json_add_text(row, "name", name) < 0)
-                return -ENOMEM;
-        if (str_eq(usage, "other") && json_add_text(row, "detail", json_get_string(lun, "signature")) < 0)
-                return -ENOMEM;
+        if (n_expected > 0)
+                JSON_SET(row, J_INT("paths-expected", n_expected));
+        if (!str_eq(name, json_get_string(lun, "wwid")))
+                JSON_SET(row, J_TEXT("name", name));
+        if (str_eq(usage, "other"))
+                JSON_SET(row, J_TEXT("detail", json_get_string(lun, "signature")));
         return str_eq(multipath, "pending") ? 0 : json_add_string(row, "state", describe_state(lun, n_expected));
 }
 

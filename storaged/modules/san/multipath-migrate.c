@@ -8,6 +8,7 @@
  *   When every node leaves multipath to Proxmox VE, those keys are taken out. An old entry also gets the no-path-retry
  *   that storaged gave it implicitly, if that is the same on all nodes. Otherwise each node keeps its own value.
  */
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -105,12 +106,10 @@ static int add_retries(const Migration *m, Plan *p)
 
 static int make_plan(Job *j, const Migration *m, Plan *p, struct storaged_error *err)
 {
-        int r = job_multipath_read_entries(j, MULTIPATH_FILE, &m->old_luns, &p->file, err);
+        int r;
 
-        if (r >= 0)
-                r = job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &p->extras, err);
-        if (r < 0)
-                return r;
+        TRY(job_multipath_read_entries(j, MULTIPATH_FILE, &m->old_luns, &p->file, err));
+        TRY(job_multipath_read_entries(j, MULTIPATH_EXTRAS_FILE, NULL, &p->extras, err));
 
         r = multipath_entries_copy_own(&p->file, &p->extras);
         if (r < 0 || add_retries(m, p) < 0)
@@ -174,8 +173,8 @@ static int read_state(const Core *c, Migration *m)
         JSON_EACH (row, json_get(m->state, "kept")) {
                 const char *wwid = json_get_string(row, "wwid");
 
-                if (wwid && !strlist_has(&m->old_luns, wwid) && strlist_adds(&m->old_luns, wwid) < 0)
-                        return -ENOMEM;
+                if (wwid && !strlist_has(&m->old_luns, wwid))
+                        strlist_append(&m->old_luns, wwid);
         }
         return m->state ? 0 : -ENOMEM;
 }

@@ -2,6 +2,7 @@
 /* The checks of a setup without its changes, with an answer for each field and each node. */
 #include <errno.h>
 
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/action.h"
 #include "core/storage/dry-run-result.h"
@@ -93,19 +94,19 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
         AUTO_JSON *matrix = NULL;
         json_object *node;
         bool is_open = false;
-        int r = job_vg_read_lun(j, wwid, &matrix, err);
 
-        if (r >= 0 && vg_check_lun(matrix, wwid, &(VgLunNeeds) { 0 }, &is_open, &unused) >= 0 && is_open) {
+        TRY(job_vg_read_lun(j, wwid, &matrix, err));
+        if (vg_check_lun(matrix, wwid, &(VgLunNeeds) { 0 }, &is_open, &unused) >= 0 && is_open) {
                 json_object_put(TAKE(matrix)); /* LVM and udev open a disk for a moment to scan it */
-                r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
+                TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         }
         /* Before any advice to erase it. A node that does not answer is refused below. */
-        if (r >= 0 && job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
+        if (job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
-        for (size_t i = 0; r >= 0 && (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
+        for (size_t i = 0; (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
                 if (check_node(plan, bystanders, matrix, node, verdict) < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        return r;
+        return 0;
 }
 
 static int check_locking(Job *j, json_object *plan, const StrList *bystanders, json_object *verdict,

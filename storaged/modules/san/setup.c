@@ -66,10 +66,10 @@ static int remove_journal(Job *j, json_object *plan, struct storaged_error *err)
 int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
-        int r = job_record_read(j, &setup_record_kind, storage, &journal, err);
 
-        if (r < 0 || !journal)
-                return r;
+        TRY(job_record_read(j, &setup_record_kind, storage, &journal, err));
+        if (!journal)
+                return 0;
         return error_set_param(err, -EEXIST, "storage", "storage '%s' has an unfinished setup: resume it or undo it",
                                storage);
 }
@@ -176,17 +176,17 @@ static int check_lun(Job *j, Setup *s, struct storaged_error *err)
                         .nodes = setup_get_nodes(s->plan),
                         .wipe = json_object_get_string(wipe),
                         .n_paths = (uint32_t) json_get_uint(s->plan, "paths", 0) };
-        int r = setup_check_storage(job_get_core(j), s->plan, err);
+        int r;
 
+        r = setup_check_storage(job_get_core(j), s->plan, err);
         json_object_object_del(s->plan, "wipe");
         if (r < 0)
                 return r;
         s->vg = vg_new(job_get_core(j), &call);
-        r = s->vg ? job_vg_check_new(j, s->vg, err) : error_oom(err);
-        if (r >= 0)
-                r = job_check_stop(j, err); /* the last moment at which a stop counts */
-        if (r < 0)
-                return r;
+        if (!s->vg)
+                return error_oom(err);
+        TRY(job_vg_check_new(j, s->vg, err));
+        TRY(job_check_stop(j, err)); /* the last moment at which a stop counts */
         job_undo(j);
         json_object_object_del(s->plan, "vg_uuid");
         return 0;
@@ -228,20 +228,19 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
 {
         json_object *plan = ((Setup *) data)->plan;
         AUTO_JSON *group = NULL;
-        int r = find_group(j, plan, &group, err);
+        int r;
 
-        if (r < 0 || !group)
-                return r;
-        r = check_own_group(plan, group, err);
-        if (r >= 0 && json_count_rows(json_get(group, "pvs")) != 1)
-                r = error_set(err, -EBUSY,
-                              "volume group \"%s\" was extended to other LUNs, so it is left alone; forget the setup "
-                              "with keep=1",
-                              vg_of(plan));
-        if (r >= 0)
-                r = job_read_config(j, err);
-        if (r < 0)
-                return r;
+        TRY(find_group(j, plan, &group, err));
+        if (!group)
+                return 0;
+        TRY(check_own_group(plan, group, err));
+        if (json_count_rows(json_get(group, "pvs")) != 1)
+                return error_set(
+                        err, -EBUSY,
+                        "volume group \"%s\" was extended to other LUNs, so it is left alone; forget the setup "
+                        "with keep=1",
+                        vg_of(plan));
+        TRY(job_read_config(j, err));
         job_reach(j, "vg");
         /* Removing a group takes its lock. This node starts first, so the removal may work even if another one fails.
          */

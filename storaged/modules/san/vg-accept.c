@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/storage/action.h"
 #include "core/storage/group.h"
@@ -46,9 +47,8 @@ static int find_luns_in_use(Job *j, Accept *a, struct storaged_error *err)
                                                  "it, or upgrade storaged there",
                                                  one->node, json_get_string(volume, "lv"));
                         for (size_t k = 0; (lun = json_get_row(json_get(volume, "luns"), k)); k++)
-                                if (!strlist_has(&a->in_use, json_object_get_string(lun) ?: "") &&
-                                    strlist_adds(&a->in_use, json_object_get_string(lun) ?: "") < 0)
-                                        return error_set(err, -ENOMEM, "out of memory");
+                                if (!strlist_has(&a->in_use, json_object_get_string(lun) ?: ""))
+                                        strlist_append(&a->in_use, json_object_get_string(lun) ?: "");
                 }
         }
         return r;

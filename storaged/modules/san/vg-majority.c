@@ -135,14 +135,14 @@ static int withdraw_stop_record(Job *j, void *data, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         AUTO(freep) char *record = NULL;
-        int r = job_record_read_text(j, &stopped_node_record_kind, c->node, &record, err);
 
         (void) data;
-        if (r < 0 || !record || !membership_is_majority(c->members))
-                return r;
-        r = job_record_remove(j, &stopped_node_record_kind, c->node, NULL, err);
-        if (r < 0 || membership_is_majority(c->members))
-                return r;
+        TRY(job_record_read_text(j, &stopped_node_record_kind, c->node, &record, err));
+        if (!record || !membership_is_majority(c->members))
+                return 0;
+        TRY(job_record_remove(j, &stopped_node_record_kind, c->node, NULL, err));
+        if (membership_is_majority(c->members))
+                return 0;
         /* The cluster has split meanwhile, so the other side may still have the record. */
         return job_record_write_text(j, &stopped_node_record_kind, c->node, "", NULL, err);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/san/vg-map.h"
 
+#include "base/try.h"
 #include "modules/san/lun-cluster.h"
 #include "modules/san/lun.h"
 #include "modules/san/multipath-config.h"
@@ -30,15 +31,11 @@ static int wait_for_maps(Job *j, const char *wwid, struct storaged_error *err)
 
         while (now_usec() < end) {
                 AUTO_JSON *matrix = NULL;
-                int r = job_luns(j, wwid, LUNS_FRESH, &matrix, err);
 
-                if (r < 0)
-                        return r;
+                TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
                 if (!vg_lun_lacks_map(matrix, wwid) && is_readable_everywhere(matrix, wwid))
                         return 0;
-                r = job_sleep(j, USEC_PER_SEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, USEC_PER_SEC, err));
         }
         return 0;
 }

@@ -5,6 +5,7 @@
  */
 #include "modules/san/vg-protect.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/try.h"
 #include "core/config/traits.h"
@@ -64,16 +65,14 @@ static int record_for_new_disks(Job *j, const char *storage, const char *vg, str
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         AUTO(freep) char *record = NULL;
-        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
 
-        if (r >= 0)
-                r = check_pve(j, storage, err); /* Proxmox VE may not have written it to storage.cfg yet */
-        for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = check_pve(j, storages.items[i], err);
-        if (r >= 0)
-                r = job_record_read_text(j, &activation_skip_record_kind, storage, &record, err);
-        if (r < 0 || record)
-                return r;
+        TRY(vg_list_storages(job_get_core(j)->config, vg, &storages, err));
+        TRY(check_pve(j, storage, err)); /* Proxmox VE may not have written it to storage.cfg yet */
+        for (size_t i = 0; i < storages.n; i++)
+                TRY(check_pve(j, storages.items[i], err));
+        TRY(job_record_read_text(j, &activation_skip_record_kind, storage, &record, err));
+        if (record)
+                return 0;
         return job_record_write_text(j, &activation_skip_record_kind, storage, "", NULL, err);
 }
 
@@ -136,8 +135,8 @@ int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList
         JSON_EACH (row, answers.items[0].data) {
                 const char *name = json_object_get_string(row);
 
-                if (!strlist_has(&of_hosts, name) && strlist_adds(ret, name) < 0)
-                        return error_oom(err);
+                if (!strlist_has(&of_hosts, name))
+                        strlist_append(ret, name);
         }
         return 0;
 }
@@ -156,8 +155,8 @@ static int add_recorded_volumes(Job *j, const char *vg, StrList *to, struct stor
                         return error_oom(err);
         }
         VEC_EACH (name, &names)
-                if (!strlist_has(to, *name) && strlist_adds(to, *name) < 0)
-                        return error_oom(err);
+                if (!strlist_has(to, *name))
+                        strlist_append(to, *name);
         return r;
 }
 
@@ -189,8 +188,8 @@ static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storag
                         const char *name = json_object_get_string(row) ?: "";
 
                         job_log(j, "%s gets no flag: node %s mounts it, or has it in /etc/fstab", name, one->node);
-                        if (!strlist_has(ret, name) && strlist_adds(ret, name) < 0)
-                                return error_oom(err);
+                        if (!strlist_has(ret, name))
+                                strlist_append(ret, name);
                 }
         }
         if (r < 0)
@@ -237,13 +236,12 @@ int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged
 int job_vg_unprotect(Job *j, const char *vg, const StrList *nodes, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
-        int r = vg_list_storages(job_get_core(j)->config, vg, &storages, err);
 
-        if (r >= 0)
-                r = change_flags(j, vg, nodes, NULL, err);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++)
-                r = job_record_remove(j, &activation_skip_record_kind, storages.items[i], NULL, err);
-        return r;
+        TRY(vg_list_storages(job_get_core(j)->config, vg, &storages, err));
+        TRY(change_flags(j, vg, nodes, NULL, err));
+        for (size_t i = 0; i < storages.n; i++)
+                TRY(job_record_remove(j, &activation_skip_record_kind, storages.items[i], NULL, err));
+        return 0;
 }
 
 /* Proxmox VE's own code can't activate a disk that has the flag. */

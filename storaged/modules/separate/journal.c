@@ -2,6 +2,7 @@
 /* Where the journal is kept: see separation_record_kind and separation_copy_record_kind. */
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
@@ -81,14 +82,14 @@ void separations_deinit(Separations *list)
 int journal_list(Job *j, Separations *ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList records = { 0 };
-        int r = job_record_list(j, &separation_record_kind, &records, err);
 
-        for (size_t i = 0; r >= 0 && i < records.n; i++)
-                r = VEC_PUSH(ret, (Separation) { 0 }) < 0
-                            ? error_oom(err)
-                            : parse(job_get_core(j), &separation_record_kind, records.items[i].name,
-                                    records.items[i].data, &ret->items[ret->n - 1], err);
-        return r;
+        TRY(job_record_list(j, &separation_record_kind, &records, err));
+        for (size_t i = 0; i < records.n; i++) {
+                VEC_APPEND(ret, (Separation) { 0 });
+                TRY(parse(job_get_core(j), &separation_record_kind, records.items[i].name, records.items[i].data,
+                          &ret->items[ret->n - 1], err));
+        }
+        return 0;
 }
 
 /* --- writing */

@@ -42,17 +42,13 @@ int leave_order(Job *j, void *separation, struct storaged_error *err)
         if (services_belong_to_pve(job_get_core(j)))
                 return hand_over(j, s, err);
         while (is_online(j, s->node) || !membership_is_quorate(job_get_core(j)->members)) {
-                int r;
-
                 if (now_usec() > end)
                         return error_set(err, -ETIMEDOUT,
                                          "node '%s' has not left, or quorum is lost: check pvesm separate status on "
                                          "that node, then repeat this command",
                                          s->node);
                 is_told = is_told || journal_send(j, s, WORK_LEAVE, &why) >= 0;
-                r = job_sleep(j, (is_told ? 100 : 500) * USEC_PER_MSEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, (is_told ? 100 : 500) * USEC_PER_MSEC, err));
         }
         if (is_told)
                 return separation_found(s, "node %s has stopped Corosync", s->node);

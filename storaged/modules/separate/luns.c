@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Takes the LUNs of a volume group off one node, in the order of san/lun-remove.c, and brings them back. */
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "core/storage/action.h"
@@ -48,9 +49,8 @@ int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struc
                         return error_set(err, -EAGAIN, "can't list the LUNs of node '%s': %s",
                                          json_get_string(asked, "node") ?: "", json_get_string(asked, "error") ?: "");
         JSON_EACH (lun, json_get(matrix, "luns"))
-                if (has_group(lun, row->vg, node, is_own) &&
-                    strlist_adds(&wwids, json_get_string(lun, "wwid") ?: "") < 0)
-                        return error_oom(err);
+                if (has_group(lun, row->vg, node, is_own))
+                        strlist_append(&wwids, json_get_string(lun, "wwid") ?: "");
         strlist_deinit(&row->wwids);
         row->wwids = wwids;
         row->has_wwids = true;

@@ -318,9 +318,11 @@ int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparateP
 
         if (!membership_find(c->members, node))
                 return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
-        r = (target && !args) || str_set(&ret->node, node) < 0 ? error_oom(err) : check_members(j, ret, err);
-        if (r < 0 || findings_check(ret, NULL) < 0)
-                return r;
+        if ((target && !args) || str_set(&ret->node, node) < 0)
+                return error_oom(err);
+        TRY(check_members(j, ret, err));
+        if (findings_check(ret, NULL) < 0)
+                return 0;
         r = ask_survey(j, node, args, ret, err);
         if (r >= 0)
                 r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, fencing, ret, err);

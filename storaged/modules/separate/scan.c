@@ -163,9 +163,8 @@ static int check_move(Job *j, Survey *v, SeparateVolume *row, struct storaged_er
         AUTO(plan_deinit) MovePlan move = { 0 };
         int r = source_read(j, &v->moves.guests, row->volid, &source, err);
 
-        if (r >= 0 && row->base && !source.base && find_user(v, find_volume(&v->content, row->base)) &&
-            str_printf(&source.base, "%s%s", target->id, strchr(row->base, ':')) < 0)
-                return error_oom(err);
+        if (r >= 0 && row->base && !source.base && find_user(v, find_volume(&v->content, row->base)))
+                source.base = xasprintf("%s%s", target->id, strchr(row->base, ':'));
         if (r < 0 || plan_preview(j, &source, target, &move, err) < 0)
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
         else

@@ -3,6 +3,7 @@
  * Which side a storage ends up on. One that is restricted to the node leaves with it; any other shared one stays with
  * the cluster; both sides keep those that are not shared.
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config-file.h"
@@ -235,8 +236,8 @@ static int clean_one(Job *j, const Separation *s, char *id, struct storaged_erro
                                : 1;
         if (storage->nodes.n == 0 || side_is_node(storage, s->node) || !storage->type || storage->broken)
                 return 0;
-        if (s->is_alone && strlist_adds(&nodes, s->node) < 0)
-                return error_oom(err);
+        if (s->is_alone)
+                strlist_append(&nodes, s->node);
         return s->is_alone || is_for_all(c, s, storage) ? set_nodes(j, id, &nodes, err)
                                                         : side_set_listed(j, s, id, false, err);
 }

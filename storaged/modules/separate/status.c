@@ -71,16 +71,15 @@ static int all_run(Job *j, void *data, json_object **ret, struct storaged_error 
 {
         AUTO(separations_deinit) Separations all = { 0 };
         AUTO(separation_deinit) Separation own = { 0 };
-        int r;
 
         (void) data;
         *ret = json_object_new_array();
         if (load_own(job_get_core(j), &own))
                 return describe(j, &own, json_push_object(*ret), err);
-        r = journal_list(j, &all, err);
-        for (size_t i = 0; r >= 0 && i < all.n; i++)
-                r = describe(j, &all.items[i], json_push_object(*ret), err);
-        return r;
+        TRY(journal_list(j, &all, err));
+        for (size_t i = 0; i < all.n; i++)
+                TRY(describe(j, &all.items[i], json_push_object(*ret), err));
+        return 0;
 }
 
 void separate_status(Core *c, const char *node, reply_fn fn, void *userdata)

@@ -70,12 +70,9 @@ int target_preview(const Core *c, const SeparateRequest *request, Config **ret, 
         AUTO(freep) char *text = NULL;
 
         if (type) {
-                int r = get_pairs(c, &request->target, request->node, &pairs) < 0
-                                ? error_oom(err)
-                                : config_add(c->config, c->schema, type, id, pairs.items, pairs.n, &text, err);
-
-                if (r < 0)
-                        return r;
+                if (get_pairs(c, &request->target, request->node, &pairs) < 0)
+                        return error_oom(err);
+                TRY(config_add(c->config, c->schema, type, id, pairs.items, pairs.n, &text, err));
                 all = text;
         }
         if (config_parse(c->schema, all ? all : "", all ? strlen(all) : 0, ret) < 0)

@@ -135,8 +135,8 @@ static int note_moves(Separation *s, json_object *moves, const char **ret_busy)
                         continue;
                 if (!str_eq(json_get_string(move, "state"), "moved"))
                         *ret_busy = json_get_string(move, "from") ?: "";
-                else if (to && str_set(v->target ? &v->returned : &v->target, to) < 0)
-                        return -ENOMEM;
+                else if (to)
+                        str_assign(v->target ? &v->returned : &v->target, to);
         }
         return 0;
 }
@@ -152,8 +152,9 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
         for (unsigned n = 0;; n++) {
                 AUTO_JSON *moves = NULL, *tasks = NULL;
                 const char *busy = NULL;
-                int r = job_node_call(j, &list_tasks, &tasks, err);
+                int r;
 
+                r = job_node_call(j, &list_tasks, &tasks, err);
                 if (r >= 0)
                         r = job_node_call(j, &list_moves, &moves, err);
                 JSON_EACH (task, tasks)
@@ -169,9 +170,7 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
                 }
                 if (n == 0)
                         job_log(j, "  waiting for the move of %s on node %s; see pvesm move list there", busy, s->node);
-                r = job_sleep(j, 300 * USEC_PER_MSEC, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, 300 * USEC_PER_MSEC, err));
         }
 }
 
@@ -186,7 +185,9 @@ int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_err
 
         if (r >= 0)
                 r = job_volume(j, &call, &answer, err);
-        return r >= 0 && str_set(ret, json_get_string(answer, "path") ?: "") < 0 ? error_oom(err) : r;
+        if (r >= 0)
+                str_assign(ret, json_get_string(answer, "path") ?: "");
+        return r;
 }
 
 /* A copy is a new file, and a hook script must stay executable. */

@@ -261,10 +261,11 @@ static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, Clus
         const uint64_t end = now_usec() + LOCK_WAIT_USEC;
 
         for (bool is_late = false;; is_late = true) {
-                int r = job_thin_await(j, call, err);
+                int r;
 
-                if (r < 0 || (is_late && take_bypass(j, call, volid, ret)))
-                        return r;
+                TRY(job_thin_await(j, call, err));
+                if ((is_late && take_bypass(j, call, volid, ret)))
+                        return 0;
                 r = job_lock_volume(j, volid, LOCK_FOR_GUEST, wait_usec, ret, err);
                 if (r != -ETIMEDOUT || !may_bypass || now_usec() >= end)
                         return r;

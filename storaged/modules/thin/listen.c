@@ -7,6 +7,7 @@
 
 #include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static bool sends_events(const ThinGuest *g, enum guest_agent agent)
@@ -50,9 +51,8 @@ static int listen_once(Job *j, ThinLane *lane, struct storaged_error *err)
         int r;
 
         VEC_EACH (g, &w->guests)
-                if (lane->agent == AGENT_QEMU && sends_events(*g, AGENT_QEMU) &&
-                    json_add_uint(sockets, (*g)->events, (*g)->process.pid) < 0)
-                        return error_oom(err);
+                if (lane->agent == AGENT_QEMU && sends_events(*g, AGENT_QEMU))
+                        JSON_SET(sockets, J_UINT((*g)->events, (*g)->process.pid));
         r = job_agent_held(j, &lane->hold, lane->agent, "listen", NULL, sockets, &answer, err);
         VEC_EACH (g, &w->guests)
                 if (sends_events(*g, lane->agent))

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
@@ -90,8 +91,8 @@ static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
                 if (!m || m->is_local)
                         continue;
                 r = m->is_online ? job_in_io_thread(j, is_overdue, names.items[i], err) : 1;
-                if (r > 0 && strlist_adds(ret, names.items[i]) < 0)
-                        return error_oom(err);
+                if (r > 0)
+                        strlist_append(ret, names.items[i]);
         }
         if (r < 0)
                 return r;

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -238,7 +239,9 @@ static int trim_running(TempExtension *l, const DiskRef *drive)
                 r = -EIO;
         log_info("guest %s was paused for %" PRIu64 " ms to return the unused room of '%s'", l->guest->id,
                  (uint64_t) ((now_usec() - begun) / USEC_PER_MSEC), l->volid);
-        return r ?: act(l, "thin-trim", "resumed", "1", NULL);
+        if (r != 0)
+                return r;
+        return act(l, "thin-trim", "resumed", "1", NULL);
 }
 
 /* --- ending a loan */
@@ -263,12 +266,10 @@ static int lock_guest(TempExtension *l, const Guest *owner, int *ret_fd)
  */
 static int lock_with_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 {
-        int r = await_luns(l);
+        int r;
 
-        if (r >= 0)
-                r = lock_guest(l, owner, ret_fd);
-        if (r < 0)
-                return r;
+        TRY(await_luns(l));
+        TRY(lock_guest(l, owner, ret_fd));
         r = lock_storage(l, WAIT_UNDER_GUEST_LOCK_USEC);
         if (r == -ETIMEDOUT)
                 return -EAGAIN;
@@ -306,8 +307,11 @@ static int conclude(TempExtension *l, int r)
         else if (r < 0 && r != -ENOENT)
                 return r;
         r = job_record_read(l->job, &temp_extension_record_kind, l->volid, &record, l->err);
-        if (r < 0 || json_get(record, "paused"))
-                return r ?: BACKGROUND_E_AGAIN;
+        if (r < 0 || json_get(record, "paused")) {
+                if (r != 0)
+                        return r;
+                return BACKGROUND_E_AGAIN;
+        }
         return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
 }
 
@@ -590,12 +594,10 @@ static int describe(const TempExtension *l, json_object *answer, json_object **r
         uint64_t size = json_get_uint(answer, "size", 0);
         AUTO(freep) char *warning = NULL;
 
-        if (size < json_get_uint(answer, "wanted", 0) &&
-            str_printf(&warning,
-                       "storage '%s' can't hold '%s' at its full size: it has %" PRIu64
-                       " MiB for now, and this task fails if the storage fills up",
-                       l->storage, l->volname, size >> 20) < 0)
-                return error_oom(l->err);
+        if (size < json_get_uint(answer, "wanted", 0))
+                warning = xasprintf("storage '%s' can't hold '%s' at its full size: it has %" PRIu64
+                                    " MiB for now, and this task fails if the storage fills up",
+                                    l->storage, l->volname, size >> 20);
         *ret = json_object_new_object();
         JSON_SET(*ret, J_UINT("size", size), J_STRING("warning", warning));
         return 0;

@@ -70,10 +70,11 @@ int apparmor_remove_denial(virDomain *domain, const char *root, const char *path
 {
         AUTO(rules_deinit) Rules rules = { 0 };
         AUTO(freep) char *real = NULL, *denial = NULL;
-        int r = read_rules(domain, root, &rules, err);
+        int r;
 
-        if (r < 0 || !rules.text)
-                return r;
+        TRY(read_rules(domain, root, &rules, err));
+        if (!rules.text)
+                return 0;
         real = realpath(path, NULL);
         if (!real)
                 return 0; /* a network disk has no rule, and libvirt reports a missing file */

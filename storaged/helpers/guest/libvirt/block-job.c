@@ -77,7 +77,11 @@ static int read_status(virDomain *domain, json_object *args, bool with_end, json
         /* The statistics make QEMU look at each file, which would stall the guest on a target that hangs. */
         if (with_end && json_get(copy, "volume") && path_is_device(path) && str_ends_with(path, ".qcow2"))
                 r = json_add_uint(*ret, "target-end", read_target_end(domain, disk));
-        return r ?: json_add_uint(*ret, "done", job.cur) ?: json_add_uint(*ret, "total", job.end) ?: json_add_uint(*ret, "speed", job.bandwidth);
+        if (r < 0)
+                return r;
+        TRY(json_add_uint(*ret, "done", job.cur));
+        TRY(json_add_uint(*ret, "total", job.end));
+        return json_add_uint(*ret, "speed", job.bandwidth);
 }
 
 static int act(virDomain *domain, const char *op, json_object *args)
@@ -117,10 +121,10 @@ int block_job_finish_in_domain(virDomain *domain, const char *disk, const char *
         JSON_SET(args, J_STRING("disk", disk), J_STRING("target", target));
         for (uint64_t begun = now_usec(); now_usec() - begun < END_WAIT_USEC; (void) poll(NULL, 0, POLL_MS)) {
                 AUTO_JSON *status = NULL;
-                int r = block_job_run_in_domain(domain, target ? "pivot" : "abort", args, &status, err);
 
-                if (r < 0 || str_eq(json_get_string(status, "state"), "none"))
-                        return r;
+                TRY(block_job_run_in_domain(domain, target ? "pivot" : "abort", args, &status, err));
+                if (str_eq(json_get_string(status, "state"), "none"))
+                        return 0;
         }
         return error_set(err, -ETIMEDOUT, "libvirt's job on %s hangs: check the storage", disk);
 }

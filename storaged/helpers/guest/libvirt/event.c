@@ -5,10 +5,12 @@
 #include <libxml/parser.h>
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "helpers/guest/libvirt/domain.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "helpers/guest/libvirt/stored.h"
 #include "wire/image/layer-link.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static const char *get_target(const xmlNode *disk)
@@ -68,8 +70,9 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *xml = NULL;
         bool is_changed = false;
-        int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
+        int r;
 
+        r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
         if (r < 0)
                 return r;
         DISK_EACH (disk, doc) {
@@ -82,12 +85,10 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
         }
         if (is_changed && !(xml = xml_to_text(doc)))
                 return -ENOMEM;
-        r = json_add_string(answer, "xml", xml) ?: json_add_text(answer, "warning", unprotected.text);
-        if (r >= 0)
-                r = stored_describe(root, doc, json_get_string(args, "guest"), json_get(args, "places"), answer);
-        if (r >= 0)
-                *ret = TAKE(answer);
-        return r;
+        JSON_SET(answer, J_STRING("xml", xml), J_TEXT("warning", unprotected.text));
+        TRY(stored_describe(root, doc, json_get_string(args, "guest"), json_get(args, "places"), answer));
+        *ret = TAKE(answer);
+        return 0;
 }
 
 int event_probe(json_object *args, json_object **ret)

@@ -67,14 +67,16 @@ static int add_firmware(const Export *x, xmlDoc *doc)
         xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram), *copy = NULL, *pattern = NULL;
         AUTO(globfree) glob_t states = { 0 };
-        int r = str_printf(&copy, "%s/" NVRAM_EXPORTED "%s", x->directory, x->stamp)
-                        ?: str_printf(&pattern, "%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
+        int r;
 
-        if (r >= 0 && glob(pattern, 0, NULL, &states) == 0)
-                r = add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1)
-                            ?: json_add_string(*x->ret, "tpm", states.gl_pathv[0]);
-        if (r < 0 || !nvram)
-                return r;
+        copy = xasprintf("%s/" NVRAM_EXPORTED "%s", x->directory, x->stamp);
+        pattern = xasprintf("%s/var/lib/libvirt/swtpm/%s/tpm*/*.permall", x->root, x->uuid);
+        if (glob(pattern, 0, NULL, &states) == 0) {
+                TRY(add_copy(x, states.gl_pathv[0], strrchr(states.gl_pathv[0], '/') + 1));
+                TRY(json_add_string(*x->ret, "tpm", states.gl_pathv[0]));
+        }
+        if (!nvram)
+                return 0;
         r = add_copy(x, xml_get(xml_child(nvram, "source"), "file") ?: text ?: "", strrchr(copy, '/') + 1);
         (void) xmlUnsetProp(nvram, BAD_CAST "type");
         xmlNodeSetContent(nvram, NULL);
@@ -276,8 +278,11 @@ static int op_begin(const Export *x)
                     !describe_disk(x, json_object_get_string(target), xml_child(xmlDocGetRootElement(doc), "disks")))
                         r = -ENOMEM;
         if (r < 0 || !xml_set(xml_child(xmlDocGetRootElement(doc), "server"), "socket", socket + strlen(x->root)) ||
-            !(text = xml_to_text(doc)))
-                return r ?: -ENOMEM;
+            !(text = xml_to_text(doc))) {
+                if (r < 0)
+                        return r;
+                return -ENOMEM;
+        }
         is_frozen = control_freeze(x->domain);
         r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0 ? domain_fail("start the copy", x->err) : 0;
         if (is_frozen && control_thaw(x->domain, true, x->err) < 0)

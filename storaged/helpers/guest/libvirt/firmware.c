@@ -213,7 +213,8 @@ static int unpack(const char *path, const char *text, bool replaces)
                 return store(path, data, len);
         if (old_len == len && memcmp(old, data, len) == 0)
                 return 0;
-        return store(aside, old, old_len) ?: store(path, data, len);
+        TRY(store(aside, old, old_len));
+        return store(path, data, len);
 }
 
 int firmware_write(const char *root, json_object *args, struct storaged_error *err)

@@ -222,10 +222,19 @@ int lifecycle_run(virConnect *connection, const char *op, json_object *args, jso
                         return r;
                 return describe(domain, str_eq(op, "read"), ret, err);
         }
-        if (str_eq(op, "read-all"))
-                return r ?: describe(domain, true, ret, err) ?: snapshots_read(domain, *ret, err) ?: checkpoints_read(domain, *ret, err);
-        if (str_eq(op, "set-history"))
-                return r ?: snapshots_replace(domain, args, err) ?: checkpoints_replace(domain, json_get(args, "checkpoints"), err);
+        if (str_eq(op, "read-all")) {
+                if (r != 0)
+                        return r;
+                TRY(describe(domain, true, ret, err));
+                TRY(snapshots_read(domain, *ret, err));
+                return checkpoints_read(domain, *ret, err);
+        }
+        if (str_eq(op, "set-history")) {
+                if (r != 0)
+                        return r;
+                TRY(snapshots_replace(domain, args, err));
+                return checkpoints_replace(domain, json_get(args, "checkpoints"), err);
+        }
         if (str_eq(op, "save")) {
                 if (r < 0)
                         return r;

@@ -19,6 +19,7 @@
 #include "helpers/guest/libvirt/lifecycle.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -191,11 +192,11 @@ static int look(virConnect *connection, json_object *args, json_object **ret, st
         if (str_eq(call.state, "running"))
                 wait_for_call();
         *ret = json_object_new_object();
-        r = json_add_string(*ret, "call", call.state);
-        if (r >= 0 && str_eq(call.state, "failed"))
-                r = json_add_string(*ret, "error", call.err.text);
-        if (r < 0 || str_eq(call.state, "succeeded"))
-                return r;
+        JSON_SET(*ret, J_STRING("call", call.state));
+        if (str_eq(call.state, "failed"))
+                JSON_SET(*ret, J_STRING("error", call.err.text));
+        if (str_eq(call.state, "succeeded"))
+                return 0;
         r = lifecycle_find(connection, args, &domain, err);
         if (r >= 0)
                 r = add_job(domain, *ret, err);

@@ -366,11 +366,13 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
 
 static int op_push(Stack *s)
 {
-        int r = read_disk(s) ?: fault_point("snap.added");
+        int r;
 
-        r = r ?: push(s, json_get(s->args, "disks"), true);
-        if (r < 0 || virDomainListAllCheckpoints(s->domain, NULL, 0) <= 0)
-                return r;
+        TRY(read_disk(s));
+        TRY(fault_point("snap.added"));
+        TRY(push(s, json_get(s->args, "disks"), true));
+        if (virDomainListAllCheckpoints(s->domain, NULL, 0) <= 0)
+                return 0;
         r = read_disk(s);
         JSON_EACH (disk, json_get(s->args, "disks")) {
                 s->top = disk_xml_find(s->live, json_get_string(disk, "disk"));
@@ -432,12 +434,11 @@ static int prepare_base(Stack *s)
 /* Lets libvirt grant what a merge writes to: its base, and the header of a layer above. A template has no link. */
 static int remove_denials_of_links(Stack *s)
 {
-        int r = read_disk(s);
-
+        TRY(read_disk(s));
         LAYER_EACH (layer, s->top)
-                if (r >= 0 && is_link(layer))
-                        r = apparmor_remove_denial(s->domain, s->root, get_path(layer), s->err);
-        return r;
+                if (is_link(layer))
+                        TRY(apparmor_remove_denial(s->domain, s->root, get_path(layer), s->err));
+        return 0;
 }
 
 /* libvirt takes no name for the header above: it writes that of the base, and "pin" corrects it. */
@@ -665,5 +666,7 @@ int stack_run_in_domain(virDomain *domain, const char *root, const char *op, jso
         for (size_t i = 0; r >= 0 && i < ELEMENTSOF(ops); i++)
                 if (str_eq(ops[i].name, op))
                         return ops[i].run(&s);
-        return r ?: error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'stack-%s'", op);
+        if (r < 0)
+                return r;
+        return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'stack-%s'", op);
 }

@@ -3,6 +3,7 @@
  * Getting a volume that something is in the way of. Each round clears one obstacle (claim_next()), and then looks
  * again, so a round that is interrupted or overtaken by another node does no harm.
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/record-kinds.h"
 #include "modules/guest/claim/claim-parts.h"
@@ -173,9 +174,8 @@ static int release_elsewhere(Job *j, const Claim *c, struct storaged_error *err)
         int r = 0;
 
         for (size_t i = 0; s && i < n; i++)
-                if (is_online(c->core, members[i].name) && storage_config_is_enabled_on(s, members[i].name) &&
-                    strlist_adds(&nodes, members[i].name) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+                if (is_online(c->core, members[i].name) && storage_config_is_enabled_on(s, members[i].name))
+                        strlist_append(&nodes, members[i].name);
         for (size_t i = 0; i < nodes.n && r != -ECANCELED; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -192,19 +192,14 @@ static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *
         InventoryQuery q = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(freep) VolumeRecords *marked = NULL, *records = NULL;
-        int r = job_read_move_state(j, c->volid, &marked, err);
 
-        if (r < 0 || !marked->is_moving)
-                return r;
-        r = job_read_records(j, c->volid, &records, err);
-        if (r < 0 || !records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE) {
-                if (r < 0)
-                        return r;
+        TRY(job_read_move_state(j, c->volid, &marked, err));
+        if (!marked->is_moving)
                 return 0;
-        }
-        r = job_inventory_here(j, &q, &guests, err);
-        if (r < 0)
-                return r;
+        TRY(job_read_records(j, c->volid, &records, err));
+        if (!records->is_moving || volume_get_place(records, c->core->node) != HELD_HERE)
+                return 0;
+        TRY(job_inventory_here(j, &q, &guests, err));
         return inventory_find_user(&guests, c->volid, c->core->node) != NULL;
 }
 
@@ -222,11 +217,9 @@ static bool is_about_to_be_unfenced(Job *j, const char *node)
 /* Proxmox VE tries each guest once, as soon as the node has quorum. Only then do the others learn of its reboot. */
 static int await_unfence(Job *j, const Claim *c, struct storaged_error *err)
 {
-        int r = 0;
-
-        while (r >= 0 && elapsed_usec(c) < UNFENCE_WAIT_USEC && is_about_to_be_unfenced(j, c->core->node))
-                r = job_sleep(j, USEC_PER_SEC, err);
-        return r;
+        while (elapsed_usec(c) < UNFENCE_WAIT_USEC && is_about_to_be_unfenced(j, c->core->node))
+                TRY(job_sleep(j, USEC_PER_SEC, err));
+        return 0;
 }
 
 static int acquire(Job *j, const Claim *c, struct storaged_error *err)
@@ -235,15 +228,14 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r;
 
-        TRY(await_unfence(j, c, err) ?: clear(j, c, err));
+        TRY(await_unfence(j, c, err));
+        TRY(clear(j, c, err));
         r = claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
         if (r != -EBUSY || job_read_records(j, c->volid, &records, &ignored) < 0 || !volume_is_free(records))
                 return r;
         /* No lease is in the way, so it is the storage that refuses: LVM, if a volume was activated without us. */
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
-        r = release_elsewhere(j, c, err);
-        if (r < 0)
-                return r;
+        TRY(release_elsewhere(j, c, err));
         return claim_run(j, c, NULL, VOLUME_ACTIVATE, c->call.args, err);
 }
 
@@ -368,20 +360,18 @@ int claim_before_change(Job *j, void *data, json_object **ret, struct storaged_e
 
         (void) ret;
         if (!c->options.reclaim) {
-                r = job_read_lease(j, c->volid, &records, err);
-                if (r >= 0 && volume_op_has(&volume_ops[c->call.op], OP_LIVE) && may_drop_partner(j, c, records))
+                TRY(job_read_lease(j, c->volid, &records, err));
+                if (volume_op_has(&volume_ops[c->call.op], OP_LIVE) && may_drop_partner(j, c, records))
                         return clear(j, c, err);
-                if (r >= 0 && records->ticket.state != TICKET_NONE)
-                        r = job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err);
-                if (r >= 0 && volume_may_have_lapsed(records, NULL))
-                        r = job_lapse_ask(j, c->volid, err);
-                if (r < 0)
-                        return r;
+                if (records->ticket.state != TICKET_NONE)
+                        TRY(job_await_ticket(j, c->volid, MIGRATE_SETTLE_USEC, err));
+                if (volume_may_have_lapsed(records, NULL))
+                        TRY(job_lapse_ask(j, c->volid, err));
                 return 0;
         }
-        r = job_read_records(j, c->volid, &records, err);
-        if (r < 0 || !may_have_obstacle(c, records))
-                return r;
+        TRY(job_read_records(j, c->volid, &records, err));
+        if (!may_have_obstacle(c, records))
+                return 0;
         r = clear(j, c, err);
         if (r < 0)
                 log_info("%s", err->text);

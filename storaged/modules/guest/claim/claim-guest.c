@@ -3,6 +3,7 @@
  * Refuses a guest the disk of another guest that runs on the same node. A lease can't do that, because it belongs to
  * the node. Processes are examined only if a second configuration on this node names the volume.
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
@@ -47,8 +48,8 @@ static int find_conflicts(Job *j, const Claim *c, const char *guest, StrList *re
                 r = job_double_use_is_recorded(j, c->volid, guest, g->id, err);
                 if (r < 0)
                         return r;
-                if (r == 0 && strlist_adds(ret, g->id) < 0)
-                        return error_oom(err);
+                if (r == 0)
+                        strlist_append(ret, g->id);
         }
         return 0;
 }
@@ -81,18 +82,16 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
         AUTO(freep) VolumeRecords *records = NULL;
         const Claim *c = data;
         char guest[ID_SIZE];
-        int r;
 
         (void) ret;
         (void) snprintf(guest, sizeof(guest), "%" PRIu64, c->options.guest);
-        r = find_conflicts(j, c, guest, &conflicts, err);
-        if (r < 0 || conflicts.n == 0)
-                return r;
-        r = job_lock_volume(j, c->volid, LOCK_ACTIVATION, LOCK_WAIT_USEC, &lock, err);
-        if (r >= 0)
-                r = job_read_records(j, c->volid, &records, err);
-        if (r < 0 || records->is_shared_disk)
-                return r;
+        TRY(find_conflicts(j, c, guest, &conflicts, err));
+        if (conflicts.n == 0)
+                return 0;
+        TRY(job_lock_volume(j, c->volid, LOCK_ACTIVATION, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_read_records(j, c->volid, &records, err));
+        if (records->is_shared_disk)
+                return 0;
         TRY(check_rivals(j, c, &conflicts, err));
         /* The next guest must find this start as soon as it has the lock. */
         return claim_note_activation(c) < 0 ? error_oom(err) : 0;

@@ -4,6 +4,7 @@
  * until it is told that the node was fenced, and HA does not tell it. That can't wait for the guest's activation,
  * because until then the storage is unresponsive, and Proxmox VE does not get that far.
  */
+#include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -79,19 +80,18 @@ static int watch_run(Job *j, void *data, json_object **ret, struct storaged_erro
                             .action = "dlm-fenced",
                             .args = &(struct storaged_pair) { "node-id", id },
                             .n_args = 1 };
-        int r = 0;
 
         (void) ret;
         (void) snprintf(id, sizeof(id), "%u", m->id);
-        while (r >= 0 && get_gone_usec(c, m->name) == m->gone_usec && now_usec() - m->gone_usec < WATCH_USEC) {
+        while (get_gone_usec(c, m->name) == m->gone_usec && now_usec() - m->gone_usec < WATCH_USEC) {
                 if (job_claim_judge_ha(j, m->name) == HA_FENCED) {
                         log_warning("node '%s' was fenced by Proxmox VE's HA; DLM no longer has to wait for it",
                                     m->name);
                         return job_act_here(j, &call, NULL, err);
                 }
-                r = job_sleep(j, USEC_PER_SEC, err);
+                TRY(job_sleep(j, USEC_PER_SEC, err));
         }
-        return r;
+        return 0;
 }
 
 static void on_watched(void *userdata, const Reply *reply, const struct storaged_error *err)

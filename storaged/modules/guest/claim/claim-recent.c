@@ -7,6 +7,7 @@
  * processes have ended or have had time to open the volume. The time is limited because a backup may run for hours
  * after the guest was stopped.
  */
+#include "base/alloc.h"
 #include "modules/guest/claim/claim-parts.h"
 
 #include <errno.h>
@@ -136,8 +137,8 @@ int claim_postpone_deactivation(const Claim *c)
 {
         char *volid;
 
-        if (!is_postponed(c->volid) && strlist_adds(&postponed, c->volid) < 0)
-                return -ENOMEM;
+        if (!is_postponed(c->volid))
+                strlist_append(&postponed, c->volid);
         if (background_task_has(c->core, &postponed_background_task, c->volid))
                 return 0;
         log_info("volume '%s' stays active for now, because another process has just activated it", c->volid);

@@ -70,14 +70,13 @@ int claim_deactivate(Job *j, void *data, json_object **ret, struct storaged_erro
 
         (void) ret;
         for (uint64_t pause_usec = PAUSE_USEC;; pause_usec += PAUSE_USEC) {
-                int r = deactivate_once(j, c, &patience_usec, err);
+                int r;
 
+                r = deactivate_once(j, c, &patience_usec, err);
                 if (r != -EBUSY || now_usec() - c->begin_usec >= patience_usec)
                         return r;
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
-                r = job_sleep(j, pause_usec, err);
-                if (r < 0)
-                        return r;
+                TRY(job_sleep(j, pause_usec, err));
         }
 }
 
@@ -120,16 +119,13 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         const Guest *user, *configured;
         ReleaseFacts facts = { 0 };
         OpLocks holds = { 0 };
-        int r;
 
         (void) ret;
-        r = claim_view_open(j, c, &v, err);
-        if (r >= 0 && c->options.if_lapsed)
-                r = check_lapsed(c, v.records, err);
-        else if (r >= 0 && volume_is_held_by(v.records, here))
-                r = saved_check_none(c->core, v.records, false, err);
-        if (r < 0)
-                return r;
+        TRY(claim_view_open(j, c, &v, err));
+        if (c->options.if_lapsed)
+                TRY(check_lapsed(c, v.records, err));
+        else if (volume_is_held_by(v.records, here))
+                TRY(saved_check_none(c->core, v.records, false, err));
         /* Check the activating process before the guests, or a starting guest is missed. */
         facts.pid = volume_find_activator(v.records, here);
         /* Never libvirt: its hook may be waiting for the lock that is held here. */
@@ -144,14 +140,12 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
         facts.configured = configured && volume_is_held_by(v.records, here) ? configured->id : NULL;
         facts.is_migrating = volume_is_migrating(v.records);
         facts.is_moving = v.records->is_moving;
-        r = claim_check_release(&facts, c->volid, here, err);
-        if (r >= 0)
-                r = op_locks_find_here(c->core, c->volid, &holds) < 0 ? error_oom(err) : 0;
-        if (r >= 0)
-                r = volume_access_check_op_locks(&holds, c->volid, &(VolumeAccess) { TO_CHANGE, here }, err);
-        if (r >= 0)
-                r = claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err);
-        if (r >= 0 && volume_is_held_by(v.records, here))
+        TRY(claim_check_release(&facts, c->volid, here, err));
+        if (op_locks_find_here(c->core, c->volid, &holds) < 0)
+                return error_oom(err);
+        TRY(volume_access_check_op_locks(&holds, c->volid, &(VolumeAccess) { TO_CHANGE, here }, err));
+        TRY(claim_run(j, c, &v, VOLUME_DEACTIVATE, NULL, err));
+        if (volume_is_held_by(v.records, here))
                 log_info("volume '%s': released for other nodes, because nothing here uses it", c->volid);
-        return r;
+        return 0;
 }

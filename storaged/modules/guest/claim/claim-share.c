@@ -57,16 +57,14 @@ int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *
         AUTO(inventory_deinit) Inventory guests = { 0 };
         const Claim *c = data;
         const char *node = NULL;
-        int r = claim_view_open(j, c, &v, err);
+        int r;
 
         (void) ret;
+        r = claim_view_open(j, c, &v, err);
         if (r < 0 || !v.records->is_shared_disk)
                 return r;
-        r = job_inventory(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err);
-        if (r >= 0)
-                r = find_user(c, &guests, &node, err);
-        if (r < 0)
-                return r;
+        TRY(job_inventory(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err));
+        TRY(find_user(c, &guests, &node, err));
         if (!node || str_eq(node, c->core->node))
                 return claim_run_step(j, c, &v, node ? "unshare-and-hold" : "unshare", err);
         v.lock = cluster_lock_release(v.lock);

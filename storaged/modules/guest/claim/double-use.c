@@ -68,13 +68,14 @@ static int write_record_once(Job *j, struct storaged_error *err)
         AUTO_JSON *record = json_object_new_object();
         json_object *volumes = json_ensure(record, "volumes", json_object_new_object);
         const Core *c = job_get_core(j);
-        int r;
 
         if (!schema_is_beside_pve(c->schema) || !membership_is_quorate(c->members))
                 return 0;
-        r = volumes ? job_record_list(j, &double_use_record_kind, &records, err) : error_oom(err);
-        if (r < 0 || has_record(&records, c->node))
-                return r;
+        if (!volumes)
+                return error_oom(err);
+        TRY(job_record_list(j, &double_use_record_kind, &records, err));
+        if (has_record(&records, c->node))
+                return 0;
         TRY(job_inventory_of_configs(j, NULL, &configs, err));
         INVENTORY_EACH (g, &configs)
                 if (!has_record(&records, g->node) && add_guests(volumes, &configs, g) < 0)

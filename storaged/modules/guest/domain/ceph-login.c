@@ -2,6 +2,7 @@
 /* The other side of these calls is helpers/guest/libvirt/ceph.c. */
 #include "modules/guest/domain/ceph-login.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
@@ -85,8 +86,8 @@ static int renew_all(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         for (size_t i = 0; i < c->config->n_storages; i++)
-                if (has_login(c, c->config->storages[i]) && strlist_adds(&storages, c->config->storages[i]->id) < 0)
-                        return error_oom(err);
+                if (has_login(c, c->config->storages[i]))
+                        strlist_append(&storages, c->config->storages[i]->id);
         VEC_EACH (id, &storages)
                 if (renew(j, *id, err) < 0)
                         r = err->code;

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -145,7 +146,6 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory published = { 0 };
         AUTO_JSON *record = NULL;
-        int r;
 
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g)
@@ -153,10 +153,10 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
         if (!v->lacks_layers)
                 return 0;
         (void) job_record_read(j, &definitions_record_kind, job_get_core(j)->node, &record, &ignored);
-        r = inventory_add_json(&published, json_get(record, "guests"));
+        TRY(inventory_add_json(&published, json_get(record, "guests")));
         INVENTORY_EACH (g, v)
-                r = r ?: recall_guest(g, &published, q->with_layers ? q->volid : NULL, err);
-        return r;
+                TRY(recall_guest(g, &published, q->with_layers ? q->volid : NULL, err));
+        return 0;
 }
 
 static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)

@@ -137,10 +137,8 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
                 return error_oom(err);
         VEC_EACH (path, &paths) {
                 AUTO(disk_ref_deinit) DiskRef place = { 0 };
-                int r = job_guest_locate(j, *path, &place, err);
 
-                if (r < 0)
-                        return r;
+                TRY(job_guest_locate(j, *path, &place, err));
                 if (guest_find_drive(g, *path) || (place.volid && guest_find_disk_ref(g, place.volid)))
                         return 1;
                 INVENTORY_EACH (other, all)
@@ -236,13 +234,12 @@ int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_objec
 {
         GUEST_EACH_DISK_REF (disk, g) {
                 AUTO_JSON *found = NULL;
-                int r;
 
                 if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
-                r = find_newer(j, disk, known, &found, err) ?: drop_foreign_copies(j, g, disk, found, err) ?: newest_judge(disk, known, found, job_get_core(j)->node, err);
-                if (r < 0)
-                        return r;
+                TRY(find_newer(j, disk, known, &found, err));
+                TRY(drop_foreign_copies(j, g, disk, found, err)
+                            ?: newest_judge(disk, known, found, job_get_core(j)->node, err));
                 if (json_add_string(tops, disk->slot, json_get_string(found, "overlay")) < 0)
                         return error_oom(err);
         }
@@ -278,11 +275,10 @@ static int check_beside(Job *j, const DiskRef *disk, const KnownLayers *known, s
 int job_newest_check_beside(Job *j, const Guest *g, uint64_t time_s, bool are_bases_idle, struct storaged_error *err)
 {
         const KnownLayers known = { time_s, .mirrors = &STRLIST_INIT, .are_bases_idle = are_bases_idle };
-        int r = 0;
 
         GUEST_EACH_DISK_REF (disk, g)
-                if (r >= 0 && disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && path_is_local(disk->path) &&
+                if (disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && path_is_local(disk->path) &&
                     !path_is_device(disk->path))
-                        r = check_beside(j, disk, &known, err);
-        return r;
+                        TRY(check_beside(j, disk, &known, err));
+        return 0;
 }

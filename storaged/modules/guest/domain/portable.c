@@ -48,8 +48,8 @@ static int complete(Job *j, json_object *answer, Portable *ret, struct storaged_
         if (guest_from_json(answer, &ret->guest) < 0)
                 return error_oom(err);
         for (size_t i = 0; i < c->config->n_storages; i++)
-                if (c->config->storages[i]->is_shared && strlist_adds(&ret->shared, c->config->storages[i]->id) < 0)
-                        return error_oom(err);
+                if (c->config->storages[i]->is_shared)
+                        strlist_append(&ret->shared, c->config->storages[i]->id);
         ret->carries_firmware = releases_are_announced(c);
         GUEST_EACH_DISK_REF (n, &ret->guest)
                 if (n->is_unresolved && n->is_drive && !n->is_cdrom)
@@ -210,9 +210,8 @@ static int add_storages(const Portable *p, bool of_optional, StrList *storages)
                 const char *volname;
 
                 if (n->volid && disk_ref_is_current(n) && is_optional(p, n) == of_optional &&
-                    volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage) &&
-                    strlist_adds(storages, storage) < 0)
-                        return -ENOMEM;
+                    volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage))
+                        strlist_append(storages, storage);
         }
         return 0;
 }
@@ -327,10 +326,11 @@ static int define_running(Job *j, const char *name, const char *copy, struct sto
         const uint64_t status_ns = domain_query(c, "run", name).mtime_ns;
         AUTO(freep) char *status = domain_read_file(c, "run", name);
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = job_domain_read(j, name, &d, err);
+        int r;
 
-        if (r < 0 || d.is_persistent)
-                return r;
+        TRY(job_domain_read(j, name, &d, err));
+        if (d.is_persistent)
+                return 0;
         if (domain_query(c, "run", name).mtime_ns != status_ns ||
             (status && (domain_xml_is_taking_snapshot(status) || strstr(status, "<mirror "))))
                 return error_set(err, -EAGAIN, "guest %s is transient: define it with virsh define", name);
@@ -346,11 +346,12 @@ static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_
         AUTO(domain_deinit) Domain domain = { 0 };
         char uuid[DOMAIN_UUID_SIZE];
         bool is_new;
-        int r = job_ha_definition_read(j, id, &copy, err)
-                        ?: record_load_text(paths, &ha_synced_record_kind, id, &agreed, err);
+        int r;
 
-        if (r < 0 || !copy)
-                return r;
+        TRY(job_ha_definition_read(j, id, &copy, err));
+        TRY(record_load_text(paths, &ha_synced_record_kind, id, &agreed, err));
+        if (!copy)
+                return 0;
         r = job_domain_get(j, name, &domain, err);
         if (r < 0 && r != -ESRCH)
                 return r;
@@ -451,8 +452,8 @@ static int note_work(Job *j, const Portable *p, uint64_t read_s, const HaLastRun
         GUEST_EACH_DISK_REF (n, &p->guest) {
                 if (before->confirmed_s > 0 || n->role == DISK_REF_SCRATCH || n->role == DISK_REF_BACKING)
                         ret->confirmed_s = read_s;
-                if (n->role == DISK_REF_SCRATCH && n->path && strlist_adds(&ret->scratch, n->path) < 0)
-                        return error_oom(err);
+                if (n->role == DISK_REF_SCRATCH && n->path)
+                        strlist_append(&ret->scratch, n->path);
                 if (r >= 0 && n->mirror)
                         r = note_mirror(j, n, NULL, json_get_string(n->mirror, "path") ?: "the target of its block job",
                                         &ret->mirrors, err);
@@ -481,20 +482,20 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
         AUTO(domain_disks_deinit) DomainDisks defined = { 0 };
         AUTO(guard_note_deinit) GuardNote note = { 0 };
         const Core *c = job_get_core(j);
-        int r = guard_note_read(c->paths.root, p->domain.uuid, &note, err);
 
-        if (r < 0 || !is_news(c, &note, last))
-                return r;
+        TRY(guard_note_read(c->paths.root, p->domain.uuid, &note, err));
+        if (!is_news(c, &note, last))
+                return 0;
         if (domain_xml_read_disks(p->domain.xml, &defined) < 0)
                 return error_oom(err);
         last->status_ns = note.status_ns;
         last->is_taking_snapshot = note.domain.is_taking_snapshot;
         strlist_deinit(&last->mirrors);
         GUEST_EACH_DISK_REF (n, &p->guest)
-                if (r >= 0 && disk_ref_is_drive(n))
-                        r = note_switch(j, n, domain_disks_find(&defined, n->slot),
-                                        domain_disks_find(&note.domain, n->slot), &last->mirrors, err);
-        return r;
+                if (disk_ref_is_drive(n))
+                        TRY(note_switch(j, n, domain_disks_find(&defined, n->slot),
+                                        domain_disks_find(&note.domain, n->slot), &last->mirrors, err));
+        return 0;
 }
 
 /* Only a guest that runs confirms its definition: a new owner may rewrite that before it has looked for newer layers.

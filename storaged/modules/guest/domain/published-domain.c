@@ -212,10 +212,11 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
 {
         AUTO_JSON *old = NULL, *record = NULL, *answer = NULL;
-        int r = job_record_read(j, &domain_record_kind, uuid, &old, err);
+        int r;
 
-        if (r < 0 || (!is_ours(j, old) && !is_outdated(j, uuid, old)))
-                return r;
+        TRY(job_record_read(j, &domain_record_kind, uuid, &old, err));
+        if ((!is_ours(j, old) && !is_outdated(j, uuid, old)))
+                return 0;
         r = read_firmware(j, old, &answer, err);
         JSON_EACH (path, json_get(answer, "paths"))
                 strlist_append(ret_paths, json_object_get_string(path));
@@ -263,10 +264,11 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList under_ha = STRLIST_INIT;
         AUTO_JSON *record = NULL;
-        int r = job_list_ha_domains(j, &under_ha, err) ?: job_record_read(j, &domain_record_kind, uuid, &record, err);
 
-        if (r < 0 || strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
-                return r;
+        TRY(job_list_ha_domains(j, &under_ha, err));
+        TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
+        if (strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
+                return 0;
         return job_record_remove(j, &domain_record_kind, uuid, NULL, err);
 }
 
@@ -465,7 +467,9 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 return is_ours(j, old) ? job_record_remove(j, &domain_record_kind, uuid, NULL, err) : 0;
         }
         r = add_for_recovery(j, record, domain, old, room, row, err) ?: write_if_changed(j, uuid, record, old, err);
-        return r ?: (int) get_size(record);
+        if (r != 0)
+                return r;
+        return (int) get_size(record);
 }
 
 /* Changes with its autostart link, and with the files of its firmware's state that `row` names. */

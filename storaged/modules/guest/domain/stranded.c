@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/domain/stranded.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -18,8 +19,8 @@ int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err)
         int r;
 
         for (const Member *m = members; m < members + n; m++)
-                if (!m->is_online && !m->is_local && strlist_adds(&offline, m->name) < 0)
-                        return error_oom(err);
+                if (!m->is_online && !m->is_local)
+                        strlist_append(&offline, m->name);
         r = job_add_published_guests(j, &offline, &all, err);
         INVENTORY_EACH (g, &all) {
                 AUTO_JSON *record = NULL;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/domain/superseded.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -47,8 +48,8 @@ static int has_successor(Job *j, json_object *note, struct storaged_error *err)
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
         for (const Member *m = members; m < members + n; m++)
-                if (!m->is_local && strlist_adds(&nodes, m->name) < 0)
-                        return error_oom(err);
+                if (!m->is_local)
+                        strlist_append(&nodes, m->name);
         TRY(job_keep_nodes_that_define(j, json_get_string(note, "uuid") ?: "", &nodes, err));
         if (nodes.n > 0)
                 return 1;
@@ -78,15 +79,16 @@ static int undefine(Job *j, json_object *note, struct storaged_error *err)
 {
         const char *name = json_get_string(note, "name");
         AUTO(domain_deinit) Domain d = { 0 };
-        int r = applies(job_get_core(j), note) ? has_successor(j, note, err) : 0;
+        int r;
 
+        r = applies(job_get_core(j), note) ? has_successor(j, note, err) : 0;
         if (r > 0)
                 r = job_domain_get(j, name, &d, err);
         if (r < 0 || !str_eq(d.uuid, json_get_string(note, "uuid")))
                 return r;
-        r = job_definition_set_aside(j, "recovered", name, err);
-        if (r < 0 || !applies(job_get_core(j), note))
-                return r;
+        TRY(job_definition_set_aside(j, "recovered", name, err));
+        if (!applies(job_get_core(j), note))
+                return 0;
         incidents_check_takeover(job_get_core(j), name, json_get_string(note, "xml"));
         log_info("guest %s was recovered on node %s: removing its old definition", name, json_get_string(note, "to"));
         return job_domain_do(j, name, DOMAIN_UNDEFINE, err);

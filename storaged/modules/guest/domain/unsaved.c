@@ -102,9 +102,7 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
                 return r;
         }
         log_warning("guest %s: libvirt had not saved the change of its disks, and has now", name);
-        r = job_outdated_read_checked(j, name, &d, err); /* drops the note */
-        if (r < 0)
-                return r;
+        TRY(job_outdated_read_checked(j, name, &d, err)); /* drops the note */
         return job_in_io_thread(j, fill_reserve, NULL, err);
 }
 

@@ -78,16 +78,14 @@ int ha_command_move(const HaCluster *c, int resource, int node, bool is_live, Ha
 {
         const HaBundle *bundle = c->policy->resources[resource].bundle;
         HaPlacer placer;
-        int r;
 
         ha_placer_init(&placer, c, c->nodes, c->records);
-        r = check_managed(c, resource, "move", err) ?: check_movable(&placer, resource, err)
-                ?: check_target(&placer, resource, node, is_live, err);
+        TRY(check_managed(c, resource, "move", err));
+        TRY(check_movable(&placer, resource, err));
+        TRY(check_target(&placer, resource, node, is_live, err));
         VEC_EACH (i, &bundle->members)
-                if (r >= 0 && goes_along(&placer, *i))
-                        r = check_movable(&placer, *i, err);
-        if (r < 0)
-                return r;
+                if (goes_along(&placer, *i))
+                        TRY(check_movable(&placer, *i, err));
         if (ha_decision_init(ret, c) < 0)
                 return error_oom(err);
         VEC_EACH (i, &bundle->members) {

@@ -206,8 +206,10 @@ static int check_result(const HaEdit *edit, const HaPolicy *before, const StrBuf
                 r = r ?: ha_config_parse(&config, i, texts[i].data, texts[i].len);
         if (r >= 0 && edit->file == HA_FILE_RESOURCES && edit->kind == HA_EDIT_ADD)
                 r = check_guest_is_new(before, ha_config_find(&config, edit->file, edit->id), err);
-        return r ?: ha_policy_init(&after, &config, before->nodes, (size_t) before->n_nodes, err)
-                ?: ha_policy_check_change(before, &after, err);
+        if (r != 0)
+                return r;
+        TRY(ha_policy_init(&after, &config, before->nodes, (size_t) before->n_nodes, err));
+        return ha_policy_check_change(before, &after, err);
 }
 
 static int check_group_unused(const HaPolicy *policy, const char *group, struct storaged_error *err)

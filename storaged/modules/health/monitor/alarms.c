@@ -200,10 +200,9 @@ static int edit_locked(Job *j, const ClusterLock *lock, ledger_edit_fn edit, voi
         r = try_edit(old, edit, data, &new, err);
         if (r <= 0)
                 return r;
-        r = job_record_write(j, &alarms_record_kind, NULL, new, lock, err);
-        if (r >= 0)
-                replace(m, &m->alarms->shared, old, TAKE(new));
-        return r;
+        TRY(job_record_write(j, &alarms_record_kind, NULL, new, lock, err));
+        replace(m, &m->alarms->shared, old, TAKE(new));
+        return 0;
 }
 
 static int edit_shared(Job *j, ledger_edit_fn edit, void *data, struct storaged_error *err)

@@ -5,6 +5,8 @@
  */
 #include "modules/health/monitor/holders.h"
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
 #include "core/job/background-task.h"
@@ -102,16 +104,17 @@ static int add_if_dead(void *search, const char *node, const char *volume)
 {
         Search *s = search;
         AUTO(dead_lease_deinit) DeadLease l = { .is_member = strlist_has(&s->members, node) };
-        int r = strlist_has(&s->online, node) ? 0 : held_add_once(&s->volumes, volume);
+        int r;
 
+        r = strlist_has(&s->online, node) ? 0 : held_add_once(&s->volumes, volume);
         if (r <= 0)
                 return r;
         (void) snprintf(l.node, sizeof(l.node), "%s", node);
-        r = str_set(&l.volume, volume) ?: record_name(volid_get_file_name(volume), &l.file)
-                ?: VEC_PUSH(&s->result.leases, l);
-        if (r >= 0)
-                l = (DeadLease) { 0 };
-        return r;
+        str_assign(&l.volume, volume);
+        TRY(record_name(volid_get_file_name(volume), &l.file));
+        VEC_APPEND(&s->result.leases, l);
+        l = (DeadLease) { 0 };
+        return 0;
 }
 
 static int read_all(Job *j, Monitor *m, struct storaged_error *err)

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "wire/config/section.h"
@@ -240,8 +241,8 @@ static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair,
                 return json_add_string(to, "error", err.text) < 0 ? -ENOMEM : warn(c, pair->line, err.text);
         if (!p->is_list && earlier && warn(c, pair->line, "this property is repeated; its earlier line is ignored") < 0)
                 return -ENOMEM;
-        if (p->is_list && earlier && str_printf(&joined, "%s,%s", earlier, pair->value) < 0)
-                return -ENOMEM;
+        if (p->is_list && earlier)
+                joined = xasprintf("%s,%s", earlier, pair->value);
         return json_add_string(to, pair->key, joined ? joined : pair->value);
 }
 

@@ -31,12 +31,8 @@ static int check_edit(const NotifyEdit *edit, const Section *s, const char *type
                 return error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", edit->name);
         if (str_eq(type, "script") && !edit->is_root)
                 return error_set(err, -EACCES, "Permission check failed: only root@pam may change a script target");
-        json_object_object_foreach (edit->pairs, key, value) {
-                int r = notify_check_property(type, key, json_object_get_string(value), err);
-
-                if (r < 0)
-                        return r;
-        }
+        json_object_object_foreach (edit->pairs, key, value)
+                TRY(notify_check_property(type, key, json_object_get_string(value), err));
         return 0;
 }
 

@@ -116,8 +116,8 @@ static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
                 return 0;
         (void) job_in_io_thread(j, list_storages, &ids, &ignored);
         VEC_EACH (id, &ids)
-                if (!is_shared_here(c, *id) && strlist_adds(&s.storages, *id) < 0)
-                        return error_oom(err);
+                if (!is_shared_here(c, *id))
+                        strlist_append(&s.storages, *id);
         if (s.storages.n > 0)
                 (void) job_in_io_thread(j, read_leases, &s, &ignored);
         for (size_t i = 0; i < s.nodes.n; i++)
@@ -263,9 +263,8 @@ static int check_running(Job *j, const Start *s, const DiskRef *ours, struct sto
                 return job_check_stop(j, err);
         if (!ours->is_shareable)
                 (void) job_running_find_nodes(j, ours->volid, &nodes, &ignored);
-        if (volume_get_place(v, job_get_core(j)->node) == HELD_ELSEWHERE &&
-            strlist_adds(&nodes, volume_get_holder(v)) < 0)
-                return error_oom(err);
+        if (volume_get_place(v, job_get_core(j)->node) == HELD_ELSEWHERE)
+                strlist_append(&nodes, volume_get_holder(v));
         VEC_EACH (node, &nodes)
                 (void) job_inventory(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = ours->volid, .node = *node },
                                      &there, &ignored);
@@ -307,8 +306,8 @@ int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storage
                         return error_set(err, -ESTALE, "disk %s is being replaced by its copy: start the guest again",
                                          disk->path);
         for (size_t i = 0; i < n; i++)
-                if (!members[i].is_local && strlist_adds(&nodes, members[i].name) < 0)
-                        return error_oom(err);
+                if (!members[i].is_local)
+                        strlist_append(&nodes, members[i].name);
         if (nodes.n == 0 || g->disk_refs.n == 0)
                 return 0;
         if (!has_shareable(g))

@@ -9,6 +9,7 @@
 #include "modules/move/old-file.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-struct.h"
 #include "wire/traits.h"
@@ -142,8 +143,8 @@ static int read_once(Job *j, const HookEvent *e, Definition *ret, struct storage
                 r = has_outdated_layers(j, ret, disk, err);
                 if (r < 0)
                         return r;
-                if (r > 0 && json_add_bool01(outdated, disk->slot, true) < 0)
-                        return error_oom(err);
+                if (r > 0)
+                        JSON_SET(outdated, J_BOOL01(disk->slot, true));
         }
         return json_object_object_length(outdated) > 0 ? read_xml(j, e, outdated, ret, err) : 0;
 }
@@ -238,14 +239,13 @@ int job_definition_check_headers(Job *j, const Definition *d, struct storaged_er
 {
         GUEST_EACH_DISK_REF (disk, &d->guest) {
                 AUTO_JSON *args = NULL, *answer = NULL;
-                int r;
 
                 if (!str_eq(disk->format, "raw") || !is_qcow2_device(j, disk))
                         continue;
                 args = TEXTS("path", disk->path);
-                r = args ? job_agent(j, AGENT_LIBVIRT, "probe", NULL, args, &answer, err) : error_oom(err);
-                if (r < 0)
-                        return r;
+                if (!args)
+                        return error_oom(err);
+                TRY(job_agent(j, AGENT_LIBVIRT, "probe", NULL, args, &answer, err));
                 if (json_get_bool(answer, "qcow2", false))
                         return error_set(err, -EINVAL,
                                          "disk %s is defined as type='raw', so the guest would overwrite its qcow2 "

@@ -83,9 +83,9 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
         }
         if (str_eq(e->job, "migration out") && str_eq(e->phase, "confirm3"))
                 return note_departure(c, e, err);
-        r = saved_load(c, e->uuid, &s, err);
-        if (r < 0 || (str_eq(s.boot, e->boot) && e->clock <= s.clock))
-                return r;
+        TRY(saved_load(c, e->uuid, &s, err));
+        if ((str_eq(s.boot, e->boot) && e->clock <= s.clock))
+                return 0;
         r = change_note(&s, e);
         if (r == 0)
                 return 0;
@@ -118,7 +118,8 @@ static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
 
 int hook_event_note(Core *c, const HookEvent *e, struct storaged_error *err)
 {
-        return note_kept(c, e->uuid, err) ?: note(c, e, err);
+        TRY(note_kept(c, e->uuid, err));
+        return note(c, e, err);
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)

@@ -5,6 +5,7 @@
  */
 #include "modules/libvirt/hook/memory.h"
 
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
 #include "core/nodes/everywhere.h"
@@ -75,23 +76,18 @@ int job_memory_check(Job *j, const HookEvent *e, const Saved *own, const GuestVo
         VEC_EACH (volume, volumes) {
                 AUTO(freep) VolumeRecords *v = NULL;
                 enum saved_verdict verdict;
-                int r;
 
                 if (volume->lease == DISK_REF_LEASE_READ)
                         continue;
-                r = job_read_records(j, volume->volid, &v, err);
-                if (r < 0)
-                        return r;
+                TRY(job_read_records(j, volume->volid, &v, err));
                 verdict = saved_judge(own, e->has_managed_save, v, c->node);
                 is_elsewhere |= verdict == SAVED_ELSEWHERE;
                 if (verdict == SAVED_ELSEWHERE)
-                        r = check_other_notes(j, e, v, volume_get_holder(v), &notes, err);
+                        TRY(check_other_notes(j, e, v, volume_get_holder(v), &notes, err));
                 else if (verdict != SAVED_VALID)
-                        r = refuse(c, e, verdict, v->volid, NULL, err);
+                        TRY(refuse(c, e, verdict, v->volid, NULL, err));
                 else if (!own->exists && !e->has_managed_save)
-                        r = check_other_notes(j, e, v, NULL, &notes, err);
-                if (r < 0)
-                        return r;
+                        TRY(check_other_notes(j, e, v, NULL, &notes, err));
         }
         return is_elsewhere ? MEMORY_E_ELSEWHERE : 0;
 }

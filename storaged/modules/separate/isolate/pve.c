@@ -77,13 +77,10 @@ int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *
 
         for (size_t i = 0; i < ELEMENTSOF(files); i++) {
                 AUTO(freep) char *text = NULL;
-                int r = job_member_read_optional(j, files[i], &text, err);
 
-                if (r < 0 || text) {
-                        if (r < 0)
-                                return r;
+                TRY(job_member_read_optional(j, files[i], &text, err));
+                if (text)
                         return fail_incomplete(j, node, files[i], err);
-                }
         }
         return job_isolate_backup(j, node, err);
 }

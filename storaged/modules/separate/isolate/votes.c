@@ -102,15 +102,12 @@ static int store(Job *j, const char *node, const char *step, const char *text, s
 static int remember(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
-        int r = recall(j, node, step, ret, err);
 
-        if (r < 0 || *ret)
-                return r;
-        r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
-        if (r >= 0)
-                r = coroconf_parse(text, ret, err);
-        if (r < 0)
-                return r;
+        TRY(recall(j, node, step, ret, err));
+        if (*ret)
+                return 0;
+        TRY(job_member_read(j, FILE_SHARED_CONF, &text, NULL, err));
+        TRY(coroconf_parse(text, ret, err));
         return store(j, node, step, text, err);
 }
 
@@ -119,11 +116,10 @@ static int remember(Job *j, const char *node, const char *step, json_object **re
 int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL;
-        int r;
 
-        r = remember(j, node, "device", &before, err);
-        if (r < 0 || !coroconf_get_device(before))
-                return r;
+        TRY(remember(j, node, "device", &before, err));
+        if (!coroconf_get_device(before))
+                return 0;
         TRY(job_qdevice_disable(j, err));
         (void) fault_point("isolate.device-removed");
         job_log(j, "removed the quorum device; if an even number of nodes stays, run pvecm qdevice setup afterwards");
@@ -184,15 +180,13 @@ static int restore_overrides(Job *j, json_object *conf, void *before, struct sto
 int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL;
-        int r = recall(j, node, "vote", &before, err);
+        int r;
 
+        r = recall(j, node, "vote", &before, err);
         if (!before)
                 return r;
-        r = job_conf_set_votes(j, node, (unsigned) coroconf_get_votes(coroconf_find_node(before, node)), err);
-        if (r >= 0)
-                r = job_conf_change(j, restore_overrides, before, err);
-        if (r < 0)
-                return r;
+        TRY(job_conf_set_votes(j, node, (unsigned) coroconf_get_votes(coroconf_find_node(before, node)), err));
+        TRY(job_conf_change(j, restore_overrides, before, err));
         return store(j, node, "vote", NULL, err);
 }
 
