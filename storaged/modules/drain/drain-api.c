@@ -4,18 +4,22 @@
 
 #include "access/access.h"
 #include "api/routes/volume-api.h"
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/drain/drain.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static void call(Request *r, void (*fn)(Core *c, json_object *request, reply_fn reply, void *userdata))
 {
         AUTO_JSON *request = params_to_args(&r->params, r->route->params);
 
-        if (json_add_string(request, "storage", request_get(r, "storage")) < 0 ||
-            json_add_string(request, "user", r->user) < 0)
+        if (!request) {
                 request_fail(r, -ENOMEM, NULL);
-        else
-                fn(r->core, request, request_on_reply, r);
+                return;
+        }
+        JSON_SET(request, J_STRING("storage", request_get(r, "storage")), J_STRING("user", r->user));
+        fn(r->core, request, request_on_reply, r);
 }
 
 static void show(Request *r)
@@ -33,17 +37,17 @@ static void undo(Request *r)
         call(r, drain_undo);
 }
 
-/* An ACL further down may take away what /storage gives. */
+/* Requires the privilege on the storage and on each target, because their ACLs may take away what /storage grants. */
 static int permit_storages(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
-        int n = strlist_adds(&ids, request_get(r, "storage"));
 
-        if (n >= 0 && request_get(r, "to"))
-                n = strlist_split(&ids, request_get(r, "to"), ",; ");
-        for (size_t i = 0; n >= 0 && i < ids.n; i++)
-                n = access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", ids.items[i], err);
-        return n;
+        strlist_append(&ids, request_get(r, "storage"));
+        if (request_get(r, "to"))
+                TRY(strlist_split(&ids, request_get(r, "to"), ",; "));
+        VEC_EACH (id, &ids)
+                TRY(access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", *id, err));
+        return 0;
 }
 
 #define TO(required) \

@@ -3,13 +3,16 @@
  * A drain works in rounds: it plans for what is on the storage now, and tries each move once. It ends when a plan is
  * empty. So a resumed drain, a failed move and a volume that arrived late all take the same path.
  */
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/nodes/nodes.h"
 #include "core/record-kinds.h"
 #include "modules/drain/parts.h"
+#include "wire/json-literal.h"
 
 static void drain_free(void *data)
 {
@@ -33,7 +36,10 @@ static void log_blocked(const Job *j, const DrainPlan *plan)
 
 /* --- the rounds */
 
-/* A move keeps the old volume if it was interrupted, or if it is a template that still has clones. */
+/*
+ * Deletes the old volumes that moves have left on the storage. A move keeps its old volume if the move was interrupted,
+ * or if the volume is a template that still has clones.
+ */
 static void delete_old(Job *j, Drain *d, const DrainPlan *plan)
 {
         VEC_EACH (v, &plan->old) {
@@ -51,30 +57,30 @@ static void delete_old(Job *j, Drain *d, const DrainPlan *plan)
         }
 }
 
-/* Plans, unless there is a plan already. 1: the drain is complete. */
+/* The answer of run_round() when the storage is empty and has been disabled. */
+enum { DRAIN_E_COMPLETE = 1 };
+
+/* Makes a plan, unless `plan` is filled already, and carries it out. Returns 0, DRAIN_E_COMPLETE or an error. */
 static int run_round(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, d->storage);
         bool is_done = s && s->is_disabled && d->record.is_emptied;
-        int r = node_check_quorum(job_get_core(j), NULL, err);
 
         d->failure.code = 0;
-        if (r >= 0)
-                r = drain_check_owner(j, d, err);
-        if (r >= 0 && !plan->is_complete && !is_done)
-                r = drain_plan(j, d, plan, err);
-        if (r < 0)
-                return r;
-        if (plan->is_complete ? drain_plan_is_empty(plan) : is_done)
-                return drain_finish(j, d, err) < 0 ? err->code : 1;
-        r = drain_check_owner(j, d, err); /* planning may take long */
-        if (r < 0)
-                return r;
+        TRY(node_check_quorum(job_get_core(j), NULL, err));
+        TRY(drain_check_owner(j, d, err));
+        if (!plan->is_complete && !is_done)
+                TRY(drain_plan(j, d, plan, err));
+        if (plan->is_complete ? drain_plan_is_empty(plan) : is_done) {
+                TRY(drain_finish(j, d, err));
+                return DRAIN_E_COMPLETE;
+        }
+        TRY(drain_check_owner(j, d, err)); /* check again, because planning may take long */
         delete_old(j, d, plan);
         return drain_run_moves(j, d, plan, err);
 }
 
-/* Whether the round was held up by something that needs no decision of the administrator; `why` says what. */
+/* Returns true if the round was held up by a problem that ends without the administrator, and describes it in `why`. */
 static bool has_to_wait(const Core *c, const DrainPlan *plan, struct storaged_error *why)
 {
         const DrainObstacle *o = drain_find_passing_obstacle(plan);
@@ -96,10 +102,13 @@ static int give_up(const Job *j, const Drain *d, const DrainPlan *plan, struct s
                          d->storage, plan->blocked.n);
 }
 
-/* `plan` is that of the first round, or zeroed; each round replaces it. */
+/*
+ * Runs rounds until the drain is complete or gives up. `plan` is the plan for the first round, or zeroed. Each round
+ * replaces the plan.
+ */
 static int run_rounds(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
 {
-        DrainPatience patience = { 0 };
+        DrainPatience backoff = { 0 };
 
         for (;; drain_plan_deinit(plan)) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -107,7 +116,7 @@ static int run_rounds(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *
                 enum drain_round round = ROUND_IN_VAIN;
                 int r = run_round(j, d, plan, err), pause;
 
-                if (r > 0 || r == -ECANCELED || r == -ESRCH)
+                if (r == DRAIN_E_COMPLETE || r == -ECANCELED || r == -ESRCH)
                         return r;
                 if (r < 0)
                         d->failure = *err;
@@ -115,18 +124,20 @@ static int run_rounds(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *
                         round = ROUND_ADVANCED;
                 else if (has_to_wait(job_get_core(j), plan, &why))
                         round = ROUND_HELD_UP;
-                if (round == ROUND_HELD_UP && patience.n_held_up == 0)
+                if (round == ROUND_HELD_UP && backoff.n_held_up == 0)
                         job_log(j, "waiting: %s", why.text);
-                pause = drain_next_pause(&patience, round);
+                pause = drain_next_pause(&backoff, round);
                 if (pause < 0)
                         return give_up(j, d, plan, err);
-                r = pause > 0 ? job_sleep(j, (uint64_t) pause * USEC_PER_SEC, err) : 0;
-                if (r < 0)
-                        return r;
+                if (pause > 0)
+                        TRY(job_sleep(j, (uint64_t) pause * USEC_PER_SEC, err));
         }
 }
 
-/* The record of a drain that failed or was stopped keeps new volumes off the storage, but is not resumed. */
+/*
+ * Records that the drain has failed or was stopped. The record keeps new volumes off the storage, but the drain is not
+ * resumed.
+ */
 static void record_stop(Job *j, Drain *d, const struct storaged_error *reason)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -134,23 +145,23 @@ static void record_stop(Job *j, Drain *d, const struct storaged_error *reason)
         job_undo(j);
         d->record.state = DRAIN_STOPPED;
         if (reason->code != -ECANCELED)
-                (void) drain_set_text(&d->record.error, reason->text); /* the task has it, too */
+                str_assign(&d->record.error, reason->text);
         if (drain_save(j, d, &why) < 0)
                 job_log(j, "can't record that the drain has stopped: %s", why.text);
         job_log(j, "storage '%s' takes no new volumes until 'pvesm undrain %s'", d->storage, d->storage);
 }
 
-static int carry_out(Job *j, Drain *d, DrainPlan *plan, json_object **ret, struct storaged_error *err)
+static int run_drain(Job *j, Drain *d, DrainPlan *plan, json_object **ret, struct storaged_error *err)
 {
         int r = run_rounds(j, d, plan, err);
 
-        if (r < 0 && r != -ESRCH && !job_get_core(j)->is_stopping)
-                record_stop(j, d, err);
-        if (r < 0)
+        if (r < 0) {
+                if (r != -ESRCH && !job_get_core(j)->is_stopping)
+                        record_stop(j, d, err);
                 return r;
+        }
         job_log(j, "storage '%s' is empty and disabled", d->storage);
-        *ret = json_object_new_object();
-        (void) json_add_uint(*ret, "moved", d->n_moved);
+        *ret = JSON_OBJECT(J_UINT("moved", d->n_moved));
         return 0;
 }
 
@@ -166,7 +177,10 @@ static int open_limit(Job *j, Drain *d, struct storaged_error *err)
         return job_limit(j, &spec, &d->limit, err);
 }
 
-/* A drain whose node does not answer may be taken over: it checks the record before each move. */
+/*
+ * Returns true if the task in the record is known to run. A drain whose node does not answer may be taken over, because
+ * a drain checks the record before each move.
+ */
 static bool is_running(Job *j, const DrainRecord *record)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -180,7 +194,7 @@ static bool is_running(Job *j, const DrainRecord *record)
 static int check_plan(const Job *j, const Drain *d, const DrainPlan *plan, struct storaged_error *err)
 {
         log_blocked(j, plan);
-        /* Once the drain has begun, they could not be told from those that it has to delete. */
+        /* Refuse old volumes of earlier moves: later the drain would mistake them for its own, and delete them. */
         if (drain_find_obstacle(plan, CAUSE_MOVED))
                 return error_set(err, -EBUSY,
                                  "storage '%s' has old volumes that earlier moves have kept: remove them first; "
@@ -200,29 +214,22 @@ static int begin_run(Job *j, void *data, json_object **ret, struct storaged_erro
         AUTO(drain_record_deinit) DrainRecord previous = { 0 };
         AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
         Drain *d = data;
-        int r = node_check_quorum(job_get_core(j), NULL, err);
 
-        if (r >= 0)
-                r = open_limit(j, d, err);
-        if (r >= 0)
-                r = drain_read(j, d->storage, &previous, err);
-        if (r >= 0 && is_running(j, &previous))
+        TRY(node_check_quorum(job_get_core(j), NULL, err));
+        TRY(open_limit(j, d, err));
+        TRY(drain_read(j, d->storage, &previous, err));
+        if (is_running(j, &previous))
                 return error_set(err, -EBUSY, "storage '%s' is already being drained by task %s", d->storage,
                                  previous.upid);
         d->is_begun = previous.upid != NULL;
-        if (r >= 0)
-                r = drain_plan(j, d, &plan, err);
-        if (r >= 0)
-                r = check_plan(j, d, &plan, err);
-        if (r >= 0)
-                r = drain_claim(j, d, previous.upid, err);
-        if (r < 0)
-                return r;
+        TRY(drain_plan(j, d, &plan, err));
+        TRY(check_plan(j, d, &plan, err));
+        TRY(drain_claim(j, d, previous.upid, err));
         (void) fault_point("drain.recorded");
-        /* That it is empty only counts once the storage takes no new volumes. */
+        /* Discard a plan without moves: the storage could still get new volumes when the plan was made. */
         if (plan.moves.n == 0)
                 drain_plan_deinit(&plan);
-        return carry_out(j, d, &plan, ret, err);
+        return run_drain(j, d, &plan, ret, err);
 }
 
 static int resume_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -233,17 +240,17 @@ static int resume_run(Job *j, void *data, json_object **ret, struct storaged_err
         int r = open_limit(j, d, err);
 
         job_log(j, "resuming the drain of task %s", previous);
-        while (r >= 0) { /* after a reboot there may be no quorum yet */
-                r = drain_claim(j, d, previous, err);
-                if (r >= 0)
-                        return carry_out(j, d, &plan, ret, err);
-                if (r != -ESRCH && r != -EBADMSG)
-                        r = job_sleep(j, USEC_PER_SEC, err);
+        TRY(r);
+        /* Retry the claim, because there may be no quorum yet after a reboot. */
+        while ((r = drain_claim(j, d, previous, err)) < 0) {
+                if (r == -ESRCH || r == -EBADMSG)
+                        return r;
+                TRY(job_sleep(j, USEC_PER_SEC, err));
         }
-        return r;
+        return run_drain(j, d, &plan, ret, err);
 }
 
-/* Without targets of its own, a request gets the plan for those of the record. */
+/* Moves the recorded targets and the snapshot option into a request that names no targets. */
 static void adopt_options(DrainRecord *request, DrainRecord *record)
 {
         request->has_targets = record->has_targets;
@@ -255,28 +262,29 @@ static void adopt_options(DrainRecord *request, DrainRecord *record)
 
 static int show_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        static const char *const keys[] = { "state", "node", "upid", "error", NULL };
         AUTO(drain_record_deinit) DrainRecord record = { 0 };
         AUTO(drain_plan_deinit) DrainPlan plan = { 0 };
-        AUTO_JSON *shown = json_object_new_object(), *stored = NULL;
+        AUTO_JSON *shown = json_empty_object(), *stored = NULL;
         Drain *d = data;
-        int r = drain_read(j, d->storage, &record, err);
-        const StorageConfig *s = config_find(job_get_core(j)->config, d->storage);
-        bool is_disabled = s && s->is_disabled;
+        const StorageConfig *s;
+        bool is_disabled;
 
-        if (r < 0)
-                return r;
+        TRY(drain_read(j, d->storage, &record, err));
+        s = config_find(job_get_core(j)->config, d->storage);
+        is_disabled = s && s->is_disabled;
         d->is_begun = record.upid != NULL;
         if (!is_disabled && !d->record.has_targets)
                 adopt_options(&d->record, &record);
-        if (d->record.has_targets && drain_plan(j, d, &plan, err) < 0)
-                return err->code;
-        stored = drain_record_to_json(&record);
-        if (!stored || (plan.is_complete && drain_plan_write(&plan, shown) < 0) ||
-            json_add_string(shown, "storage", d->storage) < 0 ||
-            json_add_string(shown, "state", is_disabled ? "disabled" : "open") < 0 ||
-            json_copy_members(shown, stored, keys) < 0)
+        if (d->record.has_targets)
+                TRY(drain_plan(j, d, &plan, err));
+        if (plan.is_complete && drain_plan_write(&plan, shown) < 0)
                 return error_oom(err);
+
+        stored = json_checked(drain_record_to_json(&record));
+        JSON_SET(shown, J_STRING("storage", d->storage), J_STRING("state", is_disabled ? "disabled" : "open"));
+        /* If a drain is recorded, its state replaces the state of the storage. */
+        JSON_SET(shown, J_COPY("state", stored), J_COPY("node", stored), J_COPY("upid", stored),
+                 J_COPY("error", stored));
         *ret = TAKE(shown);
         return 0;
 }
@@ -285,11 +293,11 @@ static int undo_run(Job *j, void *data, json_object **ret, struct storaged_error
 {
         AUTO(drain_record_deinit) DrainRecord record = { 0 };
         const Drain *d = data;
-        int r = node_check_quorum(job_get_core(j), NULL, err);
+        int r;
 
         (void) ret;
-        if (r >= 0)
-                r = drain_read(j, d->storage, &record, err);
+        TRY(node_check_quorum(job_get_core(j), NULL, err));
+        r = drain_read(j, d->storage, &record, err);
         if (r < 0 && r != -EBADMSG)
                 return r;
         if (record.upid)
@@ -297,19 +305,18 @@ static int undo_run(Job *j, void *data, json_object **ret, struct storaged_error
         return drain_reopen(j, d, err);
 }
 
-static void launch(Core *c, JobSpec *spec, json_object *request, reply_fn fn, void *userdata)
+static void begin_job(Core *c, JobSpec *spec, json_object *request, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        Drain *d = calloc(1, sizeof(*d));
-        int r = d ? drain_record_from_json(request, &d->record) : -ENOMEM;
+        Drain *d = xcalloc(1, sizeof(*d));
+        int r = drain_record_from_json(request, &d->record);
 
         if (r < 0)
                 (void) error_set(&err, r, "can't read the request for a drain: %s", strerror(-r));
         else if (!config_find(c->config, d->record.storage))
                 r = error_set_param(&err, -ENOENT, "storage", "storage '%s' does not exist", d->record.storage);
         if (r < 0) {
-                if (d)
-                        drain_free(d);
+                drain_free(d);
                 fn(userdata, NULL, &err);
                 return;
         }
@@ -323,17 +330,17 @@ static void launch(Core *c, JobSpec *spec, json_object *request, reply_fn fn, vo
 
 void drain_show(Core *c, json_object *request, reply_fn fn, void *userdata)
 {
-        launch(c, &(JobSpec) { .name = "plan", .run = show_run }, request, fn, userdata);
+        begin_job(c, &(JobSpec) { .name = "plan", .run = show_run }, request, fn, userdata);
 }
 
 void drain_begin(Core *c, json_object *request, reply_fn fn, void *userdata)
 {
-        launch(c, &(JobSpec) { .name = "drain", .has_task = true, .run = begin_run }, request, fn, userdata);
+        begin_job(c, &(JobSpec) { .name = "drain", .has_task = true, .run = begin_run }, request, fn, userdata);
 }
 
 void drain_undo(Core *c, json_object *request, reply_fn fn, void *userdata)
 {
-        launch(c, &(JobSpec) { .name = "undrain", .run = undo_run }, request, fn, userdata);
+        begin_job(c, &(JobSpec) { .name = "undrain", .run = undo_run }, request, fn, userdata);
 }
 
 static void log_failure(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -353,10 +360,11 @@ static int resume_all(Job *j, void *data, struct storaged_error *err)
         for (size_t i = 0; i < list.n; i++) {
                 AUTO(drain_record_deinit) DrainRecord record = { 0 };
 
-                if (drain_record_from_json(list.items[i].data, &record) >= 0 && str_eq(record.node, c->node) &&
-                    record.state == DRAIN_RUNNING && !is_running(j, &record))
-                        launch(c, &(JobSpec) { .name = "drain", .has_task = true, .run = resume_run },
-                               list.items[i].data, log_failure, NULL);
+                if (drain_record_from_json(list.items[i].data, &record) < 0 || !str_eq(record.node, c->node))
+                        continue;
+                if (record.state == DRAIN_RUNNING && !is_running(j, &record))
+                        begin_job(c, &(JobSpec) { .name = "drain", .has_task = true, .run = resume_run },
+                                  list.items[i].data, log_failure, NULL);
         }
         return r;
 }

@@ -8,9 +8,9 @@
 
 #define DRAIN_PARALLEL_MAX 16
 
-/* Replies with the state, and with the plan if targets are given or recorded. Changes nothing. */
+/* Replies with the drain's state, and with its plan if targets are given or recorded. Changes nothing. */
 void drain_show(Core *c, json_object *request, reply_fn fn, void *userdata);
-/* Replies with a UPID. */
+/* Starts a drain as a task, and replies with the task's UPID. */
 void drain_begin(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Stops a drain and enables the storage. Volumes that have moved stay where they are. */
 void drain_undo(Core *c, json_object *request, reply_fn fn, void *userdata);

@@ -4,7 +4,7 @@
 #include "core/module.h"
 #include "modules/drain/drain.h"
 
-extern const Route drain_routes[]; /* drain-api.c */
+extern const Route drain_routes[]; /* defined in drain-api.c */
 
 const Module drain_module = {
         .name = "drain",

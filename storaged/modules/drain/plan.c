@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The parts of a plan: who owns their memory, and how they appear in the answers of nodes and of the API. */
+/* Frees the parts of a plan, and converts them from the answers of nodes and to the answer of the API. */
 #include "modules/drain/plan.h"
 
 #include <assert.h>
+
+#include "base/alloc.h"
 
 static const char *const causes[] = {
         [CAUSE_BACKING] = "backing",
@@ -24,7 +26,7 @@ static const char *const fates[] = { [SNAPSHOTS_MOVED] = "moved", [SNAPSHOTS_LOS
 static const char *const links[] = { [LINK_KEPT] = "kept", [LINK_FLATTENED] = "flattened" };
 
 /* clang-format off */
-/* `in` is the way to the members: "volume." or nothing. */
+/* The JSON fields of a DrainVolume inside type T. `in` is the prefix of the members: "volume." or nothing. */
 #define VOLUME_FIELDS(T, in)                                          \
         JSON_STRING(T, in node, "node"),                              \
         JSON_STRING(T, in volid, "volid"),                            \
@@ -33,7 +35,7 @@ static const char *const links[] = { [LINK_KEPT] = "kept", [LINK_FLATTENED] = "f
         JSON_STRING(T, in template, "template"),                      \
         JSON_STRING(T, in base, "base")
 
-/* "code" has two rows, so that a code which has no cause here is passed on. */
+/* The JSON fields of a refusal. "code" is also read as a string, so that a code without an enum value is passed on. */
 #define REFUSAL_FIELDS(T)                                             \
         JSON_ENUM(T, refusal.cause, "code", causes, JSON_LENIENT),    \
         JSON_STRING(T, refusal.code, "code"),                         \
@@ -128,43 +130,29 @@ void drain_offers_deinit(DrainOffers *offers)
         VEC_DEINIT(offers);
 }
 
-int drain_set_text(char **field, const char *text)
-{
-        char *copy = text ? strdup(text) : NULL;
-
-        if (text && !copy)
-                return -ENOMEM;
-        free(*field);
-        *field = copy;
-        return 0;
-}
-
-int drain_refusal_set(DrainRefusal *refusal, enum drain_cause cause, const char *reason, const char *remedy)
+void drain_refusal_set(DrainRefusal *refusal, enum drain_cause cause, const char *reason, const char *remedy)
 {
         assert(reason && remedy);
         refusal->cause = cause;
         free(TAKE(refusal->code));
-        return drain_set_text(&refusal->reason, reason) ?: drain_set_text(&refusal->remedy, remedy);
+        str_assign(&refusal->reason, reason);
+        str_assign(&refusal->remedy, remedy);
 }
 
-int drain_plan_block(DrainPlan *plan, DrainVolume *volume, const char *guest, enum drain_cause cause,
-                     const char *reason, const char *remedy)
+void drain_plan_block(DrainPlan *plan, DrainVolume *volume, const char *guest, enum drain_cause cause,
+                      const char *reason, const char *remedy)
 {
-        DrainObstacle o = { .volume = *volume };
-        int r = drain_set_text(&o.guest, guest) ?: drain_refusal_set(&o.refusal, cause, reason, remedy);
+        DrainObstacle o = { .volume = *volume, .guest = xstrdup(guest) };
 
+        drain_refusal_set(&o.refusal, cause, reason, remedy);
         *volume = (DrainVolume) { 0 };
-        if (r >= 0)
-                r = VEC_PUSH(&plan->blocked, o);
-        if (r < 0)
-                json_struct_deinit(obstacle_fields, &o);
-        return r;
+        VEC_APPEND(&plan->blocked, o);
 }
 
-int drain_plan_block_node(DrainPlan *plan, const char *node, const char *guest, enum drain_cause cause,
-                          const char *reason, const char *remedy)
+void drain_plan_block_node(DrainPlan *plan, const char *node, const char *guest, enum drain_cause cause,
+                           const char *reason, const char *remedy)
 {
-        DrainVolume none = { 0 };
+        DrainVolume none = { .node = xstrdup(node) };
 
-        return drain_set_text(&none.node, node) ?: drain_plan_block(plan, &none, guest, cause, reason, remedy);
+        drain_plan_block(plan, &none, guest, cause, reason, remedy);
 }

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The plan of a drain as data (plan.c), and the decisions that are made from it (rules.c). All of this is pure. */
+/* The plan of a drain as data (plan.c), and the decisions that are made from a plan (rules.c). Neither does I/O. */
 #include "wire/json-struct.h"
 
 typedef struct DrainVolume {
         char *volid;
-        char *node; /* that has to move it */
+        char *node; /* the node that has to move the volume */
         uint64_t size, vmid;
         bool has_size, has_vmid;
-        char *template; /* its name, if it is a template */
-        char *base;     /* the name of its template, if it is a linked clone */
+        char *template; /* the volume's name if it is a template, otherwise NULL */
+        char *base;     /* the template's name if the volume is a linked clone, otherwise NULL */
 } DrainVolume;
 
 typedef VEC(DrainVolume) DrainVolumes;
 
-/* Why something can't move. */
+/* The reasons why a volume, or something else that a guest needs, can't move. */
 enum drain_cause {
-        CAUSE_OTHER, /* a move's reason that the drain only passes on */
+        CAUSE_OTHER, /* any other reason that a move reports; the drain only passes it on */
         CAUSE_BACKING,
         CAUSE_CONTENT,
         CAUSE_ELSEWHERE,
@@ -35,11 +35,11 @@ enum drain_cause {
 
 typedef struct DrainRefusal {
         enum drain_cause cause;
-        char *code; /* as a move has named the cause; NULL: the drain has found it */
+        char *code; /* the move's name for the cause; NULL if the drain itself has found the cause */
         char *reason, *remedy;
 } DrainRefusal;
 
-/* What one target can do for one volume. */
+/* Whether and how one volume could move to one target storage. */
 typedef struct DrainOffer {
         char *target;
         bool is_possible;
@@ -50,14 +50,14 @@ typedef struct DrainOffer {
         bool has_avail;
         struct DrainSnapshots {
                 enum { SNAPSHOTS_NONE, SNAPSHOTS_MOVED, SNAPSHOTS_LOST } fate;
-                bool are_referenced; /* the guest's configuration has them, and they can't go along */
+                bool are_referenced; /* the guest's configuration refers to snapshots that can't move */
         } snapshots;
         enum { LINK_NONE, LINK_KEPT, LINK_FLATTENED } link;
-        /* These are not in a node's answer. */
+        /* The planner adds the following members to a node's answer. */
         char *mover;    /* the node that has answered */
-        bool is_shared; /* all nodes draw on the same space */
+        bool is_shared; /* the target is shared, so all nodes use the same free space */
         bool loses_backups;
-        bool loses_nodes; /* fewer nodes can use the volume there */
+        bool loses_nodes; /* fewer nodes can use the volume on the target */
 } DrainOffer;
 
 typedef VEC(DrainOffer) DrainOffers;
@@ -66,83 +66,90 @@ typedef struct DrainMove {
         DrainVolume volume;
         char *target, *format, *method;
         bool loses_snapshots, loses_nodes, loses_backups;
-        /* These are not in the API's answer. */
-        uint64_t needed; /* on the target */
+        /* The following members are not in the API's answer. */
+        uint64_t needed; /* bytes needed on the target */
         enum { DRAIN_MOVE_WAITING, DRAIN_MOVE_RUNNING, DRAIN_MOVE_DONE, DRAIN_MOVE_FAILED } state;
         char *upid;
-        uint64_t kib;  /* its bandwidth limit */
-        uint64_t done; /* bytes, while it runs */
+        uint64_t kib;  /* the move's bandwidth limit in KiB/s */
+        uint64_t done; /* bytes copied so far, while the move runs */
 } DrainMove;
 
 typedef struct DrainObstacle {
-        DrainVolume volume; /* without a volid: something else that `guest` needs, or all volumes of the node */
+        /* The blocked volume. Without a volid: something else that `guest` needs, or all volumes of the node. */
+        DrainVolume volume;
         char *guest;
         DrainRefusal refusal;
 } DrainObstacle;
 
 typedef struct DrainPlan {
-        bool is_complete; /* all nodes and volumes were looked at; only then does an empty plan mean an empty storage */
+        /* All nodes and volumes were checked. Only then does an empty plan mean an empty storage. */
+        bool is_complete;
         VEC(DrainObstacle) blocked;
-        VEC(DrainMove) moves; /* in their order */
-        DrainVolumes old;     /* have moved, and are to be deleted */
+        VEC(DrainMove) moves; /* in the order in which the moves start */
+        DrainVolumes old;     /* volumes that have moved, and are to be deleted */
 } DrainPlan;
 
-/* --- plan.c. Each deinit leaves zeroes; the others return 0 or -ENOMEM unless they say more. */
+/* --- plan.c. Each deinit function leaves its argument zeroed. */
 
 void drain_plan_deinit(DrainPlan *plan);
 void drain_volumes_deinit(DrainVolumes *volumes);
 void drain_offers_deinit(DrainOffers *offers);
 void drain_offer_deinit(DrainOffer *offer);
 
-/* Replaces the text in *field with a copy of `text`, which may be NULL. */
-int drain_set_text(char **field, const char *text);
-/* Replaces the refusal with one of the drain's own. */
-int drain_refusal_set(DrainRefusal *refusal, enum drain_cause cause, const char *reason, const char *remedy);
-/* Takes `volume`. `guest` may be NULL. */
-int drain_plan_block(DrainPlan *plan, DrainVolume *volume, const char *guest, enum drain_cause cause,
-                     const char *reason, const char *remedy);
-/* The same for something that is no volume. */
-int drain_plan_block_node(DrainPlan *plan, const char *node, const char *guest, enum drain_cause cause,
-                          const char *reason, const char *remedy);
+/* Overwrites the refusal with a cause that the drain itself has found. */
+void drain_refusal_set(DrainRefusal *refusal, enum drain_cause cause, const char *reason, const char *remedy);
+/* Adds a blocked volume to the plan, which takes ownership of the members of `volume`. `guest` may be NULL. */
+void drain_plan_block(DrainPlan *plan, DrainVolume *volume, const char *guest, enum drain_cause cause,
+                      const char *reason, const char *remedy);
+/* Adds an obstacle to the plan that concerns a node or a guest, and no particular volume. */
+void drain_plan_block_node(DrainPlan *plan, const char *node, const char *guest, enum drain_cause cause,
+                           const char *reason, const char *remedy);
 
-/* From a row of job_move_plan(), which may be another node's; -EBADMSG. */
+/* Reads a row of job_move_plan(), which may come from another node. Returns -EBADMSG if the row is invalid. */
 int drain_offer_from_json(json_object *row, DrainOffer *ret);
-/* Adds "blocked", "moves" and "old" to the API's answer. */
+/* Adds "blocked", "moves" and "old" to the API's answer. Returns 0 or -ENOMEM. */
 int drain_plan_write(const DrainPlan *plan, json_object *answer);
 
 /* --- rules.c */
 
-/* Templates come before their clones. Then the largest come first, while there is most room. */
+/* Sorts templates before their clones, and then large volumes first, so that they find the most free space. */
 void drain_sort(DrainVolumes *volumes);
 /*
- * Adds the volume to the plan: as a move to the best offer, as old, or as blocked; a symbolic link is left out. Takes
- * what it needs from the volume and the offers. is_begun: kept old volumes are the drain's own. 0 or -ENOMEM.
+ * Adds the volume to the plan: as a move to the best offer, as an old volume, or as blocked. A symbolic link is left
+ * out. The plan takes ownership of strings in `volume` and `offers`. If `is_begun` is set, old volumes come from this
+ * drain's moves, and may be deleted. Returns 0.
  */
 int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool is_begun);
 
-/* Whether the storage was found empty. */
+/* Returns true if the storage was found empty. */
 bool drain_plan_is_empty(const DrainPlan *plan);
-/* The first obstacle with that cause, or NULL. */
+/* Returns the first obstacle with the given cause, or NULL. */
 const DrainObstacle *drain_find_obstacle(const DrainPlan *plan, enum drain_cause cause);
-/* An obstacle that ends without a decision of the administrator, or NULL. */
+/* Returns an obstacle that ends without a decision of the administrator, or NULL. */
 const DrainObstacle *drain_find_passing_obstacle(const DrainPlan *plan);
-/* An old template stays while a clone of it is on the storage. */
+/* Returns true unless the old volume is a template that still has a clone on the storage. */
 bool drain_may_delete(const DrainPlan *plan, const DrainVolume *old);
-/* A clone follows its template, or it would become a full copy. A guest has one move at a time. */
+/*
+ * Returns true if the move may start now. A linked clone waits for its template, because it would otherwise become a
+ * full copy. A guest has only one move at a time.
+ */
 bool drain_may_start(const DrainPlan *plan, const DrainMove *move);
-/* One move's part of `rate` (bytes per second), in KiB/s; 0: no limit. n_left: the moves that have not ended. */
+/*
+ * Returns one move's share of `rate` (bytes per second) in KiB/s, or 0 for no limit. `n_left` counts the moves that
+ * have not ended.
+ */
 uint64_t drain_share_rate(uint64_t rate, size_t n_left, size_t parallel);
 
 enum drain_round {
         ROUND_ADVANCED, /* a volume has moved or was deleted */
-        ROUND_HELD_UP,  /* by something that ends by itself */
+        ROUND_HELD_UP,  /* the round was blocked by a problem that ends by itself */
         ROUND_IN_VAIN,
 };
 
-/* Rounds in a row; starts with zeroes. */
+/* Counts consecutive rounds without progress. Initialize it with zeroes. */
 typedef struct DrainPatience {
-        unsigned n_in_vain, n_held_up;
+        unsigned n_without_progress, n_held_up;
 } DrainPatience;
 
-/* Counts a round. Returns the seconds until the next one, or -1: the drain gives up. */
+/* Counts a round. Returns the seconds until the next round, or -1 if the drain should give up. */
 int drain_next_pause(DrainPatience *p, enum drain_round round);

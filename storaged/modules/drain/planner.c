@@ -1,43 +1,48 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Gathers the facts for a plan: which volumes there are, and what each target offers for each of them, as the node that
- * would move it sees that. rules.c chooses among the offers.
+ * Gathers the facts for a plan: the volumes on the storage, and what each target offers for each volume. An offer comes
+ * from the node that would move the volume. rules.c chooses among the offers.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "modules/drain/parts.h"
 
 typedef struct Planner {
         const Drain *drain;
-        DrainScan survey;
+        DrainScan scan;
         DrainVolumes volumes;
         DrainPlan plan;
 } Planner;
 
 static void planner_deinit(Planner *p)
 {
-        inventory_deinit(&p->survey.here.guests);
+        inventory_deinit(&p->scan.here.guests);
         drain_volumes_deinit(&p->volumes);
         drain_plan_deinit(&p->plan);
 }
 
-/* Takes `v`. */
-static int block_by_error(const Core *c, Planner *p, DrainVolume *v, const struct storaged_error *why)
+/* Adds the volume to the plan as blocked by the error `why`. The plan takes ownership of the members of `v`. */
+static void block_by_error(const Core *c, Planner *p, DrainVolume *v, const struct storaged_error *why)
 {
         if (drain_is_unreachable(c, v->node, why->code))
-                return drain_plan_block(&p->plan, v, NULL, CAUSE_UNREACHABLE, why->text, "bring the node back");
-        return drain_plan_block(&p->plan, v, NULL, CAUSE_UNREADABLE, why->text, "run 'pvesm doctor' on that node");
+                drain_plan_block(&p->plan, v, NULL, CAUSE_UNREACHABLE, why->text, "bring the node back");
+        else
+                drain_plan_block(&p->plan, v, NULL, CAUSE_UNREADABLE, why->text, "run 'pvesm doctor' on that node");
 }
 
-/* --- what is there */
+/* --- the volumes on the storage */
 
-/* A storage that is not shared has other volumes on each node. */
-static int find_homes(const Core *c, const Drain *d, StrList *homes, struct storaged_error *err)
+/*
+ * Finds the nodes whose volumes must be listed. One node is enough for a shared storage, but a local storage has
+ * different volumes on each node.
+ */
+static int find_nodes(const Core *c, const Drain *d, StrList *nodes, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(c->config, d->storage);
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = 0;
 
         if (!s)
                 return error_set_param(err, -ENOENT, "storage", "storage '%s' does not exist", d->storage);
@@ -49,39 +54,47 @@ static int find_homes(const Core *c, const Drain *d, StrList *homes, struct stor
                         "storage '%s' can't remove volumes, so it can't be emptied: use `pvesm move` for each disk",
                         s->id);
         if (storage_config_is_enabled_on(s, c->node))
-                r = strlist_adds(homes, c->node);
-        for (size_t i = 0; r >= 0 && i < n; i++)
-                if (!members[i].is_local && storage_config_is_enabled_on(s, members[i].name) &&
-                    (!s->is_shared || (homes->n == 0 && members[i].is_online)))
-                        r = strlist_adds(homes, members[i].name);
-        return r < 0 || homes->n > 0 ? r
-                                     : error_set(err, -EHOSTDOWN, "storage '%s' is on no node that is online", s->id);
+                strlist_append(nodes, c->node);
+        for (size_t i = 0; i < n; i++) {
+                if (members[i].is_local || !storage_config_is_enabled_on(s, members[i].name))
+                        continue;
+                if (!s->is_shared || (nodes->n == 0 && members[i].is_online))
+                        strlist_append(nodes, members[i].name);
+        }
+        if (nodes->n == 0)
+                return error_set(err, -EHOSTDOWN, "storage '%s' is on no node that is online", s->id);
+        return 0;
 }
 
-static int list_node(Job *j, Planner *p, const char *node)
+static int collect_volumes(Job *j, Planner *p, const char *node, struct storaged_error *err)
 {
         AUTO(drain_volumes_deinit) DrainVolumes listed = { 0 };
-        struct storaged_error why = STORAGED_ERROR_INIT;
-        DrainVolume all = { 0 };
-        int r = drain_list(j, p->drain, node, &listed, &why);
 
-        if (r >= 0)
-                r = drain_find_stranded(j, p->drain, &p->survey, node, &listed, &p->plan, &why);
+        TRY(drain_list(j, p->drain, node, &listed, err));
+        TRY(drain_find_stranded(j, p->drain, &p->scan, node, &listed, &p->plan, err));
+        VEC_EACH (volume, &listed) {
+                VEC_APPEND(&p->volumes, *volume);
+                *volume = (DrainVolume) { 0 };
+        }
+        return 0;
+}
+
+/* Collects the volumes of one node. Any error except -ECANCELED becomes an obstacle in the plan. */
+static int list_node(Job *j, Planner *p, const char *node)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+        int r = collect_volumes(j, p, node, &why);
+
         if (r == -ECANCELED)
                 return r;
         if (r < 0)
-                return drain_set_text(&all.node, node) ?: block_by_error(job_get_core(j), p, &all, &why);
-        for (size_t i = 0; i < listed.n; i++) {
-                if (VEC_PUSH(&p->volumes, listed.items[i]) < 0)
-                        return -ENOMEM;
-                listed.items[i] = (DrainVolume) { 0 };
-        }
+                block_by_error(job_get_core(j), p, &(DrainVolume) { .node = xstrdup(node) }, &why);
         return 0;
 }
 
 /* --- what the targets offer */
 
-/* Whether guests can still migrate to all nodes to which they could before. */
+/* Returns true if guests on `target` can migrate to every node that they could reach on `source`. */
 static bool keeps_nodes(const Core *c, const char *source, const char *target)
 {
         const StorageConfig *from = config_find(c->config, source), *to = config_find(c->config, target);
@@ -97,7 +110,7 @@ static bool keeps_nodes(const Core *c, const char *source, const char *target)
         return to->is_shared;
 }
 
-static bool is_on(const Core *c, const char *storage, const char *node)
+static bool is_enabled_on(const Core *c, const char *storage, const char *node)
 {
         const StorageConfig *s = config_find(c->config, storage);
 
@@ -111,22 +124,25 @@ static int ask_node(Job *j, Planner *p, const DrainVolume *v, const char *target
         char text[STORAGED_ERROR_TEXT];
         const StorageConfig *s;
 
-        if (!is_on(c, target, v->node)) {
+        if (!is_enabled_on(c, target, v->node)) {
                 (void) snprintf(text, sizeof(text), "storage '%s' is not enabled on node '%s'", target, v->node);
-                if (drain_refusal_set(&ret->refusal, CAUSE_UNUSABLE, text,
-                                      "enable it there, or add a target that this node has") < 0)
-                        return error_oom(err);
-        } else if (drain_try_move(j, p->drain, &p->survey, v, target, ret, err) < 0) {
-                return err->code;
+                drain_refusal_set(&ret->refusal, CAUSE_UNUSABLE, text,
+                                  "enable it there, or add a target that this node has");
+        } else {
+                TRY(drain_try_move(j, p->drain, &p->scan, v, target, ret, err));
         }
         s = config_find(c->config, target);
         ret->is_shared = s && s->is_shared;
         ret->loses_nodes = !keeps_nodes(c, p->drain->storage, target);
-        return drain_set_text(&ret->target, target) < 0 || drain_set_text(&ret->mover, v->node) < 0 ? error_oom(err)
-                                                                                                    : 0;
+        str_assign(&ret->target, target);
+        str_assign(&ret->mover, v->node);
+        return 0;
 }
 
-/* Any node that has both storages can move a shared volume, unless another one uses it. Updates the volume's node. */
+/*
+ * Gets the target's offer for a volume, and sets v->node to the node that would move the volume. Any node that has both
+ * storages can move a shared volume, unless another node uses the volume.
+ */
 static int try_target(Job *j, Planner *p, DrainVolume *v, const char *target, DrainOffer *ret,
                       struct storaged_error *err)
 {
@@ -136,34 +152,37 @@ static int try_target(Job *j, Planner *p, DrainVolume *v, const char *target, Dr
         bool is_shared = s && s->is_shared;
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r;
 
-        for (size_t i = 0; is_shared && i < n && !is_on(c, target, v->node); i++)
-                if (members[i].is_online && is_on(c, target, members[i].name) && is_on(c, source, members[i].name))
-                        (void) drain_set_text(&v->node, members[i].name); /* else the target is refused */
-        r = ask_node(j, p, v, target, ret, err);
-        if (r < 0 || !is_shared || ret->refusal.cause != CAUSE_ELSEWHERE)
-                return r;
-        if (drain_set_text(&v->node, ret->used_on ?: v->node) < 0)
-                return error_oom(err);
+        for (size_t i = 0; is_shared && i < n && !is_enabled_on(c, target, v->node); i++)
+                if (members[i].is_online && is_enabled_on(c, target, members[i].name) &&
+                    is_enabled_on(c, source, members[i].name))
+                        str_assign(&v->node, members[i].name);
+        TRY(ask_node(j, p, v, target, ret, err));
+        if (!is_shared || ret->refusal.cause != CAUSE_ELSEWHERE)
+                return 0;
+        if (ret->used_on)
+                str_assign(&v->node, ret->used_on);
         drain_offer_deinit(ret);
         return ask_node(j, p, v, target, ret, err);
 }
 
-static int place(Job *j, Planner *p, DrainVolume *v)
+static int place_volume(Job *j, Planner *p, DrainVolume *v)
 {
         const StrList *targets = &p->drain->record.targets;
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(drain_offers_deinit) DrainOffers offers = { 0 };
 
         for (size_t i = 0; i < targets->n; i++) {
-                int r = VEC_PUSH(&offers, (DrainOffer) { 0 });
+                int r;
 
-                if (r < 0)
-                        return r;
+                VEC_APPEND(&offers, (DrainOffer) { 0 });
                 r = try_target(j, p, v, targets->items[i], &offers.items[i], &why);
-                if (r < 0)
-                        return r == -ECANCELED ? r : block_by_error(job_get_core(j), p, v, &why);
+                if (r == -ECANCELED)
+                        return r;
+                if (r < 0) {
+                        block_by_error(job_get_core(j), p, v, &why);
+                        return 0;
+                }
         }
         return drain_place(&p->plan, v, &offers, p->drain->is_begun);
 }
@@ -183,23 +202,28 @@ static int check_targets(const Core *c, const Drain *d, struct storaged_error *e
         return 0;
 }
 
+/* Lists the volumes on the given nodes, and adds each volume to the plan. Returns 0 or -ECANCELED. */
+static int fill_plan(Job *j, Planner *p, const StrList *nodes)
+{
+        VEC_EACH (node, nodes)
+                TRY(list_node(j, p, *node));
+        drain_sort(&p->volumes);
+        VEC_EACH (volume, &p->volumes)
+                TRY(place_volume(j, p, volume));
+        return 0;
+}
+
 int drain_plan(Job *j, const Drain *d, DrainPlan *ret, struct storaged_error *err)
 {
-        AUTO(planner_deinit) Planner p = { .drain = d, .survey.round = now_usec() };
-        AUTO(strlist_deinit) StrList homes = STRLIST_INIT;
-        int r = find_homes(job_get_core(j), d, &homes, err);
+        AUTO(planner_deinit) Planner p = { .drain = d, .scan.round = now_usec() };
+        AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
+        int r;
 
-        if (r >= 0)
-                r = check_targets(job_get_core(j), d, err);
-        for (size_t i = 0; r >= 0 && i < homes.n; i++)
-                r = list_node(j, &p, homes.items[i]);
-        drain_sort(&p.volumes);
-        for (size_t i = 0; r >= 0 && i < p.volumes.n; i++)
-                r = place(j, &p, &p.volumes.items[i]);
-        if (r == -ENOMEM || r == -ECANCELED)
-                return error_set(err, r, "can't plan the drain of storage '%s': %s", d->storage, strerror(-r));
+        TRY(find_nodes(job_get_core(j), d, &nodes, err));
+        TRY(check_targets(job_get_core(j), d, err));
+        r = fill_plan(j, &p, &nodes);
         if (r < 0)
-                return r;
+                return error_set(err, r, "can't plan the drain of storage '%s': %s", d->storage, strerror(-r));
         *ret = p.plan;
         ret->is_complete = true;
         p.plan = (DrainPlan) { 0 };

@@ -5,13 +5,16 @@
  */
 #include <assert.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/config/config.h"
 #include "core/job/record.h"
 #include "core/record-kinds.h"
 #include "core/storage/definition.h"
 #include "modules/drain/parts.h"
+#include "wire/json-literal.h"
 
 static const char *const states[] = { [DRAIN_RUNNING] = "draining", [DRAIN_STOPPED] = "stopped" };
 
@@ -51,31 +54,32 @@ void drain_record_deinit(DrainRecord *record)
 int drain_read(Job *j, const char *storage, DrainRecord *ret, struct storaged_error *err)
 {
         AUTO_JSON *stored = NULL;
-        int r = job_record_read(j, &drain_record_kind, storage, &stored, err);
+        int r;
 
-        if (r < 0 || !stored)
-                return r;
+        TRY(job_record_read(j, &drain_record_kind, storage, &stored, err));
+        if (!stored)
+                return 0;
         r = drain_record_from_json(stored, ret);
         if (r == -EBADMSG)
                 return record_damaged(&job_get_core(j)->paths, &drain_record_kind, storage, err);
         return r < 0 ? error_oom(err) : 0;
 }
 
-static int store(Job *j, const ClusterLock *lock, const DrainRecord *record, struct storaged_error *err)
+static int store_record(Job *j, const ClusterLock *lock, const DrainRecord *record, struct storaged_error *err)
 {
-        AUTO_JSON *o = drain_record_to_json(record);
+        AUTO_JSON *o = json_checked(drain_record_to_json(record));
 
         assert(lock && record->state != DRAIN_UNRECORDED && str_eq(record->upid, job_get_upid(j)));
-        return o ? job_record_write(j, &drain_record_kind, record->storage, o, lock, err) : error_oom(err);
+        return job_record_write(j, &drain_record_kind, record->storage, o, lock, err);
 }
 
 static int check_owner(Job *j, const Drain *d, const char *upid, struct storaged_error *err)
 {
         AUTO(drain_record_deinit) DrainRecord now = { 0 };
-        int r = drain_read(j, d->storage, &now, err);
 
-        if (r < 0 || str_eq(now.upid, upid))
-                return r;
+        TRY(drain_read(j, d->storage, &now, err));
+        if (str_eq(now.upid, upid))
+                return 0;
         if (!now.upid)
                 return error_set(err, -ESRCH, "the drain of storage '%s' was ended by another command", d->storage);
         return error_set(err, -ESRCH, "the drain of storage '%s' now belongs to task %s", d->storage, now.upid);
@@ -96,29 +100,27 @@ static int take_lock(Job *j, ClusterLock **ret, struct storaged_error *err)
         return job_lock(j, "storaged-drains", false, LOCK_WAIT_EXPIRY_USEC, ret, err);
 }
 
-static int replace(Job *j, const Drain *d, const char *owner, struct storaged_error *err)
+static int replace_record(Job *j, const Drain *d, const char *owner, struct storaged_error *err)
 {
         AUTO(unlockp) ClusterLock *lock = NULL;
-        int r = take_lock(j, &lock, err);
 
-        if (r >= 0)
-                r = check_owner(j, d, owner, err);
-        return r < 0 ? r : store(j, lock, &d->record, err);
+        TRY(take_lock(j, &lock, err));
+        TRY(check_owner(j, d, owner, err));
+        return store_record(j, lock, &d->record, err);
 }
 
 int drain_claim(Job *j, Drain *d, const char *previous, struct storaged_error *err)
 {
-        if (drain_set_text(&d->record.node, job_get_core(j)->node) < 0 ||
-            drain_set_text(&d->record.upid, job_get_upid(j)) < 0)
-                return error_oom(err);
+        str_assign(&d->record.node, job_get_core(j)->node);
+        str_assign(&d->record.upid, job_get_upid(j));
         d->record.state = DRAIN_RUNNING;
         d->is_begun = true;
-        return replace(j, d, previous, err);
+        return replace_record(j, d, previous, err);
 }
 
 int drain_save(Job *j, const Drain *d, struct storaged_error *err)
 {
-        return replace(j, d, job_get_upid(j), err);
+        return replace_record(j, d, job_get_upid(j), err);
 }
 
 static int set_disabled(Job *j, const Drain *d, bool is_disabled, struct storaged_error *err)
@@ -140,20 +142,13 @@ static int set_disabled(Job *j, const Drain *d, bool is_disabled, struct storage
 int drain_finish(Job *j, Drain *d, struct storaged_error *err)
 {
         AUTO(unlockp) ClusterLock *lock = NULL;
-        int r = take_lock(j, &lock, err);
 
-        if (r >= 0)
-                r = drain_check_owner(j, d, err);
-        if (r < 0)
-                return r;
+        TRY(take_lock(j, &lock, err));
+        TRY(drain_check_owner(j, d, err));
         d->record.is_emptied = true;
-        r = store(j, lock, &d->record, err);
-        if (r < 0)
-                return r;
+        TRY(store_record(j, lock, &d->record, err));
         (void) fault_point("drain.emptied");
-        r = set_disabled(j, d, true, err);
-        if (r < 0)
-                return r;
+        TRY(set_disabled(j, d, true, err));
         (void) fault_point("drain.disabled");
         return job_record_remove(j, &drain_record_kind, d->storage, lock, err);
 }
@@ -161,11 +156,9 @@ int drain_finish(Job *j, Drain *d, struct storaged_error *err)
 int drain_reopen(Job *j, const Drain *d, struct storaged_error *err)
 {
         AUTO(unlockp) ClusterLock *lock = NULL;
-        int r = take_lock(j, &lock, err);
 
-        if (r >= 0)
-                r = job_read_config(j, err);
-        if (r >= 0)
-                r = set_disabled(j, d, false, err);
-        return r < 0 ? r : job_record_remove(j, &drain_record_kind, d->storage, lock, err);
+        TRY(take_lock(j, &lock, err));
+        TRY(job_read_config(j, err));
+        TRY(set_disabled(j, d, false, err));
+        return job_record_remove(j, &drain_record_kind, d->storage, lock, err);
 }

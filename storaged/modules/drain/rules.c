@@ -5,7 +5,9 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#define ROUNDS_IN_VAIN_MAX 3
+#include "base/alloc.h"
+
+#define ROUNDS_WITHOUT_PROGRESS_MAX 3
 #define PAUSE_MAX_SECONDS 15u
 
 static int compare_volumes(const void *pa, const void *pb)
@@ -26,8 +28,8 @@ void drain_sort(DrainVolumes *volumes)
 
 /* --- choosing a target */
 
-/* What the moves that are planned so far leave on the target. */
-static uint64_t room_left(const DrainPlan *plan, const DrainOffer *o)
+/* Returns the free space that the moves planned so far leave on the offer's target. */
+static uint64_t get_space_left(const DrainPlan *plan, const DrainOffer *o)
 {
         uint64_t left = o->has_avail ? o->avail : INT64_MAX;
 
@@ -47,50 +49,48 @@ static bool joins_template(const DrainPlan *plan, const DrainVolume *v, const Dr
         return o->link == LINK_KEPT || str_eq(target, o->target);
 }
 
-/* What the volume keeps there; the higher the better. */
-static int rank(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
+/*
+ * Scores an offer by what the volume keeps on the target: first its snapshots, then its nodes, then the link to its
+ * template. A higher score is better.
+ */
+static int score_offer(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o)
 {
         return 4 * (o->snapshots.fate != SNAPSHOTS_LOST) + 2 * !o->loses_nodes + joins_template(plan, v, o);
 }
 
 static bool is_better(const DrainPlan *plan, const DrainVolume *v, const DrainOffer *o, const DrainOffer *best)
 {
-        int order = best ? rank(plan, v, o) - rank(plan, v, best) : 1;
+        int order = best ? score_offer(plan, v, o) - score_offer(plan, v, best) : 1;
 
-        return order != 0 ? order > 0 : room_left(plan, o) > room_left(plan, best);
+        return order != 0 ? order > 0 : get_space_left(plan, o) > get_space_left(plan, best);
 }
 
-/* Refuses what a single move would allow, but a drain does not. */
-static int review(const DrainPlan *plan, DrainOffer *o)
+/* Refuses an offer that a single move would accept, but a drain must not. */
+static void review_offer(const DrainPlan *plan, DrainOffer *o)
 {
         char text[STORAGED_ERROR_TEXT];
         uint64_t left;
 
         if (o->snapshots.are_referenced && (o->is_possible || o->refusal.cause == CAUSE_SNAPSHOTS)) {
                 o->is_possible = false;
-                return drain_refusal_set(&o->refusal, CAUSE_SNAPSHOTS,
-                                         "its snapshots can't go along, and its guest still refers to them",
-                                         "delete the guest's snapshots first");
+                drain_refusal_set(&o->refusal, CAUSE_SNAPSHOTS,
+                                  "its snapshots can't go along, and its guest still refers to them",
+                                  "delete the guest's snapshots first");
+                return;
         }
-        left = room_left(plan, o);
+        left = get_space_left(plan, o);
         if (!o->is_possible || o->needed <= left)
-                return 0;
+                return;
         o->is_possible = false;
         (void) snprintf(text, sizeof(text),
                         "it needs %" PRIu64 " KiB, but the other volumes leave only %" PRIu64 " KiB on storage '%s'",
                         o->needed / 1024, left / 1024, o->target);
-        return drain_refusal_set(&o->refusal, CAUSE_SPACE, text, "free some space, or add a target");
+        drain_refusal_set(&o->refusal, CAUSE_SPACE, text, "free some space, or add a target");
 }
 
-static int add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
+static void add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
 {
-        DrainMove *m;
-
-        assert(o->is_possible && !o->snapshots.are_referenced && o->mover);
-        if (VEC_PUSH(&plan->moves, (DrainMove) { 0 }) < 0)
-                return -ENOMEM;
-        m = &plan->moves.items[plan->moves.n - 1];
-        *m = (DrainMove) { .volume = *v,
+        DrainMove move = { .volume = *v,
                            .target = TAKE(o->target),
                            .format = TAKE(o->format),
                            .method = TAKE(o->method),
@@ -98,22 +98,31 @@ static int add_move(DrainPlan *plan, DrainVolume *v, DrainOffer *o)
                            .loses_nodes = o->loses_nodes,
                            .loses_backups = o->loses_backups,
                            .needed = o->needed };
+
+        assert(o->is_possible && !o->snapshots.are_referenced && o->mover);
         *v = (DrainVolume) { 0 };
-        return drain_set_text(&m->volume.node, o->mover);
+        str_assign(&move.volume.node, o->mover);
+        VEC_APPEND(&plan->moves, move);
 }
 
-/* A target for other content has the least useful remedy; what concerns the volume itself has the most useful one. */
-static int relevance(const DrainRefusal *why)
+/*
+ * Scores how useful the remedy of a refusal is. A target for other content scores lowest, and a problem of the volume
+ * itself scores highest.
+ */
+static int score_refusal(const DrainRefusal *why)
 {
-        return why->cause == CAUSE_CONTENT ? 1 : why->cause == CAUSE_MOVED || why->cause == CAUSE_MOVING ? 3 : 2;
+        if (why->cause == CAUSE_CONTENT)
+                return 1;
+        if (why->cause == CAUSE_MOVED || why->cause == CAUSE_MOVING)
+                return 3;
+        return 2;
 }
 
-/* Gives the reasons of all targets, with the most useful remedy. */
-static int add_obstacle(DrainPlan *plan, DrainVolume *v, const DrainOffers *offers, const DrainRefusal *why)
+/* Adds the volume to the plan as blocked, with the reasons of all targets and the remedy of the refusal `why`. */
+static void add_obstacle(DrainPlan *plan, DrainVolume *v, const DrainOffers *offers, const DrainRefusal *why)
 {
         AUTO(strbuf_deinit) StrBuf reasons = STRBUF_INIT;
         const char *remedy = why->remedy ?: "add another target, or remove the volume";
-        int r;
 
         if (why->cause == CAUSE_MOVED)
                 remedy = "remove it with 'pvesm free' if you no longer need it";
@@ -123,9 +132,24 @@ static int add_obstacle(DrainPlan *plan, DrainVolume *v, const DrainOffers *offe
                 if (reason && !(reasons.data && strstr(reasons.data, reason)))
                         strbuf_addf(&reasons, "%s%s", reasons.len > 0 ? "; " : "", reason);
         }
-        r = drain_plan_block(plan, v, NULL, why->cause == CAUSE_OTHER && !why->code ? CAUSE_UNSUPPORTED : why->cause,
-                             reasons.data ?: "no target can hold it", remedy);
-        return r < 0 ? r : drain_set_text(&plan->blocked.items[plan->blocked.n - 1].refusal.code, why->code);
+        drain_plan_block(plan, v, NULL, why->cause == CAUSE_OTHER && !why->code ? CAUSE_UNSUPPORTED : why->cause,
+                         reasons.data ?: "no target can hold it", remedy);
+        str_assign(&plan->blocked.items[plan->blocked.n - 1].refusal.code, why->code);
+}
+
+static void add_refused(DrainPlan *plan, DrainVolume *volume, const DrainOffers *offers, const DrainRefusal *why,
+                        bool is_begun)
+{
+        assert(why);
+        /* A symbolic link holds no data. drain_find_stranded() reports the links that guests need. */
+        if (why->cause == CAUSE_LINK)
+                return;
+        if (why->cause != CAUSE_MOVED || !is_begun) {
+                add_obstacle(plan, volume, offers, why);
+                return;
+        }
+        VEC_APPEND(&plan->old, *volume);
+        *volume = (DrainVolume) { 0 };
 }
 
 int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool is_begun)
@@ -135,23 +159,16 @@ int drain_place(DrainPlan *plan, DrainVolume *volume, DrainOffers *offers, bool 
 
         assert(volume->volid && offers->n > 0);
         VEC_EACH (o, offers) {
-                if (review(plan, o) < 0)
-                        return -ENOMEM;
+                review_offer(plan, o);
                 if (o->is_possible && is_better(plan, volume, o, best))
                         best = o;
-                if (!o->is_possible && (!why || relevance(&o->refusal) > relevance(why)))
+                if (!o->is_possible && (!why || score_refusal(&o->refusal) > score_refusal(why)))
                         why = &o->refusal;
         }
         if (best)
-                return add_move(plan, volume, best);
-        assert(why);
-        if (why->cause == CAUSE_LINK)
-                return 0; /* it holds no data. If a guest needs it, drain_find_stranded() has said so */
-        if (why->cause != CAUSE_MOVED || !is_begun)
-                return add_obstacle(plan, volume, offers, why);
-        if (VEC_PUSH(&plan->old, *volume) < 0)
-                return -ENOMEM;
-        *volume = (DrainVolume) { 0 };
+                add_move(plan, volume, best);
+        else
+                add_refused(plan, volume, offers, why, is_begun);
         return 0;
 }
 
@@ -172,7 +189,9 @@ const DrainObstacle *drain_find_obstacle(const DrainPlan *plan, enum drain_cause
 
 const DrainObstacle *drain_find_passing_obstacle(const DrainPlan *plan)
 {
-        return drain_find_obstacle(plan, CAUSE_UNREACHABLE) ?: drain_find_obstacle(plan, CAUSE_MOVING);
+        const DrainObstacle *silent_node = drain_find_obstacle(plan, CAUSE_UNREACHABLE);
+
+        return silent_node ?: drain_find_obstacle(plan, CAUSE_MOVING);
 }
 
 static bool is_clone_of(const DrainVolume *clone, const DrainVolume *template)
@@ -226,12 +245,12 @@ int drain_next_pause(DrainPatience *p, enum drain_round round)
                 break;
         case ROUND_HELD_UP:
                 p->n_held_up += p->n_held_up < PAUSE_MAX_SECONDS;
-                p->n_in_vain = 0;
+                p->n_without_progress = 0;
                 break;
         case ROUND_IN_VAIN:
-                if (++p->n_in_vain == ROUNDS_IN_VAIN_MAX)
+                if (++p->n_without_progress == ROUNDS_WITHOUT_PROGRESS_MAX)
                         return -1;
                 break;
         }
-        return (int) (p->n_in_vain + p->n_held_up);
+        return (int) (p->n_without_progress + p->n_held_up);
 }

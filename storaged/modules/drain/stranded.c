@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A drain moves what the storage lists. A guest may need more from it, and would lose that when it is switched off. */
+/*
+ * Finds what guests need from a storage besides its listed volumes. A drain moves only listed volumes, so a guest would
+ * lose the rest when the storage is disabled.
+ */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/volume/volume.h"
 #include "modules/drain/parts.h"
@@ -12,11 +17,15 @@ static bool is_on(const StorageConfig *s, const char *volid)
         return volid && (str_skip(volid, s->id) ?: "")[0] == ':';
 }
 
-/* A move lets a template go first, because its clones follow. An overlay elsewhere never does. */
+/*
+ * Returns true if `n` is a template on the storage that backs a disk outside the storage. A move accepts a template
+ * because its clones follow, but an overlay elsewhere never follows.
+ */
 static bool is_foreign_base(const StorageConfig *s, const Guest *g, const DiskRef *n)
 {
-        if (n->role != DISK_REF_BACKING || !is_on(s, n->volid) || n->aliases.n > 0 ||
-            !str_skip(volid_get_file_name(n->volid), "base"))
+        if (n->role != DISK_REF_BACKING || !is_on(s, n->volid) || n->aliases.n > 0)
+                return false;
+        if (!str_skip(volid_get_file_name(n->volid), "base"))
                 return false;
         GUEST_EACH_DISK_REF (above, g)
                 if (above->role != DISK_REF_BACKING && str_eq(above->slot, n->slot) && is_on(s, above->volid))
@@ -32,7 +41,10 @@ static bool is_listed(const DrainVolumes *listed, const char *volid)
         return false;
 }
 
-/* A configuration in Latin-1 is read as UTF-8, but a file with such a name is not listed. */
+/*
+ * Returns true if an unlisted volume has a non-ASCII name. A guest's configuration in Latin-1 is converted to UTF-8,
+ * but the storage does not list a file with a Latin-1 name.
+ */
 static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
 {
         for (const char *p = volid_get_file_name(volid); *p; p++)
@@ -41,7 +53,10 @@ static bool may_be_misspelled(const char *volid, const DrainVolumes *listed)
         return false;
 }
 
-/* A volume that the storage would list and does not is gone; the files of a chain go with their volume. */
+/*
+ * Returns true if the storage's list leaves out volumes like `volid`. Any other volume that is missing from the list no
+ * longer exists. The snapshot files of a chain don't count, because they move with their volume.
+ */
 static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *listed, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -57,7 +72,10 @@ static bool is_unlisted(Core *c, const StorageConfig *s, const DrainVolumes *lis
         return !(s->contents & (content & IMAGES ? IMAGES : content));
 }
 
-/* `top` (or NULL): the storage's directory. With aliases, another storage has the file, too. */
+/*
+ * Returns true if the guest's disk is on the storage, but no move would take it. `top` is the storage's directory, or
+ * NULL. A disk with aliases stays reachable through another storage.
+ */
 static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const DiskRef *n)
 {
         const char *rest = top && n->path ? str_skip(n->path, top) : NULL;
@@ -67,71 +85,72 @@ static bool is_stranded(Core *c, const StorageConfig *s, const char *top, const 
         return rest && (rest[0] == '/' || rest[0] == '\0');
 }
 
-static int block(DrainPlan *plan, const Guest *g, enum drain_cause cause, const char *reason, const char *remedy)
+/* Adds an obstacle for the guest, unless the plan already has an obstacle with the same reason. */
+static void block_once(DrainPlan *plan, const Guest *g, enum drain_cause cause, const char *reason, const char *remedy)
 {
-        for (size_t i = 0; i < plan->blocked.n; i++)
-                if (str_eq(plan->blocked.items[i].refusal.reason, reason))
-                        return 0;
-        return drain_plan_block_node(plan, g->node, g->id, cause, reason, remedy);
+        VEC_EACH (obstacle, &plan->blocked)
+                if (str_eq(obstacle->refusal.reason, reason))
+                        return;
+        drain_plan_block_node(plan, g->node, g->id, cause, reason, remedy);
 }
 
-static int check_guest(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Guest *g,
-                       DrainPlan *plan)
+static void check_guest(Core *c, const StorageConfig *s, const char *top, const DrainVolumes *listed, const Guest *g,
+                        DrainPlan *plan)
 {
         char reason[STORAGED_ERROR_TEXT];
-        int r = 0;
 
         if (g->owner == GUEST_NONE || !storage_config_is_enabled_on(s, g->node))
-                return 0;
+                return;
         if (str_eq(g->state_storage, s->id)) {
                 (void) snprintf(reason, sizeof(reason), "guest %s saves its memory there (vmstatestorage)", g->id);
-                r = block(plan, g, CAUSE_REFERENCED, reason, "set the guest's vmstatestorage to another storage");
+                block_once(plan, g, CAUSE_REFERENCED, reason, "set the guest's vmstatestorage to another storage");
         }
         GUEST_EACH_DISK_REF (n, g) {
-                if (r >= 0 && is_foreign_base(s, g, n)) {
+                if (is_foreign_base(s, g, n)) {
                         (void) snprintf(reason, sizeof(reason),
                                         "guest %s has a disk (%s) elsewhere that is built on '%s'", g->id, n->slot,
                                         n->volid);
-                        r = block(plan, g, CAUSE_BACKING, reason,
-                                  "stop the guest, then detach that disk with `qemu-img rebase -b ''`");
+                        block_once(plan, g, CAUSE_BACKING, reason,
+                                   "stop the guest, then detach that disk with `qemu-img rebase -b ''`");
                 }
-                if (r >= 0 && is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
+                if (is_on(s, n->volid) && str_eq(n->pinned, GUEST_LINKED)) {
                         (void) snprintf(reason, sizeof(reason), "guest %s has '%s' (%s), which is a symbolic link",
                                         g->id, n->volid, n->slot);
-                        r = block(plan, g, CAUSE_LINK, reason,
-                                  "give the guest the file itself, or a link on another storage");
+                        block_once(plan, g, CAUSE_LINK, reason,
+                                   "give the guest the file itself, or a link on another storage");
                 }
-                if (r < 0 || !is_stranded(c, s, top, listed, n))
+                if (!is_stranded(c, s, top, listed, n))
                         continue;
                 (void) snprintf(reason, sizeof(reason), "guest %s has %s (%s), which the storage does not list", g->id,
                                 n->path ?: n->volid, n->slot);
-                r = block(plan, g, CAUSE_UNLISTED, reason,
-                          g->owner == GUEST_LIBVIRT && disk_ref_is_drive(n) && disk_ref_is_unshared(n)
-                                  ? "move it with `pvesm guest move`"
-                                  : "move it by hand, and change the guest's configuration");
+                block_once(plan, g, CAUSE_UNLISTED, reason,
+                           g->owner == GUEST_LIBVIRT && disk_ref_is_drive(n) && disk_ref_is_unshared(n)
+                                   ? "move it with `pvesm guest move`"
+                                   : "move it by hand, and change the guest's configuration");
         }
-        return r;
 }
 
-int drain_find_stranded(Job *j, const Drain *d, DrainScan *survey, const char *node, const DrainVolumes *listed,
+int drain_find_stranded(Job *j, const Drain *d, DrainScan *scan, const char *node, const DrainVolumes *listed,
                         DrainPlan *plan, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         const StorageConfig *s = config_find(c->config, d->storage);
         InventoryQuery q = { INVENTORY_ALL, .with_layers = true, .node = node };
-        bool is_surveyed = !s || s->is_shared || str_eq(node, c->node);
+        bool is_scanned = !s || s->is_shared || str_eq(node, c->node);
         AUTO(inventory_deinit) Inventory there = { 0 };
-        const Inventory *v = is_surveyed ? &survey->here.guests : &there;
+        const Inventory *v = is_scanned ? &scan->here.guests : &there;
         AUTO(freep) char *top = NULL;
-        int r = is_surveyed ? job_move_scan(j, d->storage, &survey->here, err) : job_inventory(j, &q, &there, err);
 
+        if (is_scanned)
+                TRY(job_move_scan(j, d->storage, &scan->here, err));
+        else
+                TRY(job_inventory(j, &q, &there, err));
         s = config_find(c->config, d->storage);
-        if (r < 0 || !s)
-                return r;
+        if (!s)
+                return 0;
         if (storage_config_get(s, "path"))
-                r = paths_of_storage(&c->paths, storage_config_get(s, "path"), &top);
+                alloc_check(paths_of_storage(&c->paths, storage_config_get(s, "path"), &top) >= 0);
         INVENTORY_EACH (g, v)
-                if (r >= 0)
-                        r = check_guest(c, s, top, listed, g, plan);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+                check_guest(c, s, top, listed, g, plan);
+        return 0;
 }
