@@ -1,24 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Short forms of the calls that every step of a move makes, and its progress. */
+/* Short forms of the calls that every step of a move makes, and the reporting of a move's progress. */
 #include "modules/move/parts.h"
 
 #include <sys/param.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
-
-int move_check_memory(int r, struct storaged_error *err)
-{
-        return r < 0 ? error_oom(err) : 0;
-}
 
 int move_check_fault(int r, struct storaged_error *err)
 {
         return r < 0 ? error_set(err, r, "the move failed at a fault point: %s", strerror(-r)) : 0;
-}
-
-int move_set_text(char **text, const char *value, struct storaged_error *err)
-{
-        return move_check_memory(str_set(text, value), err);
 }
 
 int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, json_object **ret,
@@ -29,15 +22,20 @@ int move_call(Job *j, enum volume_op op, const char *volid, json_object *args, j
 
 int move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
 {
-        return move_call(j, op, volid, json_object_new_object(), NULL, err);
+        return move_call(j, op, volid, json_empty_object(), NULL, err);
 }
 
 int move_read_path(Job *j, const char *volid, char **path, struct storaged_error *err)
 {
         AUTO_JSON *answer = NULL;
-        int r = path_is_local(volid) ? 0 : move_call(j, VOLUME_PATH, volid, json_object_new_object(), &answer, err);
 
-        return r < 0 ? r : move_set_text(path, path_is_local(volid) ? volid : json_get_string(answer, "path"), err);
+        if (path_is_local(volid)) {
+                str_assign(path, volid);
+                return 0;
+        }
+        TRY(move_call(j, VOLUME_PATH, volid, json_empty_object(), &answer, err));
+        str_assign(path, json_get_string(answer, "path"));
+        return 0;
 }
 
 const StorageConfig *move_find_storage(const Job *j, const char *volid, struct storaged_error *err)
@@ -58,7 +56,7 @@ void move_show_steps(const Job *j)
         job_plan(j, steps);
 }
 
-void move_reach(const Job *j, const Move *m, enum move_phase phase, uint64_t length)
+void move_begin_pass(const Job *j, const Move *m, enum move_phase phase, uint64_t length)
 {
         MoveMeter *meter = m->meter;
 
@@ -67,12 +65,15 @@ void move_reach(const Job *j, const Move *m, enum move_phase phase, uint64_t len
         meter->done = 0;
         job_reach(j, steps[phase]);
         task_set_phase(job_get_task(j), phases[phase]);
-        if (meter->is_shown) /* a task has no progress until its data moves */
+        if (meter->is_shown) /* the task shows no progress until the first data is copied */
                 job_progress(j, meter->finished, meter->total);
 }
 
-/* A copy drops holes from its total, and a mirror adds what the guest writes: neither may take the bar back. */
-void move_report(const Job *j, const Move *m, uint64_t done, uint64_t total)
+/*
+ * Reports progress that never decreases, although `total` changes: a copy subtracts holes, and a mirror adds the
+ * guest's writes.
+ */
+void move_report_progress(const Job *j, const Move *m, uint64_t done, uint64_t total)
 {
         MoveMeter *meter = m->meter;
 

@@ -1,29 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies what nobody writes to. The source's plugin exports each state as a stream, from the oldest snapshot to the
- * present; a worker of the target writes what has changed (host/worker/call-copy.c), and the target's plugin takes the
- * snapshot. So snapshots move between any two types. If one stream can carry the whole volume, it is imported instead.
+ * Copies volumes and snapshots that nobody writes to. The source's plugin exports each state of the volume as a stream,
+ * from the oldest snapshot to the current data. A worker of the target writes what has changed
+ * (host/worker/call-copy.c), and the target's plugin takes the snapshot. So snapshots can move between any two storage
+ * types. If one stream can carry the whole volume, the target imports that stream instead.
  */
 #include "modules/move/parts.h"
 
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/storage/call-lock.h"
 #include "core/storage/storage.h"
 #include "host/args.h"
 #include "modules/guest/agent.h"
+#include "wire/json-literal.h"
 #include "wire/traits.h"
 
-/* One call of a worker, fed by an export if `from` is set. */
+/* One call to a worker of the target storage. If `from` is set, an export of that volume feeds the call. */
 typedef struct Pass {
         Move *move;
-        const char *from, *snapshot, *stream; /* stream NULL: raw+size */
+        const char *from, *snapshot, *stream; /* what is exported; a NULL `stream` means the format raw+size */
         bool with_snapshots;
-        bool needs_plain_stream; /* the importer does not take the shortcuts of host/worker/transfer.c */
+        bool needs_plain_stream; /* the importer does not support the shortcuts of host/worker/transfer.c */
         const char *storage, *op;
-        json_object *args, *answer; /* owned */
+        json_object *args, *answer; /* both are owned by the pass */
         Core *core;
         int fds[2];
         CallLock lock;
@@ -40,7 +44,7 @@ static void on_progress(void *userdata, uint64_t done, uint64_t total)
         const JobCall *call = userdata;
 
         if (call->job && call->place)
-                move_report(call->job, ((Pass *) call->place)->move, done, total);
+                move_report_progress(call->job, ((Pass *) call->place)->move, done, total);
 }
 
 static void ignore_progress(void *userdata, uint64_t done, uint64_t total)
@@ -57,12 +61,11 @@ static int on_question(void *userdata, enum worker_question question, json_objec
 
 static json_object *stream_args(const Job *j, const Pass *p, const char *volid)
 {
-        json_object *args =
-                TEXTS("volume", strchr(volid, ':') + 1, "format", p->stream ? p->stream : "raw+size", "snapshot",
-                      p->snapshot, "any-name", volume_is_lease_only(job_get_core(j), volid) ? "1" : NULL);
-
-        args = move_with(args, "is-local", json_object_new_boolean(!p->needs_plain_stream));
-        return move_with(args, "with_snapshots", json_object_new_boolean(p->with_snapshots));
+        return JSON_OBJECT(J_STRING("volume", strchr(volid, ':') + 1), J_STRING("format", p->stream ?: "raw+size"),
+                           J_STRING("snapshot", p->snapshot),
+                           J_IF(volume_is_lease_only(job_get_core(j), volid), J_STRING("any-name", "1")),
+                           J_BOOLEAN("is-local", !p->needs_plain_stream),
+                           J_BOOLEAN("with_snapshots", p->with_snapshots));
 }
 
 static int pass_send(Job *j, void *data, struct storaged_error *err)
@@ -71,7 +74,7 @@ static int pass_send(Job *j, void *data, struct storaged_error *err)
         AUTO(closep) int fd = TAKE_FD(p->fds[0]);
         AUTO_JSON *args = stream_args(j, p, p->from);
         const StorageConfig *s = move_find_storage(j, p->from, err);
-        /* The receiver knows how far the pass is, unless it leaves the stream to tar. */
+        /* The sender reports progress only for a tar stream. For other streams, the receiver reports it. */
         StorageCall call = { .op = "export",
                              .args = args,
                              .fd = fd,
@@ -109,8 +112,6 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
         p->core = job_get_core(j);
         p->storage = p->move->spec->storage;
         p->fds[1] = -1;
-        if (!p->args)
-                return error_oom(err);
         if (!p->from)
                 return pass_receive(j, p, err);
         if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, p->fds) < 0)
@@ -122,22 +123,21 @@ static int pass_run(Job *j, Pass *p, struct storaged_error *err)
 }
 
 /*
- * Runs the pass that reads the copy, and compares its checksum with that of the pass that has read the source. If that
- * has written the copy, it has read most of it back already, or all that it has changed.
+ * Runs the pass `copy`, which reads the target, and compares its checksum with the checksum of the pass `source`. If
+ * `source` has written the target, it has already read back most of the target, or all blocks that it changed.
  */
-static int verify(Job *j, const MoveDisk *d, const Pass *source, Pass *copy, uint64_t share, struct storaged_error *err)
+static int verify_checksum(Job *j, const MoveDisk *d, const Pass *source, Pass *copy, uint64_t share,
+                           struct storaged_error *err)
 {
         const char *expected = json_get_string(source->answer, "checksum"),
                    *found = json_get_string(source->answer, "found");
-        int r;
 
-        if (json_get(source->answer, "resume"))
-                copy->args = move_with(copy->args, "resume", json_object_get(json_get(source->answer, "resume")));
-        move_reach(j, copy->move, PHASE_VERIFY, share);
-        r = found ? 0 : pass_run(j, copy, err);
-        if (r < 0)
-                return r;
-        found = found ?: json_get_string(copy->answer, "checksum");
+        JSON_SET(copy->args, J_COPY("resume", source->answer));
+        move_begin_pass(j, copy->move, PHASE_VERIFY, share);
+        if (!found) {
+                TRY(pass_run(j, copy, err));
+                found = json_get_string(copy->answer, "checksum");
+        }
         if (!found || !str_eq(found, expected))
                 return error_set(err, -EIO, "the copy '%s' has checksum %s instead of %s: check storage '%s'", d->to,
                                  found ? found : "none", expected, copy->storage);
@@ -151,13 +151,13 @@ static size_t count_snapshots(const MoveDisk *d)
         return move_disk_keeps_snapshots(d) ? d->plan.snapshots.names.n : 0;
 }
 
-/* The states of a disk are its snapshots, from the oldest, and then the present one, whose name is NULL. */
+/* Returns the name of a disk's state. The states are its snapshots, oldest first, and then its current data (NULL). */
 static const char *get_state_name(const MoveDisk *d, size_t state)
 {
         return state < count_snapshots(d) ? d->plan.snapshots.names.items[state] : NULL;
 }
 
-/* Of the progress. */
+/* Returns the bytes of the task's progress that one state of the disk stands for. */
 static uint64_t get_share(const MoveDisk *d, size_t state)
 {
         size_t n = count_snapshots(d);
@@ -175,45 +175,55 @@ static bool is_in_files(const Job *j, const char *volid)
         struct storaged_error why = STORAGED_ERROR_INIT;
         const StorageConfig *s = move_find_storage(j, volid, &why);
 
-        /* Without the storage, the next step fails. */
+        /* If the storage is missing, return true, so that the next step reports the error. */
         return !s || s->type->naming == STORAGED_NAMING_FILE;
 }
 
-/* A plain QEMU is taken to run as the owner of its disk. */
+/* Checks that a plain QEMU guest may open the target. QEMU is assumed to run as the owner of the source file. */
 static int check_qemu_can_open(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         const GuestUse *use = &d->source.use;
         const bool writes = !use->disk.is_readonly && !str_skip(volid_get_file_name(d->to), "base-");
-        AUTO_JSON *args = TEXTS("path", d->to_path, "model", d->from_path, "writes", writes ? "1" : NULL);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", d->to_path), J_STRING("model", d->from_path),
+                                      J_IF(writes, J_STRING("writes", "1")));
 
         if (use->guest.owner != GUEST_QEMU || !use->disk.is_drive)
                 return 0;
-        return args ? job_agent(j, AGENT_QEMU, "access", NULL, args, NULL, err) : error_oom(err);
+        return job_agent(j, AGENT_QEMU, "access", NULL, args, NULL, err);
 }
 
 static int grant_to_libvirt(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         const GuestUse *use = &d->source.use;
+        const bool is_libvirt_drive = use->guest.owner == GUEST_LIBVIRT && use->disk.is_drive;
 
-        if (use->guest.owner != GUEST_LIBVIRT || !use->disk.is_drive || !path_is_local(d->to_path) ||
-            d->source.name.is_template)
+        if (!is_libvirt_drive || !path_is_local(d->to_path) || d->source.name.is_template)
                 return 0;
-        return job_guest_agent(j, &use->guest, NULL, "grant", TEXTS("path", d->to_path, "disk", use->disk.slot), NULL,
-                               err);
+        return job_guest_agent(j, &use->guest, NULL, "grant",
+                               JSON_OBJECT(J_STRING("path", d->to_path), J_STRING("disk", use->disk.slot)), NULL, err);
+}
+
+/* Returns true if both sides are files, unless the source was given by its path and is no guest's disk. */
+static bool inherits_attributes(const Job *j, const MoveDisk *d)
+{
+        if (!path_is_local(d->from_path) || !path_is_local(d->to_path))
+                return false;
+        if (!is_in_files(j, d->from) || !is_in_files(j, d->to))
+                return false;
+        return !path_is_local(d->from) || d->source.use.has_disk;
 }
 
 static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        const char *from = d->from_path, *to = d->to_path;
-        const char *volid = d->to;
         AUTO(pass_deinit) Pass p = { .move = m, .op = "copy_attributes" };
         int r;
 
-        if (!path_is_local(from) || !path_is_local(to) || !is_in_files(j, d->from) || !is_in_files(j, volid) ||
-            (path_is_local(d->from) && !d->source.use.has_disk))
+        if (!inherits_attributes(j, d))
                 return grant_to_libvirt(j, d, err);
-        p.args = TEXTS("volume", strchr(volid, ':') + 1, "from", from, "to", to);
+        p.args = JSON_OBJECT(J_STRING("volume", strchr(d->to, ':') + 1), J_STRING("from", d->from_path),
+                             J_STRING("to", d->to_path));
         r = pass_run(j, &p, err);
+        /* Log every attribute that was lost, even after a failure. */
         JSON_EACH (row, p.answer) {
                 const char *lost = json_object_get_string(row);
 
@@ -221,10 +231,16 @@ static int copy_attributes(Job *j, Move *m, MoveDisk *d, struct storaged_error *
                 if (r >= 0 && str_eq(lost, "owner"))
                         r = check_qemu_can_open(j, d, err);
         }
-        return r < 0 ? r : grant_to_libvirt(j, d, err);
+        TRY(r);
+        return grant_to_libvirt(j, d, err);
 }
 
-/* --- by blocks */
+/* --- copying block by block */
+
+static json_object *describe_image(const char *path, const char *format)
+{
+        return JSON_OBJECT(J_STRING("path", path), J_STRING("format", format));
+}
 
 static json_object *describe_target(const Job *j, const MoveDisk *d, bool is_first)
 {
@@ -236,20 +252,61 @@ static json_object *describe_target(const Job *j, const MoveDisk *d, bool is_fir
                 contains = "earlier";
         else if (!str_eq(format, "raw") || (f && (f->current & STORAGED_FEATURE_SPARSEINIT)))
                 contains = "zeroes";
-        return TEXTS("path", d->to_path, "format", format, "contains", contains);
+        return JSON_OBJECT(J_STRING("path", d->to_path), J_STRING("format", format), J_STRING("contains", contains));
 }
 
 /*
- * Spares a QEMU between the worker and the storage's library. But only QEMU frees what has become zero.
- * A thin disk needs its plugin to grow.
+ * Passes the target's volume name to the worker if the worker should use the storage's plugin. A thin disk needs its
+ * plugin to grow. For a volume without a local path, the plugin saves a QEMU process between the worker and the
+ * storage's library. But only QEMU frees blocks that have become zero, so the plugin writes only to an empty target.
  */
 static void offer_volume(const MoveDisk *d, Pass *p, bool is_written)
 {
         const char *contains = json_get_string(json_get(p->args, "target"), "contains");
+        bool uses_plugin;
 
-        if (path_is_local(d->to_path) ? is_written && d->plan.thin_step > 0
-                                      : str_eq(d->plan.format, "raw") && (!is_written || str_eq(contains, "zeroes")))
-                p->args = move_with(p->args, "volume", json_object_new_string(strchr(d->to, ':') + 1));
+        if (path_is_local(d->to_path))
+                uses_plugin = is_written && d->plan.thin_step > 0;
+        else
+                uses_plugin = str_eq(d->plan.format, "raw") && (!is_written || str_eq(contains, "zeroes"));
+        if (uses_plugin)
+                JSON_SET(p->args, J_STRING("volume", strchr(d->to, ':') + 1));
+}
+
+/*
+ * Chooses whether the worker opens the source by its path, or reads an export from the source's plugin. The path is
+ * safe for a file, which the plan has checked, and for a raw volume, which has no header that its plugin must check.
+ */
+static void choose_source(const MoveDisk *d, Pass *write)
+{
+        const VolumeStat *stat = &d->source.stat;
+        const bool is_raw_disk = source_needs_lease(&d->source) && str_eq(stat->format, "raw");
+
+        if (path_is_local(d->from))
+                JSON_SET(write->args, J_VALUE("source", describe_image(stat->path, stat->format)));
+        else if (!write->snapshot && path_is_local(d->from_path) && is_raw_disk)
+                JSON_SET(write->args, J_VALUE("source", describe_image(d->from_path, "raw")));
+        else
+                write->from = d->from;
+        /*
+         * Make the worker refuse a qcow2 source that is larger than reported, because the copy would drop an end that
+         * has only zeroes. A raw device may have such an end, which its guest does not see.
+         */
+        if (!write->snapshot && stat->has_size && str_eq(stat->format, "qcow2"))
+                JSON_SET(write->args, J_UINT("most", stat->size));
+}
+
+static int write_and_verify(Job *j, MoveDisk *d, Pass *write, Pass *read, uint64_t share, struct storaged_error *err)
+{
+        int r = pass_run(j, write, err);
+
+        (void) snprintf(d->copied_layers, sizeof(d->copied_layers), "%s",
+                        json_get_string(write->answer, "layers") ?: "");
+        TRY(r);
+        TRY(move_check_fault(fault_point("move.copied"), err));
+        if (write->move->spec->skip_verify)
+                return 0;
+        return verify_checksum(j, d, write, read, share, err);
 }
 
 static int copy_state(Job *j, Move *m, MoveDisk *d, size_t state, struct storaged_error *err)
@@ -258,94 +315,72 @@ static int copy_state(Job *j, Move *m, MoveDisk *d, size_t state, struct storage
         AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
         int r;
 
-        write.args = move_with(json_object_new_object(), "target", describe_target(j, d, state == 0));
-        write.args = move_with(write.args, "read-back", json_object_new_boolean(!m->spec->skip_verify));
-        read.args = move_with(json_object_new_object(), "source", describe_target(j, d, state == 0));
-        if (state > 0) {
-                write.args = move_with(write.args, "since", json_object_new_string(d->copied_layers));
-                write.args =
-                        move_with(write.args, "since-snapshot", json_object_new_string(get_state_name(d, state - 1)));
-        }
+        write.args = JSON_OBJECT(J_VALUE("target", describe_target(j, d, state == 0)),
+                                 J_BOOLEAN("read-back", !m->spec->skip_verify));
+        read.args = JSON_OBJECT(J_VALUE("source", describe_target(j, d, state == 0)));
+        if (state > 0)
+                JSON_SET(write.args, J_STRING("since", d->copied_layers),
+                         J_STRING("since-snapshot", get_state_name(d, state - 1)));
         offer_volume(d, &write, true);
         offer_volume(d, &read, false);
-        /* A file was checked by its plan. A raw volume has no header that its plugin would have to check. */
-        if (path_is_local(d->from))
-                write.args = move_with(write.args, "source",
-                                       TEXTS("path", d->source.stat.path, "format", d->source.stat.format));
-        else if (!write.snapshot && path_is_local(d->from_path) && source_needs_lease(&d->source) &&
-                 str_eq(d->source.stat.format, "raw"))
-                write.args = move_with(write.args, "source", TEXTS("path", d->from_path, "format", "raw"));
-        else
-                write.from = d->from;
-        /* The copy would drop an end that has only zeroes. A raw device may have one that its guest does not see. */
-        if (!write.snapshot && d->source.stat.has_size && str_eq(d->source.stat.format, "qcow2"))
-                write.args = move_with(write.args, "most", json_object_new_uint64(d->source.stat.size));
-        move_reach(j, m, PHASE_COPY, get_share(d, state));
-        r = pass_run(j, &write, err);
-        (void) snprintf(d->copied_layers, sizeof(d->copied_layers), "%s",
-                        json_get_string(write.answer, "layers") ?: "");
-        if (r >= 0)
-                r = move_check_fault(fault_point("move.copied"), err);
-        if (r >= 0 && !m->spec->skip_verify)
-                r = verify(j, d, &write, &read, get_share(d, state), err);
+        choose_source(d, &write);
+
+        move_begin_pass(j, m, PHASE_COPY, get_share(d, state));
+        r = write_and_verify(j, d, &write, &read, get_share(d, state), err);
         move_finish_pass(m);
         return r;
 }
 
 static int copy_snapshots(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < count_snapshots(d); i++) {
-                r = copy_state(j, m, d, i, err);
-                if (r >= 0) /* in a chain, this file becomes the snapshot */
-                        r = copy_attributes(j, m, d, err);
-                if (r >= 0)
-                        r = move_call(j, VOLUME_SNAPSHOT, d->to, TEXTS("snapshot", get_state_name(d, i)), NULL, err);
-                if (r >= 0) /* a chain has a new top */
-                        r = move_do(j, VOLUME_ACTIVATE, d->to, err);
+        for (size_t i = 0; i < count_snapshots(d); i++) {
+                TRY(copy_state(j, m, d, i, err));
+                /* Copy the attributes each time, because in a chain the current file becomes the snapshot. */
+                TRY(copy_attributes(j, m, d, err));
+                TRY(move_call(j, VOLUME_SNAPSHOT, d->to, JSON_OBJECT(J_STRING("snapshot", get_state_name(d, i))), NULL,
+                              err));
+                /* Activate the target again, because a chain now has a new top layer. */
+                TRY(move_do(j, VOLUME_ACTIVATE, d->to, err));
         }
-        return r;
+        return 0;
 }
 
 static int copy_blocks(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = target_create(j, m, d, err);
-
-        if (r >= 0 && path_is_device(d->to_path)) /* a refusal need not wait for the copy */
-                r = grant_to_libvirt(j, d, err);
-        if (r >= 0)
-                r = copy_snapshots(j, m, d, err);
-        return r < 0 ? r : copy_state(j, m, d, count_snapshots(d), err);
+        TRY(target_create(j, m, d, err));
+        /* Grant access to a device now, so that a refusal comes before the long copy. */
+        if (path_is_device(d->to_path))
+                TRY(grant_to_libvirt(j, d, err));
+        TRY(copy_snapshots(j, m, d, err));
+        return copy_state(j, m, d, count_snapshots(d), err);
 }
 
-/* --- around a mirror */
+/* --- copying what a mirror leaves out */
 
-/* The guest sees the part that its target was rounded up by when it is started again. A mirror does not write there. */
+/*
+ * Zeroes the end of a target whose size was rounded up. A mirror does not write there, but the guest sees that part
+ * after its next start.
+ */
 static int clear_tail(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass p = { .move = m, .op = "clear" };
         const char *path = d->to_path;
         uint64_t size = d->plan.size;
 
-        /* Even a thin pool may have old data in the rest of its last block. Ceph and qcow2 have none. */
+        /* Only Ceph and qcow2 need no zeroing. Even a thin pool may have old data in the rest of its last block. */
         if (d->to_size <= size || !path_is_local(path) || !str_eq(d->plan.format, "raw"))
                 return 0;
-        p.args = move_with(TEXTS("path", path, "format", "raw"), "offset", json_object_new_uint64(size));
+        p.args = JSON_OBJECT(J_STRING("path", path), J_STRING("format", "raw"), J_UINT("offset", size));
         return pass_run(j, &p, err);
 }
 
 int copy_prepare_mirror(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = target_create(j, m, d, err);
-
-        if (r >= 0)
-                r = clear_tail(j, m, d, err);
-        if (r >= 0)
-                r = copy_snapshots(j, m, d, err);
-        if (r >= 0)
-                r = free_space_need(j, d, 2 * d->plan.thin_step, err);
-        return r < 0 ? r : copy_attributes(j, m, d, err);
+        TRY(target_create(j, m, d, err));
+        TRY(clear_tail(j, m, d, err));
+        TRY(copy_snapshots(j, m, d, err));
+        TRY(free_space_ensure(j, d, 2 * d->plan.thin_step, err));
+        return copy_attributes(j, m, d, err);
 }
 
 int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
@@ -353,18 +388,20 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         AUTO(pass_deinit) Pass p = { .move = m, .op = "copy" };
         int r;
 
-        p.args = move_with(json_object_new_object(), "target", describe_target(j, d, true));
-        p.args = move_with(p.args, "source", TEXTS("path", d->from_path, "format", "raw"));
-        p.args = move_with(p.args, "live-size", json_object_new_uint64(d->plan.size));
-        move_reach(j, m, PHASE_COPY, copy_get_last_share(d));
+        p.args = JSON_OBJECT(J_VALUE("target", describe_target(j, d, true)),
+                             J_VALUE("source", describe_image(d->from_path, "raw")), J_UINT("live-size", d->plan.size));
+        move_begin_pass(j, m, PHASE_COPY, copy_get_last_share(d));
         r = pass_run(j, &p, err);
         move_finish_pass(m);
         return r;
 }
 
-/* --- as a whole */
+/* --- copying a whole volume in one stream */
 
-/* Plugins that are older than this trait rename only disks. No worker takes a new name that looks like an option. */
+/*
+ * Returns true if the storage can rename a file that is not a disk. Plugins that predate STORAGED_TRAIT_LOOSE_FILES
+ * rename only disks, and no worker accepts a new name that looks like an option.
+ */
 static bool can_rename_file(const StorageConfig *s, const char *volid)
 {
         return storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES) && type_has_op(s->type, SCHEMA_OP_RENAME) &&
@@ -376,7 +413,6 @@ static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_e
         const StorageConfig *to = config_find(job_get_core(j)->config, d->plan.storage);
         bool is_renamed = source_is_image(&d->source) || can_rename_file(to, d->from);
         AUTO(freep) char *file = NULL;
-        int r;
 
         *p = (Pass) { .move = m,
                       .op = "import",
@@ -384,17 +420,14 @@ static int import_whole(Job *j, Move *m, MoveDisk *d, Pass *p, struct storaged_e
                       .stream = d->plan.stream,
                       .with_snapshots = move_disk_keeps_snapshots(d) || str_eq(d->plan.stream, "qcow2+size"),
                       .needs_plain_stream = !storage_has_trait(to, STORAGED_TRAIT_HOST_STREAMS) };
-        r = is_renamed ? target_announce(j, m, d, err)
-                       : move_check_memory(str_printf(&file, "%s%s", m->spec->storage, strchr(d->from, ':')), err);
-        if (r < 0)
-                return r;
-        p->args = move_with(stream_args(j, p, is_renamed ? d->temporary : file), "read-back",
-                            json_object_new_boolean(!m->spec->skip_verify));
-        p->args = move_with(p->args, "lock-source", json_object_new_boolean(true));
-        move_reach(j, m, PHASE_COPY, d->share);
-        r = pass_run(j, p, err);
-        if (r < 0)
-                return r;
+        if (is_renamed)
+                TRY(target_announce(j, m, d, err));
+        else
+                file = xasprintf("%s%s", m->spec->storage, strchr(d->from, ':'));
+        p->args = stream_args(j, p, is_renamed ? d->temporary : file);
+        JSON_SET(p->args, J_BOOLEAN("read-back", !m->spec->skip_verify), J_BOOLEAN("lock-source", true));
+        move_begin_pass(j, m, PHASE_COPY, d->share);
+        TRY(pass_run(j, p, err));
         return is_renamed ? target_name(j, m, d, err) : target_adopt(j, m, d, file, err);
 }
 
@@ -406,7 +439,8 @@ static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct
         uint64_t share = get_share(d, state);
         int r;
 
-        if (snapshot && !args_is_snapshot(snapshot)) { /* see can_verify_snapshots() */
+        /* A snapshot with an invalid name can't be exported. The plan accepts such names only on ZFS. */
+        if (snapshot && !args_is_snapshot(snapshot)) {
                 job_log(j, "snapshot '%s' is checked only by the checksums of its stream, because of its name",
                         snapshot);
                 return 0;
@@ -414,41 +448,46 @@ static int verify_state(Job *j, Move *m, const MoveDisk *d, size_t state, struct
         if (str_eq(d->plan.format, "subvol")) {
                 source.op = "compare_tree";
                 source.stream = "tar+size";
-                source.args = TEXTS("path", d->to_path);
-                move_reach(j, m, PHASE_VERIFY, share);
-                /* A snapshot has no path to compare with, and came in a stream with checksums. */
+                source.args = JSON_OBJECT(J_STRING("path", d->to_path));
+                move_begin_pass(j, m, PHASE_VERIFY, share);
+                /* Skip a snapshot: it has no path to compare with, and came in a stream with checksums. */
                 return snapshot ? 0 : pass_run(j, &source, err);
         }
-        source.args = json_object_new_object();
-        copy.args = json_object_new_object();
-        move_reach(j, m, PHASE_VERIFY, share / 2);
+        source.args = json_empty_object();
+        copy.args = json_empty_object();
+        move_begin_pass(j, m, PHASE_VERIFY, share / 2);
         r = pass_run(j, &source, err);
         move_finish_pass(m);
-        return r < 0 ? r : verify(j, d, &source, &copy, share - share / 2, err);
-}
-
-/* Equal files have equal snapshots. For other streams, each state is read from both storages. */
-static int verify_whole(Job *j, Move *m, const MoveDisk *d, const Pass *import, struct storaged_error *err)
-{
-        AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
-        int r = 0;
-
-        if (json_get(import->answer, "checksum") && path_is_local(d->to_path)) {
-                read.args = move_with(json_object_new_object(), "source", TEXTS("path", d->to_path, "format", "raw"));
-                return verify(j, d, import, &read, d->share, err);
-        }
-        for (size_t i = 0; r >= 0 && i <= count_snapshots(d); i++) {
-                r = verify_state(j, m, d, i, err);
-                move_finish_pass(m);
-        }
-        return r;
+        TRY(r);
+        return verify_checksum(j, d, &source, &copy, share - share / 2, err);
 }
 
 /*
- * An import refuses a qcow2 file with wrong reference counts, which a crash can leave behind. QEMU does not need them
- * to read the data.
+ * Verifies an imported volume. A file is compared as a whole, which includes its snapshots. For other streams, each
+ * state is read from both storages.
  */
-static int rebuild(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+static int verify_whole(Job *j, Move *m, const MoveDisk *d, const Pass *import, struct storaged_error *err)
+{
+        AUTO(pass_deinit) Pass read = { .move = m, .op = "copy" };
+
+        if (json_get(import->answer, "checksum") && path_is_local(d->to_path)) {
+                read.args = JSON_OBJECT(J_VALUE("source", describe_image(d->to_path, "raw")));
+                return verify_checksum(j, d, import, &read, d->share, err);
+        }
+        for (size_t i = 0; i <= count_snapshots(d); i++) {
+                int r = verify_state(j, m, d, i, err);
+
+                move_finish_pass(m);
+                TRY(r);
+        }
+        return 0;
+}
+
+/*
+ * Copies the data into a new image after the import has refused a qcow2 file with wrong reference counts. A crash can
+ * leave such counts behind, and QEMU does not need them to read the data.
+ */
+static int rebuild_image(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         job_log(j, "warning: '%s' can't be copied as it is, so its data goes into a new image: %s", d->from, err->text);
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
@@ -456,30 +495,44 @@ static int rebuild(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         return copy_blocks(j, m, d, err);
 }
 
+static bool can_rebuild(const MoveDisk *d)
+{
+        return !d->to && str_eq(d->plan.stream, "qcow2+size") && !move_disk_keeps_snapshots(d);
+}
+
+static int check_import(Job *j, Move *m, const MoveDisk *d, const Pass *import, struct storaged_error *err)
+{
+        TRY(move_check_fault(fault_point("move.copied"), err));
+        if (m->spec->skip_verify)
+                return 0;
+        return verify_whole(j, m, d, import, err);
+}
+
 static int copy_whole(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
         AUTO(pass_deinit) Pass import = { 0 };
         int r = import_whole(j, m, d, &import, err);
 
-        if (r == -EUCLEAN && !d->to && str_eq(d->plan.stream, "qcow2+size") && !move_disk_keeps_snapshots(d))
-                return rebuild(j, m, d, err);
+        if (r == -EUCLEAN && can_rebuild(d))
+                return rebuild_image(j, m, d, err);
         if (r >= 0)
-                r = move_check_fault(fault_point("move.copied"), err);
-        if (r >= 0 && !m->spec->skip_verify)
-                r = verify_whole(j, m, d, &import, err);
+                r = check_import(j, m, d, &import, err);
         move_finish_pass(m);
-        if (r >= 0 && d->source.stat.notes)
-                r = move_call(j, VOLUME_SET_ATTRIBUTES, d->to, TEXTS("notes", d->source.stat.notes), NULL, err);
-        return r;
+        TRY(r);
+        if (!d->source.stat.notes)
+                return 0;
+        return move_call(j, VOLUME_SET_ATTRIBUTES, d->to, JSON_OBJECT(J_STRING("notes", d->source.stat.notes)), NULL,
+                         err);
 }
 
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        int r = (d->plan.stream ? copy_whole : copy_blocks)(j, m, d, err);
-
-        if (r >= 0)
-                r = copy_attributes(j, m, d, err);
-        if (r >= 0 && d->source.name.is_template)
-                r = target_make_template(j, m, d, err);
-        return r;
+        if (d->plan.stream)
+                TRY(copy_whole(j, m, d, err));
+        else
+                TRY(copy_blocks(j, m, d, err));
+        TRY(copy_attributes(j, m, d, err));
+        if (d->source.name.is_template)
+                TRY(target_make_template(j, m, d, err));
+        return 0;
 }

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Moves disks with libvirt's block copy. libvirt has no pending point, so the guest is paused from before the pivot
- * until its definition and the journal name the target. In between, both copies are equal, so a crash loses nothing.
+ * Moves disks with libvirt's block copy. libvirt can't hold a job in QEMU's state "pending", so the guest is paused
+ * from before the pivot until its definition and the journal name the target. In between, both copies are equal, so a
+ * crash loses nothing.
  *
- * libvirt's copy fails at the end of a thin target instead of waiting, so we keep room ahead of it. If it gets there
- * all the same, it begins again with twice as much.
+ * libvirt's copy fails at the end of a thin target instead of waiting, so the driver extends the target ahead of the
+ * copy. If the copy still reaches the end, it is restarted with twice as much free space ahead.
  */
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/macro.h"
+#include "base/try.h"
 #include "host/guest-process.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/block-job.h"
@@ -18,10 +22,11 @@
 #include "modules/move/outcome.h"
 #include "modules/move/parts.h"
 #include "wire/config/guestconf.h"
+#include "wire/json-literal.h"
 
 #define IN_FLIGHT_BYTES (UINT64_C(32) << 20) /* more than a mirror writes at once */
-#define STANDSTILL_SPEED (64u << 10)         /* libvirt can't pause a copy */
-#define REFUSALS_TO_REPORT 5                 /* a few are normal when a copy has just ended */
+#define STANDSTILL_SPEED (64u << 10)         /* bytes per second; libvirt can slow a copy down, but can't pause it */
+#define REFUSALS_TO_REPORT 5                 /* a copy that has just ended normally refuses a few speed changes */
 #define RESTART_USEC (60 * USEC_PER_SEC)
 
 #define COPY(d) (&(BlockJob) { &(d)->source.use.guest, .disk = (d)->source.use.disk.slot, .target_volid = (d)->to })
@@ -39,13 +44,16 @@ static uint64_t get_lead(const MoveDisk *d)
         return MAX(2 * d->plan.thin_step, 2 * IN_FLIGHT_BYTES) << d->n_restarts;
 }
 
-/* `end`: of the target's image. */
-static int keep_room(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *err)
+/* Extends a thin target well beyond `end`, the offset at which its image ends now. */
+static int extend_target(Job *j, MoveDisk *d, uint64_t end, struct storaged_error *err)
 {
-        return free_space_need(j, d, end + get_lead(d) * 3 / 2, err);
+        return free_space_ensure(j, d, end + get_lead(d) * 3 / 2, err);
 }
 
-/* A copy that has ended refuses a speed. The next poll finds out why, or tries again if it still runs. */
+/*
+ * Tries to set the speed of all copies. A copy that has ended refuses. The next poll then finds out why, or tries again
+ * if the copy still runs.
+ */
 static void try_speed(Job *j, const Move *m, uint64_t speed)
 {
         MOVE_EACH_DISK (d, m) {
@@ -60,68 +68,71 @@ static void try_speed(Job *j, const Move *m, uint64_t speed)
         }
 }
 
-/* All copies stand still meanwhile, so it does not matter how long an extension takes. */
-static int keep_ahead(Job *j, const Move *m, MoveDisk *d, uint64_t end, struct storaged_error *err)
+/*
+ * Extends a thin target if the copy is near its end. All copies are nearly stopped meanwhile, so the extension may take
+ * long.
+ */
+static int extend_if_near_end(Job *j, const Move *m, MoveDisk *d, uint64_t end, struct storaged_error *err)
 {
         int r;
 
-        if (d->plan.thin_step == 0 || d->is_full_size || end + get_lead(d) <= d->room)
+        if (d->plan.thin_step == 0 || d->is_full_size || end + get_lead(d) <= d->device_size)
                 return 0;
         try_speed(j, m, STANDSTILL_SPEED);
-        r = keep_room(j, d, end, err);
+        r = extend_target(j, d, end, err);
         try_speed(j, m, m->disks[0]->notes.speed);
         return r;
 }
 
-/* The copy is known to run within its present room. */
-static void note_room(MoveDisk *d)
+/* Remembers the target's size while the copy runs, to find out later whether the copy has failed for lack of space. */
+static void note_device_size(MoveDisk *d)
 {
-        d->tight_room = d->is_full_size ? 0 : d->room;
+        d->polled_device_size = d->is_full_size ? 0 : d->device_size;
 }
 
-/* libvirt gives the target the disk's own settings, with which the zeroes of a raw volume would take space. */
-static void keep_thin(Job *j, const Move *m, MoveDisk *d)
+/*
+ * Turns on zero detection for the target, and then lets the copy run at its normal speed. libvirt gives the target the
+ * settings of the source disk, with which the zeroes of a raw volume would take space.
+ */
+static void enable_zero_detection(Job *j, const Move *m, MoveDisk *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
 
-        if (job_guest_agent(j, &d->source.use.guest, NULL, "stack-thin-copy", TEXTS("disk", d->source.use.disk.slot),
-                            NULL, &why) < 0)
+        if (job_guest_agent(j, &d->source.use.guest, NULL, "stack-thin-copy",
+                            JSON_OBJECT(J_STRING("disk", d->source.use.disk.slot)), NULL, &why) < 0)
                 job_log(j, "warning: the zeroes in '%s' will take space until `%s`: %s", d->to,
                         path_is_local(d->to_path) ? "pvesm reclaim" : "rbd sparsify", why.text);
         if (job_block_job_set_speed(j, COPY(d), m->disks[0]->notes.speed, &s, &why) < 0 || s.is_refused)
-                d->n_refusals++; /* the next poll tries again */
+                d->n_refusals++; /* makes the next poll set the speed again */
 }
 
 static int start_copy(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
 {
+        const DiskRef *disk = &d->source.use.disk;
+        bool would_inflate =
+                (str_eq(d->plan.format, "qcow2") || !path_is_local(d->to_path)) && !disk->has_zero_detection;
         json_object *args =
-                TEXTS("disk", d->source.use.disk.slot, "to", d->to, "path", d->to_path, "format", d->plan.format);
-        bool would_inflate = (str_eq(d->plan.format, "qcow2") || !path_is_local(d->to_path)) &&
-                             !d->source.use.disk.has_zero_detection;
-        int r;
+                JSON_OBJECT(J_STRING("disk", disk->slot), J_STRING("to", d->to), J_STRING("path", d->to_path),
+                            J_STRING("format", d->plan.format), J_UINT("size", d->to_size),
+                            J_UINT("speed", would_inflate ? STANDSTILL_SPEED : m->disks[0]->notes.speed),
+                            J_UINT("buffer", mirror_get_buffer(m, false)));
 
-        note_room(d);
-        args = json_with(args, "size", json_object_new_uint64(d->to_size));
-        args = json_with(args, "speed",
-                         json_object_new_uint64(would_inflate ? STANDSTILL_SPEED : m->disks[0]->notes.speed));
-        args = json_with(args, "buffer", json_object_new_uint64(mirror_get_buffer(m, false)));
-        r = job_guest_agent(j, &d->source.use.guest, NULL, "copy", args, NULL, err);
-        if (r >= 0 && would_inflate)
-                keep_thin(j, m, d);
-        return r;
+        note_device_size(d);
+        TRY(job_guest_agent(j, &d->source.use.guest, NULL, "copy", args, NULL, err));
+        if (would_inflate)
+                enable_zero_detection(j, m, d);
+        return 0;
 }
 
 static int start(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {
-        int r = 0;
-
         m->disks[0]->notes.speed = speed;
-        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = keep_room(j, d, d->plan.thin_data, err);
-        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = start_copy(j, m, d, err);
-        return r;
+        MOVE_EACH_DISK (d, m)
+                TRY(extend_target(j, d, d->plan.thin_data, err));
+        MOVE_EACH_DISK (d, m)
+                TRY(start_copy(j, m, d, err));
+        return 0;
 }
 
 static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
@@ -132,7 +143,7 @@ static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err
         return 0;
 }
 
-/* libvirt does not say why a copy has ended. */
+/* Reports a copy that has ended early. The message is general, because libvirt gives no reason. */
 static int fail_ended(const MoveDisk *d, struct storaged_error *err)
 {
         return error_set(err, -EIO,
@@ -144,27 +155,25 @@ static int fail_ended(const MoveDisk *d, struct storaged_error *err)
 static int restart_if_full(Job *j, const Move *m, MoveDisk *d, struct storaged_error *err)
 {
         uint64_t end = 0;
-        int r = d->plan.thin_step > 0 ? free_space_read_end(j, d, &end, err) : 0;
 
-        if (r < 0)
-                return r;
-        if (d->tight_room == 0 || end + IN_FLIGHT_BYTES < d->tight_room)
+        if (d->plan.thin_step > 0)
+                TRY(free_space_read_end(j, d, &end, err));
+        if (d->polled_device_size == 0 || end + IN_FLIGHT_BYTES < d->polled_device_size)
                 return fail_ended(d, err);
         job_log(j, "libvirt's copy has filled '%s', and begins again with more room", d->to);
         d->n_restarts++;
-        r = keep_room(j, d, end, err);
-        return r < 0 ? r : start_copy(j, m, d, err);
+        TRY(extend_target(j, d, end, err));
+        return start_copy(j, m, d, err);
 }
 
-/* QEMU continues the copy while libvirtd restarts. */
+/* Reads the status of a copy, and retries while libvirtd restarts. QEMU continues the copy meanwhile. */
 static int read_copy(Job *j, const MoveDisk *d, BlockJobStatus *ret, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + RESTART_USEC;
         int r;
 
         while ((r = job_block_job_read(j, COPY(d), ret, err)) == -ECONNREFUSED && now_usec() < end_usec)
-                if (job_sleep(j, USEC_PER_SEC / 2, err) < 0)
-                        return err->code;
+                TRY(job_sleep(j, USEC_PER_SEC / 2, err));
         return r;
 }
 
@@ -174,20 +183,16 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
 
         MOVE_EACH_DISK (d, m) {
                 AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
-                int r = read_copy(j, d, &s, err);
 
-                if (r < 0)
-                        return r;
+                TRY(read_copy(j, d, &s, err));
                 if (s.state != BLOCK_JOB_NONE) {
-                        note_room(d);
+                        note_device_size(d);
                         if (d->n_refusals > 0)
                                 try_speed(j, m, m->disks[0]->notes.speed);
-                        r = keep_ahead(j, m, d, s.target_end, err);
+                        TRY(extend_if_near_end(j, m, d, s.target_end, err));
                 } else {
-                        r = restart_if_full(j, m, d, err);
+                        TRY(restart_if_full(j, m, d, err));
                 }
-                if (r < 0)
-                        return r;
                 progress.done += s.done;
                 progress.total += s.total;
                 progress.is_ready &= s.state == BLOCK_JOB_READY;
@@ -196,83 +201,85 @@ static int poll_copies(Job *j, Move *m, MirrorProgress *ret, struct storaged_err
         return 0;
 }
 
-static int settle_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct storaged_error *err)
+static int reconcile_disk(Job *j, Move *m, MoveDisk *d, enum move_side *ret, struct storaged_error *err)
 {
         GuestSwitch pair = { d->from, d->to, d->to_path, d->plan.format };
-        AUTO(guest_deinit) Guest domain = { 0 }; /* stays zeroed if it no longer exists */
+        AUTO(guest_deinit) Guest domain = { 0 }; /* stays zeroed if the domain no longer exists */
         AUTO_JSON *answer = NULL;
         const DiskRef *from, *to;
-        int r = job_block_job_end(j, COPY(d), err) ?: job_guest_domain(j, &d->source.use.guest, &answer, err);
+        bool is_in_definition;
 
-        r = r ?: move_check_memory(guest_from_json(answer, &domain), err);
-        if (r < 0)
-                return r;
+        TRY(job_block_job_end(j, COPY(d), err));
+        TRY(job_guest_domain(j, &d->source.use.guest, &answer, err));
+        if (guest_from_json(answer, &domain) < 0)
+                return error_oom(err);
         from = guest_find_drive(&domain, d->from);
         to = guest_find_drive(&domain, d->to);
         *ret = outcome_of_libvirt(d, from, to, err);
         if (*ret != SIDE_TO)
                 return *ret == SIDE_FROM ? 0 : err->code;
-        /* A disk that was only hot-plugged is not in the definition. */
-        if ((from && from->is_configured) || (to && to->is_configured))
-                r = move_check_memory(str_set(&domain.id, d->source.use.guest.id), err)
-                            ?: job_guest_switch(j, &domain, &pair, 1, err);
-        if (r < 0)
-                return r;
+
+        /* A disk that was only hot-plugged is not in the domain's definition. */
+        is_in_definition = (from && from->is_configured) || (to && to->is_configured);
+        if (is_in_definition) {
+                str_assign(&domain.id, d->source.use.guest.id);
+                TRY(job_guest_switch(j, &domain, &pair, 1, err));
+        }
         d->notes.has_switched = d->notes.is_switched = true;
         return move_save(j, m, err);
 }
 
-static int settle_under(Job *j, Move *m, GuestControl *control, enum move_side *ret, struct storaged_error *err)
+static int reconcile_and_resume(Job *j, Move *m, GuestControl *control, enum move_side *ret, struct storaged_error *err)
 {
-        int r = 0;
+        for (size_t i = 0; i < m->n_disks; i++)
+                TRY(reconcile_disk(j, m, m->disks[i], &ret[i], err));
+        if (!m->disks[0]->notes.is_paused)
+                return 0;
+        /* Resume only the process that the move has paused, and not a guest that was restarted since. */
+        if (!guest_process_has_ended(m->disks[0]->source.use.json, 0)) {
+                int r = job_guest_resume(j, control, err);
 
-        for (size_t i = 0; r >= 0 && i < m->n_disks; i++)
-                r = settle_disk(j, m, m->disks[i], &ret[i], err);
-        if (r < 0 || !m->disks[0]->notes.is_paused)
-                return r;
-        /* If it was started again meanwhile, a pause is not ours. */
-        r = guest_process_has_ended(m->disks[0]->source.use.json, 0) ? 0 : job_guest_resume(j, control, err);
-        if (r < 0 && r != -EALREADY && r != -ESRCH)
-                return r;
+                if (r < 0 && r != -EALREADY && r != -ESRCH)
+                        return r;
+        }
         m->disks[0]->notes.is_paused = false;
         return move_save(j, m, err);
 }
 
-static int settle(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
+static int reconcile(Job *j, Move *m, enum move_side *ret, struct storaged_error *err)
 {
-        return settle_under(j, m, &(GuestControl) { &m->disks[0]->source.use.guest, PAUSE_MOVE }, ret, err);
+        return reconcile_and_resume(j, m, &(GuestControl) { &m->disks[0]->source.use.guest, PAUSE_MOVE }, ret, err);
 }
 
-/* No limit: the guest waits for the rest of the copy. */
+/* Removes the bandwidth limit, because the paused guest waits for the rest of the copy. */
 static int lift_limit(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
-        int r = job_block_job_set_speed(j, COPY(d), 0, &s, err);
 
-        return r >= 0 && s.state == BLOCK_JOB_NONE ? fail_ended(d, err) : r;
+        TRY(job_block_job_set_speed(j, COPY(d), 0, &s, err));
+        return s.state == BLOCK_JOB_NONE ? fail_ended(d, err) : 0;
 }
 
 static int pivot(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
         AUTO(block_job_status_deinit) BlockJobStatus s = { 0 };
-        int r = job_block_job_pivot(j, COPY(d), &s, err);
 
-        return r >= 0 && s.is_refused ? fail_ended(d, err) : r;
+        TRY(job_block_job_pivot(j, COPY(d), &s, err));
+        return s.is_refused ? fail_ended(d, err) : 0;
 }
 
 static int complete(Job *j, Move *m, struct storaged_error *err)
 {
         AUTO(guest_control_deinit) GuestControl control = { &m->disks[0]->source.use.guest, PAUSE_MOVE };
         enum move_side sides[MOVE_DISKS_MAX];
-        int r = job_guest_await_turn(j, &control, err);
 
-        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = lift_limit(j, d, err);
-        if (r >= 0)
-                r = job_guest_pause(j, &control, note_pause, m, err);
-        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = pivot(j, d, err);
-        return r < 0 ? r : settle_under(j, m, &control, sides, err);
+        TRY(job_guest_await_turn(j, &control, err));
+        MOVE_EACH_DISK (d, m)
+                TRY(lift_limit(j, d, err));
+        TRY(job_guest_pause(j, &control, note_pause, m, err));
+        MOVE_EACH_DISK (d, m)
+                TRY(pivot(j, d, err));
+        return reconcile_and_resume(j, m, &control, sides, err);
 }
 
 const MirrorDriver mirror_libvirt = {
@@ -280,5 +287,5 @@ const MirrorDriver mirror_libvirt = {
         .poll = poll_copies,
         .set_speed = set_speed,
         .complete = complete,
-        .settle = settle,
+        .reconcile = reconcile,
 };

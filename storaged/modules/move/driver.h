@@ -1,43 +1,45 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * How the disks of a running guest are copied and switched: one driver for each owner of guests. The engine keeps the
- * journal, the volumes and their leases. A driver keeps no state but the notes of each disk, which move_save() writes:
- * it asks the guest, so it works after a crash, too.
+ * A mirror driver copies the disks of a running guest, and switches the guest to the copies. Plain QEMU, libvirt and
+ * Proxmox VE have one driver each. The rest of the module manages the journal, the volumes and their leases. A driver's
+ * only state is the DriverNotes of each disk, which move_save() writes. A driver asks the guest for everything else, so
+ * it also works after a crash.
  */
 #include "modules/move/journal.h"
 
 typedef struct MirrorProgress {
-        uint64_t done, total; /* of all disks */
-        bool is_ready;        /* `complete` may be called */
+        uint64_t done, total; /* bytes, summed over all disks */
+        bool is_ready;        /* the driver's `complete` may be called */
 } MirrorProgress;
 
 typedef struct MirrorDriver {
-        /* The owner creates the target and switches by itself. The driver puts its volume id into notes.to. */
+        /* The guest's manager creates the target and switches to it. The driver puts the target's id into notes.to. */
         bool allocates;
-        /* Or NULL. 1 if the mirror would have to write out each zero of this raw file, 0 if not. */
+        /* Optional. Returns 1 if the mirror would write out every zero of the raw target file, and 0 if not. */
         int (*fills_holes)(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
-        /* With `fills_holes`: continues the mirror of a disk that skips its first pass. */
+        /* Resumes the paused mirror of a disk with `skips_first_pass`. Required if `fills_holes` is set. */
         int (*resume)(Job *j, Move *m, const MoveDisk *d, uint64_t speed, struct storaged_error *err);
-        /* Begins to copy. `speed`: bytes a second for each disk, 0: unlimited. */
+        /* Starts the copy. `speed` is the limit for each disk in bytes per second, or 0 for no limit. */
         int (*start)(Job *j, Move *m, uint64_t speed, struct storaged_error *err);
-        /* Fails if the copy has failed; -ESRCH: the guest no longer runs. */
+        /* Reads the progress. Fails if the copy has failed, and returns -ESRCH if the guest no longer runs. */
         int (*poll)(Job *j, Move *m, MirrorProgress *ret, struct storaged_error *err);
-        int (*set_speed)(Job *j, Move *m, uint64_t speed, struct storaged_error *err); /* or NULL */
+        int (*set_speed)(Job *j, Move *m, uint64_t speed, struct storaged_error *err); /* optional */
         /* Switches the guest and its configuration to the targets. */
         int (*complete)(Job *j, Move *m, struct storaged_error *err);
         /*
-         * Always called last: after success, failure, a stop or a crash, once `start` may have been. Cancels or
-         * finishes what is left, lets the guest run, has it close the other volume, and makes its configuration name
-         * the live one. ret[i] says which that is for disk i. An error: it can't be told; both volumes are kept, and it
-         * is called again later.
+         * Cancels or finishes what is left of the mirror, resumes the guest, makes the guest close the unused volume,
+         * and makes its configuration name the live volume. ret[i] gets the live side of disk i.
+         *
+         * This is always the last call if `start` may have run: after success, a failure, a stop or a crash. An error
+         * means that the live side is unknown. Both volumes are then kept, and the call is repeated later.
          */
-        int (*settle)(Job *j, Move *m, enum move_side *ret, struct storaged_error *err);
+        int (*reconcile)(Job *j, Move *m, enum move_side *ret, struct storaged_error *err);
 } MirrorDriver;
 
-/* How many bytes the mirror of one disk may have in flight. */
+/* Returns how many bytes the mirror of one disk may have in flight. */
 uint64_t mirror_get_buffer(const Move *m, bool is_guest_idle);
-/* NULL if the disks of such guests can't be mirrored. */
+/* Returns the driver for the guests of `owner`, or NULL if their disks can't be mirrored. */
 const MirrorDriver *mirror_find_driver(enum guest_owner owner);
 
 extern const MirrorDriver mirror_qmp, mirror_libvirt, mirror_pve;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest can write any header into a raw disk, so the format of a guest's disk comes from the guest's definition. An
- * image without a guest is foreign: it must be intact, and must not refer to other files.
+ * Inspects images and devices that are not volumes. A guest can write any header into a raw disk, so the format of a
+ * guest's disk comes from the guest's definition. An image without a guest is foreign: it must be intact, and must not
+ * refer to other files.
  */
 #include "modules/move/file.h"
 
@@ -9,7 +10,9 @@
 #include <sys/param.h>
 
 #include "access/access.h"
+#include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/job/thread.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
@@ -18,6 +21,7 @@
 #include "modules/guest/overlays.h"
 #include "modules/guest/places.h"
 #include "modules/move/parts.h"
+#include "wire/json-literal.h"
 #include "wire/traits.h"
 
 #define TOOL_TIMEOUT_S 600
@@ -33,13 +37,13 @@
 
 typedef struct File {
         const char *name;
-        char *path;            /* of the archive, if it is inside one */
-        uint64_t offset, size; /* there */
-        json_object *found;    /* from helpers/guest/image-file.h */
+        char *path;            /* the file's path, or the archive's path if the file is in an archive */
+        uint64_t offset, size; /* the file's place in the archive */
+        json_object *found;    /* the answer of "inspect-file" (helpers/guest/image-file.h) */
         char *device_id;
         Inventory guests;
-        const Guest *above; /* one of them that has it as a backing file */
-        bool is_needed;     /* by any of them, in any way */
+        const Guest *above; /* a guest that uses the file as a backing file, or NULL */
+        bool is_needed;     /* some guest refers to the file, in any way */
 } File;
 
 static void file_deinit(File *f)
@@ -61,9 +65,10 @@ static bool has_any_suffix(const char *name, const char *const *suffixes)
 
 static int run_tool(Job *j, const char *const *argv, const char *name, ProcResult *ret, struct storaged_error *err)
 {
-        int r = job_run(j, argv, TOOL_TIMEOUT_S, ret, err);
-
-        return r < 0 || ret->status == 0 ? r : error_set(err, -EINVAL, "can't read %s: %s", name, ret->last_error);
+        TRY(job_run(j, argv, TOOL_TIMEOUT_S, ret, err));
+        if (ret->status != 0)
+                return error_set(err, -EINVAL, "can't read %s: %s", name, ret->last_error);
+        return 0;
 }
 
 /* --- appliances */
@@ -73,43 +78,48 @@ static int fail_without_disk(const char *name, struct storaged_error *err)
         return error_set(err, -ENOENT, "can't read a disk inside %s: unpack it with `tar -xf`", name);
 }
 
-/* Appends its disks to `names`, and finds f->name among them. */
+/* Appends the disks in the archive f->path to `names`. If f->name is among the disks, sets f->offset and f->size. */
 static int read_archive(Job *j, File *f, StrList *names, struct storaged_error *err)
 {
         const char *argv[] = { "env", "LC_ALL=C", "tar", "-tvR", "--numeric-owner", "--quoting-style=literal",
                                "-f",  f->path,    NULL };
         AUTO(proc_result_deinit) ProcResult list = PROC_RESULT_INIT;
-        int r = run_tool(j, argv, f->path, &list, err);
 
-        for (char *rest = list.out; r >= 0 && rest;) {
+        TRY(run_tool(j, argv, f->path, &list, err));
+        for (char *rest = list.out; rest;) {
                 const char *line = strsep(&rest, "\n");
                 AUTO(freep) char *name = NULL;
                 uint64_t block, size;
                 int end = 0;
 
                 if (sscanf(line, "block %" SCNu64 ": -%*s %*s %" SCNu64 " %*s %*s %n", &block, &size, &end) != 2 ||
-                    end == 0 || str_skip(volid_get_file_name(line + end), "._") || HAS_SUFFIX(line, OTHER_SUFFIXES))
+                    end == 0)
                         continue;
-                if (!HAS_SUFFIX(line, DISK_SUFFIXES)) { /* it may be a disk in chunks */
-                        r = size < SMALLEST_DISK ? 0 : fail_without_disk(f->path, err);
+                if (str_skip(volid_get_file_name(line + end), "._") || HAS_SUFFIX(line, OTHER_SUFFIXES))
+                        continue;
+                if (!HAS_SUFFIX(line, DISK_SUFFIXES)) {
+                        if (size >= SMALLEST_DISK) /* a large member of unknown type may be a chunk of a disk */
+                                return fail_without_disk(f->path, err);
                         continue;
                 }
-                r = move_check_memory(str_printf(&name, "%s/%s", f->path, line + end) ?: strlist_adds(names, name),
-                                      err);
+                name = xasprintf("%s/%s", f->path, line + end);
+                strlist_append(names, name);
                 if (str_eq(name, f->name)) {
                         f->offset = (block + 1) * TAR_BLOCK;
                         f->size = size;
                 }
         }
-        return r;
+        return 0;
 }
 
-/* A line is "SHA256(NAME)= HEX". People edit the description, so only the disks are compared. */
+/*
+ * Compares a member of the archive with its line in the manifest, "SHA256(NAME)= HEX". Only disks are compared, because
+ * people edit the appliance's description.
+ */
 static int check_digest(Job *j, const char *path, const char *line, struct storaged_error *err)
 {
         AUTO(proc_result_deinit) ProcResult sum = PROC_RESULT_INIT;
         char bits[4], name[256], hex[129], command[32];
-        int r;
 
         if (sscanf(line, "SHA%3[0-9] (%255[^=]= %128s", bits, name, hex) != 3 || !strchr(name, ')'))
                 return 0;
@@ -118,98 +128,112 @@ static int check_digest(Job *j, const char *path, const char *line, struct stora
                 return 0;
         job_log(j, "comparing %s with the manifest", name);
         (void) snprintf(command, sizeof(command), "--to-command=sha%ssum", bits);
-        r = job_run(j, (const char *[]) { "tar", "-xf", path, command, "--no-anchored", "--", name, NULL },
-                    DIGEST_TIMEOUT_S, &sum, err);
-        if (r < 0 || (sum.status == 0 && strcasestr(sum.out ?: "", hex)))
-                return r;
+        TRY(job_run(j, (const char *[]) { "tar", "-xf", path, command, "--no-anchored", "--", name, NULL },
+                    DIGEST_TIMEOUT_S, &sum, err));
+        if (sum.status == 0 && strcasestr(sum.out ?: "", hex))
+                return 0;
         return error_set(err, -EBADMSG, "%s in %s does not match the manifest: download it again", name, path);
 }
 
+/* Compares the disks of an appliance with its manifest. The manifest is optional, so tar's exit status is ignored. */
 static int check_manifest(Job *j, const char *path, struct storaged_error *err)
 {
-        AUTO(proc_result_deinit) ProcResult manifest = PROC_RESULT_INIT; /* it is optional */
-        int r = job_run(
-                j,
-                (const char *[]) { "tar", "-xOf", path, "--exclude=._*", "--wildcards", "--ignore-case", "*.mf", NULL },
-                TOOL_TIMEOUT_S, &manifest, err);
+        const char *argv[] = { "tar", "-xOf", path, "--exclude=._*", "--wildcards", "--ignore-case", "*.mf", NULL };
+        AUTO(proc_result_deinit) ProcResult manifest = PROC_RESULT_INIT;
 
-        for (char *rest = manifest.out; r >= 0 && rest;)
-                r = check_digest(j, path, strsep(&rest, "\n"), err);
-        return r;
+        TRY(job_run(j, argv, TOOL_TIMEOUT_S, &manifest, err));
+        for (char *rest = manifest.out; rest;)
+                TRY(check_digest(j, path, strsep(&rest, "\n"), err));
+        return 0;
 }
 
-static int locate(Job *j, File *f, struct storaged_error *err)
+static int locate_file(Job *j, File *f, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList members = STRLIST_INIT;
         const char *inside = strstr(f->name, ".ova/");
-        int r;
 
-        f->path = strndup(f->name, inside ? (size_t) (inside - f->name) + strlen(".ova") : strlen(f->name));
-        if (!f->path || !inside)
-                return f->path ? 0 : error_oom(err);
-        r = read_archive(j, f, &members, err);
-        return r < 0 || f->offset > 0 ? r : fail_without_disk(f->path, err);
+        if (!inside) {
+                f->path = xstrdup(f->name);
+                return 0;
+        }
+        f->path = xstrndup(f->name, (size_t) (inside - f->name) + strlen(".ova"));
+        TRY(read_archive(j, f, &members, err));
+        return f->offset > 0 ? 0 : fail_without_disk(f->path, err);
 }
 
-/* --- what a request means */
+/* --- resolving the sources of a request */
+
+static int add_appliance(Job *j, const char *path, StrList *sources, struct storaged_error *err)
+{
+        size_t n_before = sources->n;
+
+        TRY(read_archive(j, &(File) { .path = (char *) path }, sources, err));
+        if (job_get_upid(j))
+                TRY(check_manifest(j, path, err));
+        return sources->n > n_before ? 0 : fail_without_disk(path, err);
+}
 
 static int add_path(Job *j, const char *path, StrList *sources, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(disk_ref_deinit) DiskRef place = { 0 };
         AUTO_JSON *name = NULL;
-        size_t n_before = sources->n;
-        int r;
 
-        if (str_ends_with(path, ".ova")) {
-                r = read_archive(j, &(File) { .path = (char *) path }, sources, err);
-                if (r >= 0 && job_get_upid(j))
-                        r = check_manifest(j, path, err);
-                return r < 0 || sources->n > n_before ? r : fail_without_disk(path, err);
-        }
-        r = job_guest_locate(j, path, &place, err) ?: job_guest_choose_volume(j, &place, err);
-        if (r >= 0 && place.volid && volume_info(job_get_core(j), place.volid, &name, &ignored) >= 0 &&
-            str_eq(json_get_string(name, "vtype"), "images"))
+        if (str_ends_with(path, ".ova"))
+                return add_appliance(j, path, sources, err);
+        TRY(job_guest_locate(j, path, &place, err));
+        TRY(job_guest_choose_volume(j, &place, err));
+        if (place.volid && volume_info(job_get_core(j), place.volid, &name, &ignored) >= 0 &&
+            str_eq(json_get_string(name, "vtype"), "images")) {
                 path = place.volid;
-        /* A logical volume that was named by hand stays active when its lease ends. */
-        else if (r >= 0 && place.volid && path_is_device(path) && access(path, F_OK) < 0)
-                r = move_do(j, VOLUME_ACTIVATE, place.volid, err) ?: move_do(j, VOLUME_DEACTIVATE, place.volid, err);
-        return r < 0 ? r : move_check_memory(strlist_adds(sources, path), err);
+        } else if (place.volid && path_is_device(path) && access(path, F_OK) < 0) {
+                /* Make the device appear. A logical volume that was named by hand stays active after its lease ends. */
+                TRY(move_do(j, VOLUME_ACTIVATE, place.volid, err));
+                TRY(move_do(j, VOLUME_DEACTIVATE, place.volid, err));
+        }
+        strlist_append(sources, path);
+        return 0;
 }
 
-/* An RBD image has no path, so it moves by its id, like a volume. */
+/* Adds a disk that was named by hand to `sources`, by its path. An RBD image has no path, so it is added by its id. */
 static int add_named_by_hand(Job *j, const char *volid, StrList *sources, struct storaged_error *err)
 {
         AUTO(places_deinit) Places places = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(locations_deinit) Locations found = { 0 };
-        int r = move_check_memory(places_collect(job_get_core(j), NULL, &places) ?: strlist_adds(&names, volid), err);
 
-        if (r >= 0)
-                r = job_guest_locate_all(j, &(LocateQuery) { &places, &names, .with_ids = true }, &found, err);
-        if (r < 0)
-                return r;
-        return found.n > 0 && path_is_local(found.items[0].path) ? add_path(j, found.items[0].path, sources, err)
-                                                                 : move_check_memory(strlist_adds(sources, volid), err);
+        if (places_collect(job_get_core(j), NULL, &places) < 0)
+                return error_oom(err);
+        strlist_append(&names, volid);
+        TRY(job_guest_locate_all(j, &(LocateQuery) { &places, &names, .with_ids = true }, &found, err));
+        if (found.n > 0 && path_is_local(found.items[0].path))
+                return add_path(j, found.items[0].path, sources, err);
+        strlist_append(sources, volid);
+        return 0;
+}
+
+static int add_upload(Job *j, const char *volid, StrList *sources, struct storaged_error *err)
+{
+        AUTO(freep) char *path = NULL;
+
+        TRY(move_do(j, VOLUME_STAT, volid, err));
+        TRY(move_read_path(j, volid, &path, err));
+        return add_path(j, path, sources, err);
 }
 
 static int list_sources(Job *j, const MoveSpec *spec, StrList *ret, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (const char *const *source = spec->volumes; r >= 0 && *source; source++) {
-                AUTO(freep) char *upload = NULL;
-
+        for (const char *const *source = spec->volumes; *source; source++) {
                 if (path_is_local(*source))
-                        r = add_path(j, *source, ret, err);
+                        TRY(add_path(j, *source, ret, err));
                 else if (volume_is_lease_only(job_get_core(j), *source))
-                        r = add_named_by_hand(j, *source, ret, err);
+                        TRY(add_named_by_hand(j, *source, ret, err));
                 else if (spec->vmid > 0 && str_skip(strchrnul(*source, ':'), ":import/"))
-                        r = move_do(j, VOLUME_STAT, *source, err) ?: move_read_path(j, *source, &upload, err) ?: add_path(j, upload, ret, err);
+                        TRY(add_upload(j, *source, ret, err));
                 else
-                        r = move_check_memory(strlist_adds(ret, *source), err);
+                        strlist_append(ret, *source);
         }
-        return r;
+        return 0;
 }
 
 static uint32_t vmid_of(Core *c, const char *volid)
@@ -220,92 +244,99 @@ static uint32_t vmid_of(Core *c, const char *volid)
         return volid && volume_info(c, volid, &name, &ignored) >= 0 ? (uint32_t) json_get_uint(name, "vmid", 0) : 0;
 }
 
-static int add_number(json_object *taken, uint64_t number)
+/* Adds a guest's id to the set `taken`, which is a JSON object with the ids as keys. */
+static void add_id(json_object *taken, const char *id)
+{
+        JSON_SET(taken, J_BOOL01(id, true));
+}
+
+static void add_number(json_object *taken, uint64_t number)
 {
         char text[24];
 
         (void) snprintf(text, sizeof(text), "%" PRIu64, number);
-        return json_add_bool01(taken, text, true);
+        add_id(taken, text);
 }
 
-/* Whoever has rights on a number would get them on the new disk. */
-static int add_permitted(const UserConfig *u, json_object *taken)
+/* Adds the VMIDs in ACLs and pools to `taken`, because whoever has rights on a VMID would get them on the new disk. */
+static void add_permitted(const UserConfig *u, json_object *taken)
 {
-        int r = 0;
-
-        for (size_t i = 0; u && i < u->acls.n; i++)
-                r = r ?: json_add_bool01(taken, str_skip(((Acl *) u->acls.items[i])->path, "/vms/") ?: "", true);
-        for (size_t i = 0; u && i < u->pools.n; i++)
+        if (!u)
+                return;
+        for (size_t i = 0; i < u->acls.n; i++)
+                add_id(taken, str_skip(((Acl *) u->acls.items[i])->path, "/vms/") ?: "");
+        for (size_t i = 0; i < u->pools.n; i++)
                 VEC_EACH (guest, &((Pool *) u->pools.items[i])->guests)
-                        r = r ?: json_add_bool01(taken, *guest, true);
-        return r;
+                        add_id(taken, *guest);
 }
 
-/* A storage that is down must not hold up the move. */
-static int add_owners(Job *j, json_object *taken)
+/* Adds the VMIDs of all volumes to `taken`. A storage that is down is skipped, so that it does not delay the move. */
+static void add_owners(Job *j, json_object *taken)
 {
         Core *c = job_get_core(j);
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 struct storaged_error ignored = STORAGED_ERROR_INIT;
                 const StorageConfig *s = core_find_usable(c, c->config->storages[i]->id, NULL);
                 AUTO_JSON *volumes = NULL;
 
                 if (s && (s->contents & (STORAGED_CONTENT_IMAGES | STORAGED_CONTENT_ROOTDIR)) &&
                     storage_get_status(c, s)->state != STORAGE_UNRESPONSIVE)
-                        (void) move_call(j, VOLUME_LIST, s->id, json_object_new_object(), &volumes, &ignored);
+                        (void) move_call(j, VOLUME_LIST, s->id, json_empty_object(), &volumes, &ignored);
                 JSON_EACH (row, volumes)
-                        r = r ?: add_number(taken, json_get_uint(row, "vmid", 0));
+                        add_number(taken, json_get_uint(row, "vmid", 0));
         }
-        return r;
 }
 
 int move_choose_vmid(Job *j, uint32_t *ret, struct storaged_error *err)
 {
-        AUTO_JSON *taken = json_object_new_object();
+        AUTO_JSON *taken = json_empty_object();
         AUTO(inventory_deinit) Inventory guests = { 0 };
         Core *c = job_get_core(j);
         char text[24];
-        int r = job_guests_recorded(j, &guests, err);
 
-        if (r < 0)
-                return r;
-        r = add_owners(j, taken) ?: add_permitted(access_get_users(c), taken);
+        TRY(job_guests_recorded(j, &guests, err));
+        add_owners(j, taken);
+        add_permitted(access_get_users(c), taken);
         INVENTORY_EACH (g, &guests) {
-                r = r ?: json_add_bool01(taken, g->id, true);
+                add_id(taken, g->id);
                 GUEST_EACH_DISK_REF (n, g)
-                        r = r ?: add_number(taken, vmid_of(c, n->volid));
+                        add_number(taken, vmid_of(c, n->volid));
         }
-        for (*ret = FIRST_VMID; snprintf(text, sizeof(text), "%u", *ret) > 0 && json_get(taken, text);)
-                ++*ret;
-        return move_check_memory(r, err);
+        for (*ret = FIRST_VMID;; ++*ret) {
+                (void) snprintf(text, sizeof(text), "%u", *ret);
+                if (!json_get(taken, text))
+                        return 0;
+        }
 }
 
 int move_file_complete(Job *j, MoveSpec *spec, StrList *sources, struct storaged_error *err)
 {
-        int r = list_sources(j, spec, sources, err);
-
+        TRY(list_sources(j, spec, sources, err));
         spec->volumes = (const char *const *) sources->items;
         VEC_EACH (source, sources)
-                if (r >= 0 && spec->vmid == 0 &&
-                    (path_is_local(*source) || volume_is_lease_only(job_get_core(j), *source)))
-                        r = move_choose_vmid(j, &spec->vmid, err);
-        return r;
+                if (spec->vmid == 0 && (path_is_local(*source) || volume_is_lease_only(job_get_core(j), *source)))
+                        TRY(move_choose_vmid(j, &spec->vmid, err));
+        return 0;
 }
 
-/* --- who has it */
+/* --- finding the users of a file */
 
-static int inspect(Job *j, File *f, struct storaged_error *err)
+/* Appends a path to the array `key` in `args`, unless the array has that path. Creates the array if it is missing. */
+static void append_unique(json_object *args, const char *key, const char *path)
 {
-        AUTO_JSON *args = json_with(TEXTS("path", f->path), "offset", json_object_new_uint64(f->offset));
-        int r = args ? 0 : -ENOMEM;
+        alloc_check(json_push_unique(json_ensure(args, key, json_array), path) >= 0);
+}
+
+static int inspect_file(Job *j, File *f, struct storaged_error *err)
+{
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", f->path), J_UINT("offset", f->offset));
 
         INVENTORY_EACH (g, &f->guests)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && path_is_local(n->path) && str_eq(g->node, job_get_core(j)->node))
-                                r = json_push_unique(json_ensure(args, "names", json_object_new_array), n->path);
-        return r < 0 ? error_oom(err) : job_agent(j, AGENT_QEMU, "inspect-file", NULL, args, &f->found, err);
+                        if (path_is_local(n->path) && str_eq(g->node, job_get_core(j)->node))
+                                append_unique(args, "names", n->path);
+        return job_agent(j, AGENT_QEMU, "inspect-file", NULL, args, &f->found, err);
 }
 
 static const char *why_pinned(const Guest *g, const DiskRef *n)
@@ -318,7 +349,10 @@ static const char *why_pinned(const Guest *g, const DiskRef *n)
         return n->format ? NULL : "its definition does not say which format the disk has: add that";
 }
 
-/* A node that is offline or older gives only the path. Those by ID mean the same on all nodes. */
+/*
+ * Returns true if the disk of a guest on another node is the file `f`. A node that is offline or runs an older release
+ * reports only the path. A path on a network file system or below /by-id/ means the same on all nodes.
+ */
 static bool is_same_elsewhere(const File *f, const DiskRef *n)
 {
         if (n->device_id)
@@ -327,107 +361,131 @@ static bool is_same_elsewhere(const File *f, const DiskRef *n)
                (json_get_bool(f->found, "network", false) || (f->device_id && strstr(f->path, "/by-id/")));
 }
 
-/* Gives each guest that would have to follow the file its name as an id, so that the rules for volumes apply. */
+/* Returns true if the guest's disk reference `n` means the file. `volid` is the file's id on a storage, or NULL. */
+static bool refers_to_file(const Job *j, const File *f, const char *volid, const Guest *g, const DiskRef *n)
+{
+        const StorageConfig *s = volid ? move_find_storage(j, volid, NULL) : NULL;
+
+        if (s && s->is_shared && disk_ref_has_id(n, volid))
+                return true;
+        if (str_eq(g->node, job_get_core(j)->node))
+                return json_get(json_get(f->found, "same"), n->path ?: "") != NULL;
+        return is_same_elsewhere(f, n);
+}
+
+/*
+ * Notes that a guest refers to the file. A disk reference that would have to follow the file gets the file's name as an
+ * alias, so that the rules for volumes apply.
+ */
+static void note_reference(File *f, const Guest *g, DiskRef *n)
+{
+        f->is_needed = true;
+        if (n->role == DISK_REF_BACKING) {
+                f->above = g;
+        } else if (n->role != DISK_REF_ARGUMENT) {
+                strlist_append(&n->aliases, f->name);
+                if (!n->pinned)
+                        n->pinned = xstrdup(why_pinned(g, n));
+        }
+}
+
+/* Finds the guests that refer to the file. Other nodes are asked only if they might reach the file. */
 static int find_guests(Job *j, File *f, struct storaged_error *err)
 {
         InventoryQuery query = { INVENTORY_ALL, .with_layers = true };
         AUTO(disk_ref_deinit) DiskRef place = { 0 };
-        const char *here = job_get_core(j)->node;
-        int r = locate(j, f, err) ?: inspect(j, f, err) ?: job_guest_locate(j, f->path, &place, err);
-        const bool is_network = json_get_bool(f->found, "network", false);
+        bool is_network;
 
+        TRY(locate_file(j, f, err));
+        TRY(inspect_file(j, f, err));
+        TRY(job_guest_locate(j, f->path, &place, err));
+        is_network = json_get_bool(f->found, "network", false);
         json_object_put(TAKE(f->found));
-        if (r >= 0)
-                r = move_check_memory(host_disk_identify(job_get_core(j)->paths.root, f->path, &f->device_id), err);
-        query.node = place.volid || is_network || f->device_id ? NULL : here;
-        r = r ?: job_inventory(j, &query, &f->guests, err) ?: inspect(j, f, err);
-        INVENTORY_EACH (g, &f->guests)
-                GUEST_EACH_DISK_REF (n, g) {
-                        const StorageConfig *s = place.volid ? move_find_storage(j, place.volid, NULL) : NULL;
-                        bool is_same = str_eq(g->node, here)
-                                               ? json_get(json_get(f->found, "same"), n->path ?: "") != NULL
-                                               : is_same_elsewhere(f, n);
+        if (host_disk_identify(job_get_core(j)->paths.root, f->path, &f->device_id) < 0)
+                return error_oom(err);
+        if (!place.volid && !is_network && !f->device_id)
+                query.node = job_get_core(j)->node;
 
-                        if (r < 0 || !(is_same || (s && s->is_shared && disk_ref_has_id(n, place.volid))))
-                                continue;
-                        f->is_needed = true;
-                        if (n->role == DISK_REF_BACKING)
-                                f->above = g;
-                        if (n->role != DISK_REF_BACKING && n->role != DISK_REF_ARGUMENT)
-                                r = move_check_memory(strlist_adds(&n->aliases, f->name)
-                                                              ?: str_set(&n->pinned, n->pinned ?: why_pinned(g, n)),
-                                                      err);
-                }
-        return r;
+        TRY(job_inventory(j, &query, &f->guests, err));
+        TRY(inspect_file(j, f, err)); /* the second inspection compares the file with the paths of the guests */
+        INVENTORY_EACH (g, &f->guests)
+                GUEST_EACH_DISK_REF (n, g)
+                        if (refers_to_file(j, f, place.volid, g, n))
+                                note_reference(f, g, n);
+        return 0;
 }
 
 static int read_use(const File *f, GuestUse *ret, struct storaged_error *err)
 {
         AUTO_JSON *use = NULL;
-        int r = guest_find_use(&f->guests, f->name, &use, err) ?: move_check_memory(guest_use_read(use, ret), err);
 
-        if (r < 0 || ret->guest.is_running)
-                return r;
+        TRY(guest_find_use(&f->guests, f->name, &use, err));
+        if (guest_use_read(use, ret) < 0)
+                return error_oom(err);
+        if (ret->guest.is_running)
+                return 0;
         if (json_get(f->found, "writer"))
                 return error_set(err, -EBUSY, "process %" PRIu64 " has %s open for writing: stop it first",
                                  json_get_uint(f->found, "writer", 0), f->path);
-        return json_get_bool(f->found, "mounted", false)
-                       ? error_set(err, -EBUSY, "%s is mounted, or another device is built on it: release it first",
-                                   f->path)
-                       : 0;
+        if (json_get_bool(f->found, "mounted", false))
+                return error_set(err, -EBUSY, "%s is mounted, or another device is built on it: release it first",
+                                 f->path);
+        return 0;
 }
 
 int move_file_find_use(Job *j, const char *path, GuestUse *ret, struct storaged_error *err)
 {
         AUTO(file_deinit) File f = { path };
 
-        return find_guests(j, &f, err) ?: read_use(&f, ret, err);
+        TRY(find_guests(j, &f, err));
+        return read_use(&f, ret, err);
 }
 
 int move_file_stat(Job *j, const char *path, VolumeStat *ret, struct storaged_error *err)
 {
         AUTO(file_deinit) File f = { path };
-        int r = locate(j, &f, err) ?: inspect(j, &f, err);
 
+        volume_stat_deinit(ret);
+        TRY(locate_file(j, &f, err));
+        TRY(inspect_file(j, &f, err));
         volume_stat_read(f.found, ret);
-        return r;
+        return 0;
 }
 
 int move_file_remove(Job *j, const char *path, struct storaged_error *err)
 {
         AUTO(file_deinit) File f = { path };
-        AUTO_JSON *args = TEXTS("path", path);
-        int r = args ? find_guests(j, &f, err) ?: job_find_overlays(j, NULL, &f.guests, err) : error_oom(err);
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("path", path));
 
+        TRY(find_guests(j, &f, err));
+        TRY(job_find_overlays(j, NULL, &f.guests, err));
         VEC_EACH (n, &f.guests.overlays)
-                if (r >= 0 && json_push_unique(json_ensure(args, "bases", json_object_new_array), n->path ?: "") < 0)
-                        return error_oom(err);
-        if (r >= 0 && f.is_needed)
+                append_unique(args, "bases", n->path ?: "");
+        if (f.is_needed)
                 return error_set(err, -EBUSY, "%s is still open, or a guest or another image needs it", path);
-        return r < 0 ? r : job_agent(j, AGENT_QEMU, "remove-file", NULL, args, NULL, err);
+        return job_agent(j, AGENT_QEMU, "remove-file", NULL, args, NULL, err);
 }
 
-/* --- what it is */
+/* --- reading the format and size of an image */
 
-/* The name by which QEMU opens it. The caller frees it; NULL: out of memory. */
+/* Returns the name by which QEMU opens the file, or its part of an archive. The caller frees the name. */
 static char *make_qemu_name(const File *f)
 {
-        json_object *part = json_with(TEXTS("driver", "raw"), "file", TEXTS("driver", "file", "filename", f->path));
         AUTO_JSON *top = NULL;
-        char *name = NULL;
+        json_object *archive, *part;
 
-        part = json_with(part, "offset", json_object_new_uint64(f->offset));
-        part = json_with(part, "size", json_object_new_uint64((f->size + TAR_BLOCK - 1) / TAR_BLOCK * TAR_BLOCK));
-        top = json_with(json_object_new_object(), "file", part);
-        if (top)
-                (void) (f->offset > 0 ? str_printf(&name, "json:%s", json_text(top)) : str_set(&name, f->path));
-        return name;
+        if (f->offset == 0)
+                return xstrdup(f->path);
+        archive = JSON_OBJECT(J_STRING("driver", "file"), J_STRING("filename", f->path));
+        part = JSON_OBJECT(J_STRING("driver", "raw"), J_VALUE("file", archive), J_UINT("offset", f->offset),
+                           J_UINT("size", (f->size + TAR_BLOCK - 1) / TAR_BLOCK * TAR_BLOCK));
+        top = JSON_OBJECT(J_VALUE("file", part));
+        return xasprintf("json:%s", json_text(top));
 }
 
 static int check_foreign(Job *j, const File *f, const char *qemu_name, struct storaged_error *err)
 {
         AUTO(proc_result_deinit) ProcResult check = PROC_RESULT_INIT;
-        int r;
 
         if (json_get_bool(f->found, "archive", false) || HAS_SUFFIX(f->name, ".lzo", ".ovf", ".iso"))
                 return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
@@ -438,60 +496,60 @@ static int check_foreign(Job *j, const File *f, const char *qemu_name, struct st
                                  "%s has an invalid header, or refers to other files: if you trust it, make one file "
                                  "of it with `qemu-img convert`",
                                  f->name);
-        r = job_run(j, (const char *[]) { "qemu-img", "check", "-q", "--", qemu_name, NULL }, TOOL_TIMEOUT_S, &check,
-                    err);
-        if (r < 0 || check.status == 0 || check.status == CHECK_FOUND_LEAKS || check.status == CHECK_UNSUPPORTED)
-                return r;
+        TRY(job_run(j, (const char *[]) { "qemu-img", "check", "-q", "--", qemu_name, NULL }, TOOL_TIMEOUT_S, &check,
+                    err));
+        if (check.status == 0 || check.status == CHECK_FOUND_LEAKS || check.status == CHECK_UNSUPPORTED)
+                return 0;
         if (check.status == CHECK_FOUND_ERRORS)
                 return error_set(err, -EINVAL, "can't read %s: %s", f->name,
                                  "it has errors: if its host has crashed, run `qemu-img check -r all` on it");
         return error_set(err, -EINVAL, "can't read %s: %s", f->name, check.last_error);
 }
 
-/* QEMU takes whatever it does not recognize for raw. */
+/* Refuses a file that is probably not a raw disk. QEMU reports every file that it does not recognize as raw. */
 static int check_raw(const File *f, struct storaged_error *err)
 {
-        const char *format = json_get_string(f->found, "resembles") ?: HAS_SUFFIX(f->name, ".vhd") ? "vpc" : NULL;
-        const bool is_said = HAS_SUFFIX(f->name, ".raw", "-flat.vmdk");
+        const char *format = json_get_string(f->found, "resembles");
+        const bool is_named_raw = HAS_SUFFIX(f->name, ".raw", "-flat.vmdk");
 
+        if (!format && HAS_SUFFIX(f->name, ".vhd"))
+                format = "vpc";
         if (format)
                 return error_set(err, -EINVAL,
                                  "%s seems to be in format %s: make a qcow2 file of it with `qemu-img convert -f %s`",
                                  f->name, format, format);
-        if (!is_said && (HAS_SUFFIX(f->name, ".qcow2", ".vmdk", ".vhdx", ".vdi") ||
-                         (f->size ?: json_get_uint(f->found, "file-size", 0)) % 512 != 0))
+        if (!is_named_raw && (HAS_SUFFIX(f->name, ".qcow2", ".vmdk", ".vhdx", ".vdi") ||
+                              (f->size ?: json_get_uint(f->found, "file-size", 0)) % 512 != 0))
                 return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
         return 0;
 }
 
-/* `layers`: what `qemu-img info` says of it and its backing files. */
-static int take_layers(const File *f, json_object *layers, const char *qemu_name, Source *s, struct storaged_error *err)
+/* Fills s->stat and s->snapshots from `layers`, the output of `qemu-img info` for the image and its backing files. */
+static int read_layers(const File *f, json_object *layers, const char *qemu_name, Source *s, struct storaged_error *err)
 {
         json_object *top = json_get_row(layers, 0);
+        const bool has_bitmaps = json_get(json_get(json_get(top, "format-specific"), "data"), "bitmaps");
         uint64_t used = 0;
-        int r = 0;
 
         JSON_EACH (layer, layers) {
+                const bool is_header_unreliable =
+                        s->use.disk.has_fixed_chain || !json_get(layer, "backing-filename-format");
+
                 used += json_get_uint(layer, "actual-size", 0);
-                if (json_get(layer, "backing-filename") && !s->use.guest.is_running &&
-                    (s->use.disk.has_fixed_chain || !json_get(layer, "backing-filename-format")))
+                if (json_get(layer, "backing-filename") && !s->use.guest.is_running && is_header_unreliable)
                         return error_set(
                                 err, -EINVAL,
                                 "only the running guest knows the backing files of %s: start it, then repeat the move",
                                 f->name);
         }
         JSON_EACH (snapshot, json_get(top, "snapshots"))
-                r = r ?: strlist_adds(&s->snapshots, json_get_string(snapshot, "name") ?: "");
-        if (r >= 0 && !json_get_bool(f->found, "device", false))
-                r = json_add_uint(f->found, "used", f->size ?: used);
-        if (r >= 0 && json_get(json_get(json_get(top, "format-specific"), "data"), "bitmaps"))
-                r = json_add_bool01(f->found, "bitmaps", true);
-        if (r >= 0 && json_get_bool(top, "encrypted", false))
-                r = json_add_bool01(f->found, "image-encrypted", true);
-        if (r < 0 || json_add_string(f->found, "format", json_get_string(top, "format")) < 0 ||
-            json_add_string(f->found, "path", qemu_name) < 0 ||
-            json_add_uint(f->found, "size", json_get_uint(top, "virtual-size", 0)) < 0)
-                return error_oom(err);
+                if (strlist_adds(&s->snapshots, json_get_string(snapshot, "name") ?: "") < 0)
+                        return error_oom(err);
+        JSON_SET(f->found, J_IF(!json_get_bool(f->found, "device", false), J_UINT("used", f->size ?: used)),
+                 J_IF(has_bitmaps, J_BOOL01("bitmaps", true)),
+                 J_IF(json_get_bool(top, "encrypted", false), J_BOOL01("image-encrypted", true)),
+                 J_STRING("format", json_get_string(top, "format")), J_STRING("path", qemu_name),
+                 J_UINT("size", json_get_uint(top, "virtual-size", 0)));
         volume_stat_read(f->found, &s->stat);
         if (s->stat.size == 0)
                 return error_set(err, -EINVAL, "%s is not a disk image: unpack it, or name the disk itself", f->name);
@@ -502,19 +560,20 @@ static int read_image(Job *j, const File *f, Source *s, struct storaged_error *e
 {
         const bool is_raw = (json_get_bool(f->found, "device", false) && !str_ends_with(f->name, ".qcow2")) ||
                             HAS_SUFFIX(f->name, ".raw", "-flat.vmdk");
-        const char *format = s->use.disk.format ?: is_raw ? "raw" : NULL;
+        const char *implied_format = is_raw ? "raw" : NULL;
+        const char *format = s->use.disk.format ?: implied_format;
         AUTO(freep) char *name = make_qemu_name(f);
         const char *argv[] = { "qemu-img",           "info", "-U", "--backing-chain", "--output=json", name,
                                format ? "-f" : NULL, format, NULL };
         AUTO(proc_result_deinit) ProcResult info = PROC_RESULT_INIT;
         AUTO_JSON *layers = NULL;
-        int r = !name ? error_oom(err) : format ? 0 : check_foreign(j, f, name, err);
 
-        if (r >= 0)
-                r = run_tool(j, argv, f->name, &info, err);
-        if (r >= 0 && json_parse(info.out, info.out_len, &layers) < 0)
+        if (!format)
+                TRY(check_foreign(j, f, name, err));
+        TRY(run_tool(j, argv, f->name, &info, err));
+        if (json_parse(info.out, info.out_len, &layers) < 0)
                 return error_set(err, -EBADMSG, "can't read %s: %s", f->name, "invalid output of qemu-img");
-        return r < 0 ? r : take_layers(f, layers, name, s, err);
+        return read_layers(f, layers, name, s, err);
 }
 
 uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name)
@@ -530,20 +589,19 @@ uint32_t move_find_vmid(Core *c, const Inventory *guests, const char *name)
 int move_file_read(Job *j, const char *path, Source *ret, struct storaged_error *err)
 {
         AUTO(file_deinit) File f = { path };
-        AUTO_JSON *name = TEXTS("storage", "", "vtype", "images");
-        int r;
+        AUTO_JSON *name = JSON_OBJECT(J_STRING("storage", ""), J_STRING("vtype", "images"));
 
         *ret = (Source) { .use.guest.owner = GUEST_NONE };
-        r = find_guests(j, &f, err) ?: read_use(&f, &ret->use, err) ?: read_image(j, &f, ret, err);
-        if (r < 0)
-                return r;
+        TRY(find_guests(j, &f, err));
+        TRY(read_use(&f, &ret->use, err));
+        TRY(read_image(j, &f, ret, err));
         if (f.above)
                 job_log(j,
                         "warning: %s is only a backing file of guest %s, which keeps using it. The copy lacks what "
                         "that guest has written: to move its disk, use `pvesm guest move`",
                         path, f.above->id);
-        if (json_add_uint(name, "vmid", move_find_vmid(job_get_core(j), &f.guests, path)) < 0)
-                return error_oom(err);
+        JSON_SET(name, J_UINT("vmid", move_find_vmid(job_get_core(j), &f.guests, path)));
         volume_name_read(name, &ret->name);
-        return move_set_text(&ret->volid, ret->use.disk.path ?: path, err);
+        ret->volid = xstrdup(ret->use.disk.path ?: path);
+        return 0;
 }

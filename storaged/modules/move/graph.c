@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A disk is a stack of nodes: filters, the format, and the file or device, with a backing chain beside it. A mirror
- * copies what the guest sees at the top. So every node counts, not just that one: any of them may decrypt, and the
- * cache mode is that of the lowest.
+ * In QEMU, a disk is a stack of block nodes: filters, the format, and the file or device, plus a backing chain. A
+ * mirror copies what the guest sees at the top. So every node matters: any node may decrypt the data, and the lowest
+ * node sets the cache mode.
  */
 #include "modules/move/graph.h"
 
+#include "base/alloc.h"
 #include "modules/move/parts.h"
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
+#include "wire/json-literal.h"
 #include "wire/traits.h"
 
 #define IDLE_NS UINT64_C(2000000000)
@@ -20,14 +22,16 @@ static bool is_one_of(const char *driver, const char *const *drivers)
         return *drivers != NULL;
 }
 
-/* These pass all data on unchanged. */
+/* Returns true for the block drivers that pass all data on unchanged. */
 static bool is_filter(const char *driver)
 {
         return is_one_of(driver, (const char *const[]) { "throttle", "copy-on-read", "preallocate", "compress",
                                                          "blkdebug", NULL });
 }
 
-/* The other filters have state that belongs to the old image. */
+/*
+ * Returns true for the filters that can stay above the target. Other filters have state that belongs to the old image.
+ */
 static bool can_stay(const char *driver)
 {
         return str_eq(driver, "throttle") || str_eq(driver, "copy-on-read");
@@ -39,15 +43,12 @@ static bool is_plain(const MoveDisk *d, const char *protocol, const char *driver
                           is_one_of(driver, (const char *const[]) { "raw", "file", "host_device", NULL }));
 }
 
-int graph_list_nodes(json_object *stats, StrList *names)
+void graph_list_nodes(json_object *stats, StrList *names)
 {
-        int r = 0;
-
-        for (; r >= 0 && stats; stats = json_get(stats, "backing"))
-                for (json_object *node = stats; r >= 0 && node; node = json_get(node, "parent"))
+        for (; stats; stats = json_get(stats, "backing"))
+                for (json_object *node = stats; node; node = json_get(node, "parent"))
                         if (json_get_string(node, "node-name"))
-                                r = strlist_adds(names, json_get_string(node, "node-name"));
-        return r;
+                                strlist_append(names, json_get_string(node, "node-name"));
 }
 
 bool graph_is_idle(json_object *devices)
@@ -74,12 +75,15 @@ static bool is_encrypted(json_object *stats, json_object *nodes)
         return false;
 }
 
-/* QEMU reports a node by its options instead of its path if it was given another backing file than its header names. */
+/*
+ * Returns true if the node's backing file is a snapshot of the volume. If a node was given another backing file than
+ * its header names, QEMU reports the node's options instead of its path.
+ */
 static bool is_on_snapshot(json_object *node)
 {
         const char *backing = json_get_string(node, "backing_file") ?: "", *slash = strrchr(backing, '/');
 
-        if (strstr(backing, LAYER_LINKS "/")) /* after a live snapshot */
+        if (strstr(backing, LAYER_LINKS "/")) /* after a live snapshot, the guest has its layers open by their links */
                 return true;
         return str_eq(json_get_string(node, "drv"), "qcow2") && path_is_local(json_get_string(node, "file")) &&
                str_skip(slash ? slash + 1 : backing, "snap");
@@ -119,29 +123,27 @@ int graph_read(const MoveDisk *d, const char *protocol, json_object *stats, json
 
 static json_object *describe_cache(const DiskGraph *source)
 {
-        AUTO_JSON *cache = json_object_new_object();
-        int r = json_copy_members(cache, source->cache, (const char *const[]) { "direct", "no-flush", NULL });
-
-        return r < 0 ? NULL : TAKE(cache);
+        return JSON_OBJECT(J_COPY("direct", source->cache), J_COPY("no-flush", source->cache));
 }
 
 /*
- * Without discard, the mirror would allocate all of a thin target when it clears it. Without zero detection, it would
- * allocate all that the source calls data: the whole of a logical volume, or of a qcow2 file with preallocated
- * metadata. The lower nodes inherit the cache mode.
+ * The target gets discard and zero detection. Without discard, the mirror would allocate all of a thin target while
+ * zeroing it. Without zero detection, the mirror would allocate all that the source reports as data: the whole of a
+ * logical volume, or of a qcow2 file with preallocated metadata. The lower nodes inherit the cache mode.
  */
 json_object *graph_describe_target(const MoveDisk *d, const char *driver, const DiskGraph *source)
 {
-        json_object *node = move_with(TEXTS("driver", d->plan.format, "discard", "unmap"), "file",
-                                      TEXTS("driver", driver, "filename", d->to_path));
+        json_object *file = JSON_OBJECT(J_STRING("driver", driver), J_STRING("filename", d->to_path));
+        json_object *node =
+                JSON_OBJECT(J_STRING("driver", d->plan.format), J_STRING("discard", "unmap"), J_VALUE("file", file),
+                            J_IF(str_eq(d->plan.format, "qcow2"), J_UINT("l2-cache-size", IMAGE_L2_CACHE_MAX)));
 
-        if (str_eq(d->plan.format, "qcow2"))
-                node = move_with(node, "l2-cache-size", json_object_new_uint64(IMAGE_L2_CACHE_MAX));
         if (d->to_size != d->plan.size) {
                 if (!str_eq(d->plan.format, "raw"))
-                        node = move_with(TEXTS("driver", "raw", "discard", "unmap"), "file", node);
-                node = move_with(node, "size", json_object_new_uint64(d->plan.size));
+                        node = JSON_OBJECT(J_STRING("driver", "raw"), J_STRING("discard", "unmap"),
+                                           J_VALUE("file", node));
+                JSON_SET(node, J_UINT("size", d->plan.size));
         }
-        return move_with(move_with(node, "detect-zeroes", json_object_new_string("unmap")), "cache",
-                         describe_cache(source));
+        JSON_SET(node, J_STRING("detect-zeroes", "unmap"), J_VALUE("cache", describe_cache(source)));
+        return node;
 }

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Moves all disks of one guest, or of all guests of this node. Nothing moves unless all of them can. */
+/* Moves all disks of one guest, or of all guests of this node. Nothing moves unless every disk can move. */
 #include <inttypes.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/migration.h"
 #include "modules/move/parts.h"
+#include "wire/json-literal.h"
 #include "wire/traits.h"
 
 static bool is_disk(const DiskRef *n)
@@ -13,7 +16,7 @@ static bool is_disk(const DiskRef *n)
                (!n->section && (n->role == DISK_REF_UNUSED || n->role == DISK_REF_CLOUDINIT));
 }
 
-/* `is_logged`: names what stays. */
+/* Lists the guest's disks that are not on `storage` yet. With `is_logged`, warns of the drives that will not move. */
 static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logged, StrList *ret,
                       struct storaged_error *err)
 {
@@ -23,16 +26,17 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
                 const bool has_id = n->volid && (!path_is_local(n->path) ||
                                                  volume_info(job_get_core(j), n->volid, &info, &ignored) >= 0);
                 const char *name = has_id ? n->volid : n->path;
+                const bool is_on_target = has_id && volid_is_on(name, storage);
 
-                if (!name || (has_id && volid_is_on(name, storage)) || strlist_has(ret, name))
+                if (!name || is_on_target || strlist_has(ret, name))
                         continue;
                 if (is_disk(n) && !has_id && !path_is_local(name))
                         return error_set(
                                 err, -EINVAL,
                                 "disk %s of guest %s is neither a volume nor a file: move it with `virsh blockcopy`",
                                 name, g->id);
-                if (is_disk(n) && strlist_adds(ret, name) < 0)
-                        return error_oom(err);
+                if (is_disk(n))
+                        strlist_append(ret, name);
                 if (is_logged && !is_disk(n) && disk_ref_is_drive(n))
                         job_log(j, "warning: %s of guest %s is read-only or shared, and stays where it is: %s", n->slot,
                                 g->id, name);
@@ -40,12 +44,17 @@ static int list_disks(Job *j, const Guest *g, const char *storage, bool is_logge
         return 0;
 }
 
-/* Migrations and failovers carry the files in libvirt's own directory. One on a storage was put there on purpose. */
+/*
+ * Returns the path of the guest's UEFI variables if the file should move into libvirt's own directory, else NULL.
+ * Migrations and failovers carry the files in that directory along. A file on a storage stays, because it was put there
+ * on purpose.
+ */
 static const char *find_stray_nvram(const Guest *g)
 {
         const DiskRef *n = guest_find_nvram(g);
+        const bool is_file = n && path_is_local(n->path) && !path_is_device(n->path);
 
-        if (!n || !path_is_local(n->path) || path_is_device(n->path) || strstr(n->path, NVRAM_DIRECTORY))
+        if (!is_file || strstr(n->path, NVRAM_DIRECTORY))
                 return NULL;
         return !n->volid || str_skip(volid_get_file_name(n->path), NVRAM_EXPORTED) ? n->path : NULL;
 }
@@ -53,39 +62,43 @@ static const char *find_stray_nvram(const Guest *g)
 static int move_nvram(Job *j, const Guest *g, const char *storage, struct storaged_error *err)
 {
         const DiskRef *nvram = guest_find_nvram(g);
+        const bool is_on_other_storage = nvram && nvram->volid && !volid_is_on(nvram->volid, storage);
         const char *from = find_stray_nvram(g), *to;
         AUTO_JSON *copy = NULL;
-        int r = from ? job_guest_agent(j, g, NULL, "copy-nvram", TEXTS("path", from), &copy, err) : 0;
 
+        if (from)
+                TRY(job_guest_agent(j, g, NULL, "copy-nvram", JSON_OBJECT(J_STRING("path", from)), &copy, err));
         to = json_get_string(copy, "path");
-        if (to)
-                r = job_guest_switch(j, g, &(GuestSwitch) { from, to, to }, 1, err);
-        if (r >= 0 && to)
+        if (to) {
+                TRY(job_guest_switch(j, g, &(GuestSwitch) { from, to, to }, 1, err));
                 job_log(j, "moved the UEFI variables of guest %s to %s; the old file is kept", g->id, to);
-        else if (r >= 0 && (from || (nvram && nvram->volid && !volid_is_on(nvram->volid, storage))))
+        } else if (from || is_on_other_storage) {
                 job_log(j, "warning: the UEFI variables of guest %s stay in %s", g->id, nvram->path);
-        return r;
+        }
+        return 0;
 }
 
-static int add_plan(json_object *rows, json_object *row, const Guest *g, const char *source, struct storaged_error *err)
+static void add_plan(json_object *rows, json_object *row, const Guest *g, const char *source)
 {
-        return move_check_memory(json_add_string(row, "guest", g->id) ?: json_add_string(row, "source", source) ?: json_push(rows, json_object_get(row)), err);
+        JSON_SET(row, J_STRING("guest", g->id), J_STRING("source", source));
+        json_array_append(rows, json_object_get(row));
 }
 
 static int add_refusal(Job *j, json_object *rows, MovePlan plan, const Guest *g, const char *source,
                        struct storaged_error *err)
 {
         const StorageConfig *to = move_find_storage(j, plan.storage, err);
-        AUTO_JSON *row = json_object_new_object();
+        AUTO_JSON *row = NULL;
 
         if (!to)
                 return err->code;
         plan.type = to->type_name;
-        return move_check_memory(json_struct_write(plan_fields, &plan, row), err)
-                       ?: add_plan(rows, row, g, source, err);
+        row = json_checked(json_struct_new(plan_fields, &plan));
+        add_plan(rows, row, g, source);
+        return 0;
 }
 
-/* libvirt can't give a running QEMU another file for them. */
+/* Adds a refusal if the UEFI variables should move but can't. libvirt can't give a running QEMU another NVRAM file. */
 static int plan_nvram(Job *j, const MoveSpec *spec, const Guest *g, json_object *rows, struct storaged_error *err)
 {
         const MovePlan refused = { .storage = (char *) spec->storage,
@@ -97,7 +110,10 @@ static int plan_nvram(Job *j, const MoveSpec *spec, const Guest *g, json_object 
         return path && (g->is_running || g->pinned) ? add_refusal(j, rows, refused, g, path, err) : 0;
 }
 
-/* Such a volume is on the target already, but still ties its guest to this node. */
+/*
+ * Adds a refusal for a drive that is already on the target, but has a local backing file, which ties the guest to this
+ * node.
+ */
 static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const DiskRef *drive, json_object *rows,
                        struct storaged_error *err)
 {
@@ -115,7 +131,10 @@ static int plan_layers(Job *j, const MoveSpec *spec, const Guest *g, const DiskR
         return add_refusal(j, rows, refused, g, drive->volid, err);
 }
 
-/* One disk that can't be read must not hide the plans of all other guests. */
+/*
+ * Adds the plan for one disk to `rows`. In a request for all guests, an error becomes a refusal, so that one unreadable
+ * disk does not hide the plans of the other guests.
+ */
 static int plan_disk(Job *j, MoveSpec spec, const Guest *g, const char *disk, json_object *rows,
                      struct storaged_error *err)
 {
@@ -129,25 +148,29 @@ static int plan_disk(Job *j, MoveSpec spec, const Guest *g, const char *disk, js
 
         spec.volumes = (const char *const[]) { disk, NULL };
         r = job_move_plan(j, &spec, &plans, spec.guest ? err : &why);
-        if (r >= 0)
-                return add_plan(rows, json_get_row(plans, 0), g, disk, err);
-        return spec.guest ? r : add_refusal(j, rows, refused, g, disk, err);
+        if (r < 0)
+                return spec.guest ? r : add_refusal(j, rows, refused, g, disk, err);
+        add_plan(rows, json_get_row(plans, 0), g, disk);
+        return 0;
 }
 
 static int plan_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object *rows, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
-        int r = list_disks(j, g, spec->storage, false, &disks, err);
 
-        for (size_t i = 0; r >= 0 && i < disks.n; i++)
-                r = plan_disk(j, *spec, g, disks.items[i], rows, err);
+        TRY(list_disks(j, g, spec->storage, false, &disks, err));
+        VEC_EACH (disk, &disks)
+                TRY(plan_disk(j, *spec, g, *disk, rows, err));
         GUEST_EACH_DISK_REF (n, g)
-                if (r >= 0 && is_disk(n) && volid_is_on(n->volid, spec->storage) && !strlist_has(&disks, n->path ?: ""))
-                        r = plan_layers(j, spec, g, n, rows, err);
-        return r < 0 ? r : plan_nvram(j, spec, g, rows, err);
+                if (is_disk(n) && volid_is_on(n->volid, spec->storage) && !strlist_has(&disks, n->path ?: ""))
+                        TRY(plan_layers(j, spec, g, n, rows, err));
+        return plan_nvram(j, spec, g, rows, err);
 }
 
-/* A plan that is possible although it needs more than there is has only an upper bound of its data. */
+/*
+ * Checks that every disk can move, and that all disks fit on the target together. A possible plan that needs more than
+ * the free space is left out of the sum, because its figure is only an upper bound.
+ */
 static int check_plans(Job *j, json_object *rows, struct storaged_error *err)
 {
         uint64_t needed = 0;
@@ -176,37 +199,43 @@ static int move_guest(Job *j, const MoveSpec *spec, const Guest *g, json_object 
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
         AUTO_JSON *moved = NULL;
         MoveSpec one = *spec;
-        int r = list_disks(j, g, spec->storage, true, &disks, err) ?: move_nvram(j, g, spec->storage, err);
 
-        one.volumes = (const char *const *) disks.items;
-        if (r >= 0 && disks.n == 0)
+        TRY(list_disks(j, g, spec->storage, true, &disks, err));
+        TRY(move_nvram(j, g, spec->storage, err));
+        if (disks.n == 0) {
                 job_log(j, "guest %s has no disk outside storage '%s'", g->id, spec->storage);
-        else if (r >= 0)
-                r = job_move(j, &one, &moved, err);
+                return 0;
+        }
+        one.volumes = (const char *const *) disks.items;
+        TRY(job_move(j, &one, &moved, err));
         JSON_EACH (row, moved)
-                r = r ?: move_check_memory(json_push(rows, json_object_get(row)), err);
-        return r;
+                json_array_append(rows, json_object_get(row));
+        return 0;
 }
 
 int move_guests(Job *j, const MoveSpec *spec, bool is_dry_run, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *plans = json_object_new_array(), *rows = json_object_new_array();
+        AUTO_JSON *plans = json_array(), *rows = json_array();
         AUTO(inventory_deinit) Inventory here = { 0 };
-        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &here, err);
-        const Guest *named = spec->guest ? inventory_find_named(&here, spec->guest) : NULL;
+        const Guest *named;
 
-        if (r >= 0 && spec->guest && !named)
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &here, err));
+        named = spec->guest ? inventory_find_named(&here, spec->guest) : NULL;
+        if (spec->guest && !named)
                 return error_set(err, -ENOENT, "node %s has no guest '%s': see 'pvesm guest list'",
                                  job_get_core(j)->node, spec->guest);
         INVENTORY_EACH (g, &here)
-                if (r >= 0 && (!named || g == named))
-                        r = plan_guest(j, spec, g, plans, err);
-        if (r >= 0 && !is_dry_run)
-                r = check_plans(j, plans, err);
+                if (!named || g == named)
+                        TRY(plan_guest(j, spec, g, plans, err));
+        if (is_dry_run) {
+                *ret = TAKE(plans);
+                return 0;
+        }
+
+        TRY(check_plans(j, plans, err));
         INVENTORY_EACH (g, &here)
-                if (r >= 0 && !is_dry_run && (!named || g == named))
-                        r = move_guest(j, spec, g, rows, err);
-        if (r >= 0)
-                *ret = is_dry_run ? TAKE(plans) : TAKE(rows);
-        return r;
+                if (!named || g == named)
+                        TRY(move_guest(j, spec, g, rows, err));
+        *ret = TAKE(rows);
+        return 0;
 }

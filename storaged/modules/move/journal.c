@@ -4,7 +4,9 @@
 
 #include <sys/random.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "modules/move/record-kinds.h"
 #include "wire/json-struct.h"
@@ -36,7 +38,7 @@ static const JsonField snapshot_fields[] = {
         { 0 },
 };
 
-/* A stored disk is its row of the plan, with the members of disk_fields. */
+/* The JSON fields of a plan. In the journal, a disk is one object with these fields and disk_fields. */
 const JsonField plan_fields[] = {
         JSON_STRING(MovePlan, storage, "storage", JSON_REQUIRED),
         JSON_STRING(MovePlan, type, "type"),
@@ -101,7 +103,7 @@ static const JsonField disk_fields[] = {
         JSON_UINT(MoveDisk, clone_vmid, "clone_vmid"),
         JSON_STRING(MoveDisk, to, "to"),
         JSON_STRING(MoveDisk, to_path, "to_path"),
-        JSON_BOOL(MoveDisk, is_marked, "is_marked"),
+        JSON_BOOL(MoveDisk, has_target_state, "is_marked"),
         JSON_UINT(MoveDisk, to_size, "to_size"),
         JSON_INT(MoveDisk, to_identity, "to_identity"),
         JSON_ENUM(MoveDisk, live, "side", sides),
@@ -123,10 +125,9 @@ static LIST_HEAD(, Move) moves;
 
 MoveDisk *move_disk_new(void)
 {
-        MoveDisk *d = calloc(1, sizeof(*d));
+        MoveDisk *d = xcalloc(1, sizeof(*d));
 
-        if (d)
-                d->n_refs = 1;
+        d->n_refs = 1;
         return d;
 }
 
@@ -143,10 +144,9 @@ MoveDisk *move_disk_unref(MoveDisk *d)
 
 static Move *move_alloc(void)
 {
-        Move *m = calloc(1, sizeof(*m));
+        Move *m = xcalloc(1, sizeof(*m));
 
-        if (m)
-                LIST_INSERT_HEAD(&moves, m, entry);
+        LIST_INSERT_HEAD(&moves, m, entry);
         return m;
 }
 
@@ -170,8 +170,8 @@ int move_new(const MoveSpec *spec, enum move_method method, Move **ret, struct s
 
         if (getrandom(&number, sizeof(number), 0) < 0)
                 return error_set(err, -errno, "can't get a random number: %m");
-        if (!m || str_printf(&m->id, "%012llx", number >> 16) < 0 || str_set(&m->storage, spec->storage) < 0)
-                return error_oom(err);
+        m->id = xasprintf("%012llx", number >> 16);
+        m->storage = xstrdup(spec->storage);
         m->method = method;
         m->deletes = spec->delete_source;
         m->spec = spec;
@@ -179,15 +179,18 @@ int move_new(const MoveSpec *spec, enum move_method method, Move **ret, struct s
         return 0;
 }
 
-int move_add_disk(Move *m, MoveDisk *d, struct storaged_error *err)
+static size_t get_max_disks(const Move *m)
 {
-        assert(m->n_disks < (m->method == METHOD_MIRROR ? MOVE_DISKS_MAX : 1));
+        return m->method == METHOD_MIRROR ? MOVE_DISKS_MAX : 1;
+}
+
+void move_add_disk(Move *m, MoveDisk *d)
+{
+        assert(m->n_disks < get_max_disks(m));
         assert(!d->id && d->plan.is_possible && d->plan.method == m->method);
-        if (str_printf(&d->id, "%s%02zx", m->id, m->n_disks) < 0)
-                return error_oom(err);
+        d->id = xasprintf("%s%02zx", m->id, m->n_disks);
         d->n_refs++;
         m->disks[m->n_disks++] = d;
-        return 0;
 }
 
 const Move *move_find(const char *volid)
@@ -212,10 +215,8 @@ bool move_is_running(const char *volid)
 
 static int disk_from_json(json_object *o, MoveDisk *d)
 {
-        int r = json_struct_read(plan_fields, o, &d->plan, NULL) ?: json_struct_read(disk_fields, o, d, NULL);
-
-        if (r < 0)
-                return r;
+        TRY(json_struct_read(plan_fields, o, &d->plan, NULL));
+        TRY(json_struct_read(disk_fields, o, d, NULL));
         volume_name_read(d->source.name.json, &d->source.name);
         volume_stat_read(d->source.stat.json, &d->source.stat);
         return guest_use_read(d->source.use.json, &d->source.use);
@@ -226,23 +227,20 @@ int move_from_json(json_object *o, Move **ret)
         AUTO(move_freep) Move *m = move_alloc();
         json_object *disks = json_get(o, "disks");
         size_t n = json_count_rows(disks);
-        int r = m ? json_struct_read(move_fields, o, m, NULL) : -ENOMEM;
 
-        if (r >= 0 && (n == 0 || n > (m->method == METHOD_MIRROR ? MOVE_DISKS_MAX : 1)))
+        TRY(json_struct_read(move_fields, o, m, NULL));
+        if (n == 0 || n > get_max_disks(m))
                 return -EBADMSG;
-        for (size_t i = 0; r >= 0 && i < n; i++) {
+        JSON_EACH (row, disks) {
                 MoveDisk *d = move_disk_new();
 
-                if (!d)
-                        return -ENOMEM;
                 m->disks[m->n_disks++] = d;
-                r = disk_from_json(json_get_row(disks, i), d);
-                if (r >= 0 && m->state == MOVE_SETTLED && d->live == SIDE_UNKNOWN)
+                TRY(disk_from_json(row, d));
+                if (m->state == MOVE_SETTLED && d->live == SIDE_UNKNOWN)
                         return -EBADMSG;
         }
-        if (r >= 0)
-                *ret = TAKE(m);
-        return r;
+        *ret = TAKE(m);
+        return 0;
 }
 
 json_object *move_to_json(const Move *m)
@@ -253,7 +251,8 @@ json_object *move_to_json(const Move *m)
         MOVE_EACH_DISK (d, m) {
                 json_object *row = json_push_object(disks);
 
-                assert(d->source.move_state.state == MOVE_PHASE_NONE); /* or the plan would have refused it */
+                /* The plan refuses a source that already has a move state. */
+                assert(d->source.move_state.state == MOVE_PHASE_NONE);
                 if (json_struct_write(plan_fields, &d->plan, row) < 0 || json_struct_write(disk_fields, d, row) < 0 ||
                     json_add(json_get(row, "source"), "mark", NULL) < 0)
                         return NULL;
@@ -261,7 +260,7 @@ json_object *move_to_json(const Move *m)
         return TAKE(o);
 }
 
-/* --- the file */
+/* --- the journal's file */
 
 int move_save(Job *j, Move *m, struct storaged_error *err)
 {
@@ -276,15 +275,18 @@ int move_remove_journal(Job *j, Move *m, struct storaged_error *err)
         return job_record_remove(j, &move_record_kind, m->id, NULL, err);
 }
 
-static int load(const Paths *p, const char *name, Move **ret, struct storaged_error *err)
+static int load_journal(const Paths *p, const char *name, Move **ret, struct storaged_error *err)
 {
         AUTO_JSON *journal = NULL;
-        int r = record_load(p, &move_record_kind, name, &journal, err);
+        int r;
 
-        if (r < 0 || !journal)
-                return r;
+        TRY(record_load(p, &move_record_kind, name, &journal, err));
+        if (!journal)
+                return 0;
         r = str_eq(json_get_string(journal, "id"), name) ? move_from_json(journal, ret) : -EBADMSG;
-        return r == -EBADMSG ? record_damaged(p, &move_record_kind, name, err) : r < 0 ? error_oom(err) : 0;
+        if (r == -EBADMSG)
+                return record_damaged(p, &move_record_kind, name, err);
+        return r < 0 ? error_oom(err) : 0;
 }
 
 void moves_load(Core *c, void (*fn)(Core *c, Move *m))
@@ -297,7 +299,7 @@ void moves_load(Core *c, void (*fn)(Core *c, Move *m))
         for (size_t i = 0; i < names.n; i++) {
                 Move *m = NULL;
 
-                if (load(&c->paths, names.items[i], &m, &err) < 0)
+                if (load_journal(&c->paths, names.items[i], &m, &err) < 0)
                         log_error("%s", err.text);
                 else if (m)
                         fn(c, m);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * All that a move knows is in its journal, so recovery runs the same code. Members below "in memory" are not stored:
- * nothing that settles a move may need them.
+ * The state of a move, and its journal. The journal has all that is needed to end a move, so recovery after a crash
+ * runs the same code as a normal end. The code that reconciles a move must not use members that exist only in memory.
  */
 #include <assert.h>
 
@@ -15,101 +15,104 @@
 enum move_state {
         MOVE_COPYING,
         MOVE_SWITCHING, /* the switch may have begun */
-        MOVE_SETTLED,   /* each disk has its live side; leases and marks may still disagree */
+        MOVE_SETTLED,   /* each disk's live side is known; leases and move states may still disagree */
 };
 
 enum move_side { SIDE_UNKNOWN, SIDE_FROM, SIDE_TO };
 
-/* What a mirror's driver has to remember. What concerns the whole guest is noted on the first disk. */
+/* The state that a mirror driver keeps in the journal. Facts about the whole guest are noted on the first disk. */
 typedef struct DriverNotes {
-        bool was_paused, is_paused;     /* we may have paused the guest: at some time; now */
-        bool has_switched, is_switched; /* it was found out; the guest may have written to the target */
+        bool was_paused, is_paused; /* the move may have paused the guest at some time; the pause may still last */
+        /* `is_switched`: the guest may have written to the target. It is valid only if `has_switched` is set. */
+        bool has_switched, is_switched;
 
-        /* driver-qmp.c */
-        StrList nodes;       /* of the source, top down */
-        bool is_added;       /* we may have used blockdev-add */
-        bool is_committed;   /* the switch counts, for a guest without a configuration */
-        bool is_spoiled;     /* somebody has continued the guest during the switch */
-        bool is_polled;      /* the next three are set */
-        uint64_t first_pass; /* its bytes */
-        uint64_t close_usec; /* since when little is left after that */
-        uint64_t done;       /* bytes at the last poll */
+        /* The following members belong to driver-qmp.c. */
+        StrList nodes;       /* the names of the source's block nodes, top down */
+        bool is_added;       /* the target may have been opened with blockdev-add */
+        bool is_committed;   /* the switch is committed; used for a guest without a configuration */
+        bool is_spoiled;     /* somebody else has resumed the guest during the switch */
+        bool is_polled;      /* `first_pass`, `close_usec` and `done` are set */
+        uint64_t first_pass; /* the bytes of the mirror's first pass */
+        uint64_t close_usec; /* since when little has been left to copy, after the first pass */
+        uint64_t done;       /* the bytes that were copied at the last poll */
 
-        /* driver-pve.c */
+        /* The following members belong to driver-pve.c. */
         bool has_before; /* qm may have been started */
-        StrList before;  /* the guest's volumes on the target storage at that time */
+        StrList before;  /* the guest's volumes on the target storage before qm was started */
         bool has_speed;
-        uint64_t speed; /* that its job should have */
+        uint64_t speed; /* the speed that the block job should have; driver-libvirt.c uses it too */
         bool is_ended;  /* qm has succeeded */
-        char *live;     /* the guest was seen on this new volume */
+        char *live;     /* the new volume that the guest was seen to use, or NULL */
         char *to;       /* the volume that qm has created */
 } DriverNotes;
 
 typedef struct MoveDisk {
-        char *id; /* at most 16 letters and digits, unique: for names of volumes, jobs and nodes */
+        char *id; /* a unique id of at most 16 letters and digits, for names of volumes, block jobs and nodes */
         char *from, *from_path;
         Source source;
-        MovePlan plan;                       /* its size is what the guest sees */
-        bool was_active;                     /* the source had a lease */
-        char *temporary, *to, *to_path;      /* see target.c */
-        uint64_t clone_vmid;                 /* likewise; or 0 */
-        char copied_layers[DIGEST_SHA1_HEX]; /* of the last state that was copied; not in the journal */
-        uint64_t to_size;                    /* the target may have been rounded up */
-        int64_t to_identity;                 /* its ctime when it became live, if the source is to go; or 0 */
-        bool is_marked;
+        MovePlan plan;                  /* plan.size is the size that the guest sees */
+        bool was_active;                /* the source had a lease before the move */
+        char *temporary, *to, *to_path; /* the target's temporary id, final id and path */
+        uint64_t clone_vmid;            /* the temporary VMID of a target that is a linked clone, or 0 */
+        /* A digest of the source's layers in the state that was copied last. It is not in the journal. */
+        char copied_layers[DIGEST_SHA1_HEX];
+        uint64_t to_size; /* the target's size, which may have been rounded up */
+        /* The target's ctime when it became live, if the source is to be deleted; otherwise 0. */
+        int64_t to_identity;
+        bool has_target_state; /* the target has got its move state */
         DriverNotes notes;
         enum move_side live;
 
-        /* in memory */
+        /* The following members exist only in memory. */
         unsigned n_refs;
-        uint64_t share;        /* of the progress */
-        bool skips_first_pass; /* we copy the data between a driver's `start` and `resume`; the mirror only changes */
-        bool is_deleted;       /* the source */
-        uint64_t room;         /* the size of a thin target's device */
-        bool is_full_size;     /* that can't grow any more */
-        uint64_t tight_room;   /* the room that a copy may have run out of since it was last seen; 0: none */
-        unsigned n_restarts;   /* of a copy that has run out of room */
-        unsigned n_refusals;   /* consecutive failures to set its copy's speed */
+        uint64_t share; /* the disk's share of the task's progress, in bytes */
+        /* storaged copies the data between the driver's `start` and `resume`. The mirror copies only changes. */
+        bool skips_first_pass;
+        bool is_deleted;      /* the source has been deleted */
+        uint64_t device_size; /* the size of a thin target's device */
+        bool is_full_size;    /* the thin target's device can't grow any more */
+        /* `device_size` when the copy was last seen running, or 0 if the copy can't run out of space. */
+        uint64_t polled_device_size;
+        unsigned n_restarts; /* how often the copy was restarted for lack of space */
+        unsigned n_refusals; /* consecutive failures to set the copy's speed */
 } MoveDisk;
 
-/* The progress of a whole request, in bytes of its volumes. The total is known before the first one is copied. */
+/* The progress of a whole request, in bytes of its volumes. The total is known before any volume is copied. */
 typedef struct MoveMeter {
         uint64_t total;
-        uint64_t finished; /* before the current pass */
-        uint64_t length;   /* of the current pass */
-        uint64_t done;     /* of that */
+        uint64_t finished; /* the bytes of all finished passes */
+        uint64_t length;   /* the bytes that the current pass stands for */
+        uint64_t done;     /* the part of `length` that is done */
         bool is_shown;
 } MoveMeter;
 
-/* One volume, or the disks of one running guest. */
+/* The move of one volume, or of the disks of one running guest. */
 typedef struct Move {
         char *id, *storage;
         enum move_method method;
         enum move_state state;
-        bool was_announced; /* it has been MOVE_SWITCHING */
-        bool is_started;    /* the mirror may have been */
-        bool deletes;       /* the sources were not to be kept */
+        bool was_announced; /* the move has reached MOVE_SWITCHING */
+        bool is_started;    /* the mirror may have been started */
+        bool deletes;       /* the request was to delete the sources */
         MoveDisk *disks[MOVE_DISKS_MAX];
         size_t n_disks;
 
-        /* in memory */
+        /* The following members exist only in memory. */
         LIST_ENTRY(Move) entry;
-        const MoveSpec *spec; /* NULL: it is being recovered */
-        MoveMeter *meter;     /* likewise */
+        const MoveSpec *spec; /* NULL while the move is being recovered */
+        MoveMeter *meter;     /* NULL while the move is being recovered */
         Limit *limit;
 } Move;
 
-#define MOVE_EACH_DISK_WHILE(d, m, condition)          \
-        for (MoveDisk *const *d##_at = (m)->disks, *d; \
-             (condition) && d##_at < (m)->disks + (m)->n_disks && (d = *d##_at); d##_at++)
-#define MOVE_EACH_DISK(d, m) MOVE_EACH_DISK_WHILE (d, m, true)
+#define MOVE_EACH_DISK(d, m) \
+        for (MoveDisk *const *d##_at = (m)->disks, *d; d##_at < (m)->disks + (m)->n_disks && (d = *d##_at); d##_at++)
 
-/* NULL: out of memory. */
+/* Returns an empty disk with one reference. */
 MoveDisk *move_disk_new(void);
 MoveDisk *move_disk_unref(MoveDisk *d);
 DEFINE_CLEANUP(MoveDisk *, move_disk_unref)
 
-/* The volume id of one side; NULL if the target has none yet. */
+/* Returns the volume id of the source or the target. Returns NULL if the target has no id yet. */
 static inline const char *move_disk_get_volid(const MoveDisk *d, enum move_side side)
 {
         assert(side != SIDE_UNKNOWN);
@@ -121,22 +124,22 @@ static inline bool move_disk_keeps_snapshots(const MoveDisk *d)
         return d->plan.snapshots.fate == SNAPSHOTS_MOVED;
 }
 
-/* Without disks, and not stored yet. */
+/* Creates a move without disks. Its journal is not written yet. */
 int move_new(const MoveSpec *spec, enum move_method method, Move **ret, struct storaged_error *err);
 Move *move_free(Move *m);
 DEFINE_CLEANUP(Move *, move_free)
-/* Gives the disk its id, and takes a reference. There must be room. */
-int move_add_disk(Move *m, MoveDisk *d, struct storaged_error *err);
-/* The unfinished move of this node that has the volume as a source or target; or NULL. */
+/* Adds a disk to a move that is not full yet. Gives the disk its id, and takes a new reference to the disk. */
+void move_add_disk(Move *m, MoveDisk *d);
+/* Returns the unfinished move of this node that has the volume as a source or target, or NULL. */
 const Move *move_find(const char *volid);
 
-/* -EBADMSG: it is damaged, or of a later release. */
+/* Reads a journal. Returns -EBADMSG if the journal is damaged, or comes from a later release. */
 int move_from_json(json_object *o, Move **ret);
-/* New reference; NULL: out of memory. */
+/* Returns the journal as a new reference, or NULL if out of memory. */
 json_object *move_to_json(const Move *m);
 
-/* Writes the journal; when this returns, it survives a crash. */
+/* Writes the journal durably, so that it survives a crash. */
 int move_save(Job *j, Move *m, struct storaged_error *err);
 int move_remove_journal(Job *j, Move *m, struct storaged_error *err);
-/* Hands each stored move over to `fn`. What can't be read is logged. */
+/* Reads all journals, and passes each move to `fn`, which then owns the move. Logs journals that can't be read. */
 void moves_load(Core *c, void (*fn)(Core *c, Move *m));

@@ -5,8 +5,8 @@
 #include "modules/move/move.h"
 #include "modules/move/record-kinds.h"
 
-extern const Route move_routes[];    /* move-api.c */
-extern const Route next_id_routes[]; /* next-id-api.c */
+extern const Route move_routes[];    /* defined in move-api.c */
+extern const Route next_id_routes[]; /* defined in next-id-api.c */
 
 const Module move_module = {
         .name = "move",

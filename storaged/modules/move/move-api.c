@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Moving volumes to another storage. */
+/* The routes that move volumes to another storage. */
 #include <errno.h>
 
 #include "access/access.h"
 #include "api/routes/volume-api.h"
 #include "api/visible.h"
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/move/move.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/volname.h"
@@ -17,24 +20,26 @@ static int permit_volume(const Request *r, const char *volid, struct storaged_er
 {
         char storage[STORAGE_ID_MAX];
         const char *volname;
-        int n = volid_split(volid, storage, &volname, err);
 
-        if (n >= 0 && volume_is_lease_only(r->core, volid) && !str_eq(r->user, ROOT_USER))
+        TRY(volid_split(volid, storage, &volname, err));
+        if (volume_is_lease_only(r->core, volid) && !str_eq(r->user, ROOT_USER))
                 return error_set(err, -EACCES, "'%s' is not a volume, so only root may move it", volid);
-        return n < 0 ? n : access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
+        return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
 }
 
 static int read_file(const Request *r, StrList *ret, struct storaged_error *err)
 {
         const char *file = request_get(r, "file");
+        const int n_sources = !!file + !!request_get(r, "guest") + params_get_bool(&r->params, "all", false);
 
-        if (!!file + !!request_get(r, "guest") + params_get_bool(&r->params, "all", false) != 1 ||
-            (file && file[0] != '/'))
+        if (n_sources != 1 || (file && file[0] != '/'))
                 return error_set_param(err, -EINVAL, "file",
                                        "name either the absolute path of a file, a guest, or all guests");
         if (!file && !request_get(r, "target-storage"))
                 return error_set_param(err, -EINVAL, "target-storage", "property is missing and it is not optional");
-        return file && strlist_adds(ret, file) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
+        if (file)
+                strlist_append(ret, file);
+        return 0;
 }
 
 static int read_volumes(const Request *r, StrList *ret, struct storaged_error *err)
@@ -47,35 +52,41 @@ static int read_volumes(const Request *r, StrList *ret, struct storaged_error *e
         volname = request_get_volname(r, err);
         if (!volname)
                 return -EINVAL;
-        if (str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) < 0 || strlist_adds(ret, volid) < 0 ||
-            (more && strlist_split(ret, more, ",") < 0))
+        volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
+        strlist_append(ret, volid);
+        if (more && strlist_split(ret, more, ",") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return 0;
 }
 
-/* The plan checks this again, and so do the moves of a drain. Here it is refused before a task begins. */
+/*
+ * Checks the user's rights on the target, so that a request is refused before its task begins. The plan checks the
+ * rights again, also for the moves of a drain.
+ */
 static int permit_target(const Request *r, const char *volid, const char *target, struct storaged_error *err)
 {
         AUTO_JSON *name = NULL;
-        int n = access_require(r->core, r->user, PRIV_TARGET, "/storage", target, err);
 
-        if (n < 0 || str_eq(r->route->method, "GET") || volume_is_lease_only(r->core, volid))
-                return n;
-        n = volume_info(r->core, volid, &name, err);
-        return n < 0 ? n : move_require_target(r->core, r->user, name, target, err);
+        TRY(access_require(r->core, r->user, PRIV_TARGET, "/storage", target, err));
+        if (str_eq(r->route->method, "GET") || volume_is_lease_only(r->core, volid))
+                return 0;
+        TRY(volume_info(r->core, volid, &name, err));
+        return move_require_target(r->core, r->user, name, target, err);
 }
 
 static int permit_move(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         const char *target = request_get(r, "target-storage");
-        int n = read_volumes(r, &volumes, err);
 
-        for (size_t i = 0; n >= 0 && i < volumes.n; i++)
-                n = permit_volume(r, volumes.items[i], err);
-        for (size_t i = 0; n >= 0 && target && i < volumes.n; i++)
-                n = permit_target(r, volumes.items[i], target, err);
-        return n;
+        TRY(read_volumes(r, &volumes, err));
+        VEC_EACH (volid, &volumes)
+                TRY(permit_volume(r, *volid, err));
+        if (!target)
+                return 0;
+        VEC_EACH (volid, &volumes)
+                TRY(permit_target(r, *volid, target, err));
+        return 0;
 }
 
 static int permit_unmark(const Request *r, struct storaged_error *err)
@@ -122,30 +133,30 @@ static void move(Request *r)
                 move_begin(r->core, &spec, request_on_reply, r);
 }
 
-static bool shows_mark(const Request *r, json_object *mark)
+static bool shows_move_state(const Request *r, json_object *state)
 {
-        if (!volid_is_visible(r, json_get_string(mark, "to")))
-                json_object_object_del(mark, "to");
-        return volid_is_visible(r, json_get_string(mark, "volume")) &&
-               volid_is_visible(r, json_get_string(mark, "from"));
+        if (!volid_is_visible(r, json_get_string(state, "to")))
+                json_object_object_del(state, "to");
+        return volid_is_visible(r, json_get_string(state, "volume")) &&
+               volid_is_visible(r, json_get_string(state, "from"));
 }
 
-static void on_marks(void *request, const Reply *reply, const struct storaged_error *err)
+static int list_moves(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        if (err)
-                request_on_reply(request, NULL, err);
-        else
-                request_reply_filtered(request, reply, shows_mark);
+        AUTO_JSON *rows = NULL;
+
+        TRY(job_move_list(j, &rows, err));
+        *ret = json_array();
+        JSON_EACH (row, rows)
+                if (shows_move_state(r, row))
+                        json_array_append(*ret, json_object_get(row));
+        return 0;
 }
 
-static void list(Request *r)
+static int unmark_volume(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        move_list(r->core, on_marks, r);
-}
-
-static void unmark(Request *r)
-{
-        move_unmark(r->core, request_get(r, "volume"), request_on_reply, r);
+        (void) ret;
+        return job_move_unmark(j, request_get(r, "volume"), err);
 }
 
 static const char *const formats[] = { "raw", "qcow2", "vmdk", NULL };
@@ -243,9 +254,11 @@ const Route move_routes[] = {
         { "POST", "/nodes/{node}/move", source_move_params, .permission = PERMIT_ROOT,
           .description = "Moves a file, or the disks of guests, to a storage.", .handler = move },
         { "GET", "/nodes/{node}/moves", .permission = PERMIT_FILTERED,
-          .description = "Volumes of unfinished moves, and old volumes that moves have kept.", .handler = list },
+          .description = "Volumes of unfinished moves, and old volumes that moves have kept.",
+          .job = { "list", "moves", list_moves } },
         { "DELETE", "/nodes/{node}/moves", unmark_params,
           .permission = PERMIT_IF(permit_unmark, "/storage/{storage}: Datastore.Allocate for the volume"),
-          .description = "Removes the mark of a move from a volume, so that it can be used again.", .handler = unmark },
+          .description = "Removes the mark of a move from a volume, so that it can be used again.",
+          .job = { "unmark", "{volume}", unmark_volume } },
         { 0 },
 };

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Writes and lists marks (core/volume/move-state.h). They change under the volume's lock, like the leases they guard.
+/*
+ * Writes and lists the move states of volumes (core/volume/move-state.h). A move state changes only under the volume's
+ * lock, like the lease that it protects.
  */
+#include "base/try.h"
 #include "core/record-kinds.h"
 #include "modules/move/parts.h"
 
@@ -12,53 +15,54 @@
 #include "modules/ha-state/survivor.h"
 #include "modules/move/file.h"
 #include "modules/move/outcome.h"
+#include "wire/json-literal.h"
 
-typedef struct MarkFile {
+typedef struct StateFile {
         const char *volid;
         const RecordKind *kind;
         VolumeRecords *records;
-        VolumeMoveState move_state; /* under any id of the volume */
+        VolumeMoveState move_state; /* the state that was found under any of the volume's ids */
         ClusterLock *lock;
-} MarkFile;
+} StateFile;
 
-static void file_deinit(MarkFile *f)
+static void file_deinit(StateFile *f)
 {
         volume_move_state_deinit(&f->move_state);
         free(f->records);
         (void) cluster_lock_release(f->lock);
 }
 
-static int file_open(Job *j, const char *volid, bool for_change, MarkFile *f, struct storaged_error *err)
+static int file_open(Job *j, const char *volid, bool for_change, StateFile *f, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         char storage[STORAGE_ID_MAX];
         const StorageConfig *s;
         AUTO_JSON *o = NULL;
         const char *volname;
-        int r = volid_split(volid, storage, &volname, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(volid_split(volid, storage, &volname, err));
         s = config_find(c->config, storage);
         if (!s)
                 return error_set(err, -ENODEV, "storage '%s' does not exist", storage);
         f->volid = volid;
         f->kind = volume_move_state_get_kind(!s->is_shared);
-        if (for_change)
-                r = node_check_quorum(c, s, err);
-        if (r >= 0 && for_change)
-                r = job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &f->lock, err);
-        if (r >= 0)
-                r = job_read_move_state(j, volid, &f->records, err);
-        if (r >= 0 && f->records->move_state.state != MOVE_PHASE_NONE)
-                r = job_record_read(j, f->kind, f->records->move_state.volume, &o, err);
-        if (r < 0 || !o)
-                return r;
+        if (for_change) {
+                TRY(node_check_quorum(c, s, err));
+                TRY(job_lock_volume(j, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &f->lock, err));
+        }
+        TRY(job_read_move_state(j, volid, &f->records, err));
+        if (f->records->move_state.state != MOVE_PHASE_NONE)
+                TRY(job_record_read(j, f->kind, f->records->move_state.volume, &o, err));
+        if (!o)
+                return 0;
         r = volume_move_state_from_json(o, &f->move_state);
-        return r == -EBADMSG ? record_damaged(&c->paths, f->kind, volid, err) : move_check_memory(r, err);
+        if (r == -EBADMSG)
+                return record_damaged(&c->paths, f->kind, volid, err);
+        return r < 0 ? error_oom(err) : 0;
 }
 
-static int file_remove(Job *j, const MarkFile *f, struct storaged_error *err)
+static int file_remove(Job *j, const StateFile *f, struct storaged_error *err)
 {
         assert(f->lock);
         return job_store_records(j, f->records, RECORDS_NO_MOVE_STATE, f->lock, err);
@@ -66,7 +70,7 @@ static int file_remove(Job *j, const MarkFile *f, struct storaged_error *err)
 
 int move_states_read(Job *j, const char *volid, VolumeMoveState *ret, struct storaged_error *err)
 {
-        MarkFile f = { 0 };
+        StateFile f = { 0 };
         int r = path_is_local(volid) ? 0 : file_open(j, volid, false, &f, err);
 
         assert(ret->state == MOVE_PHASE_NONE);
@@ -78,12 +82,12 @@ int move_states_read(Job *j, const char *volid, VolumeMoveState *ret, struct sto
 int move_states_is_ours(Job *j, const Move *m, const char *volid, struct storaged_error *err)
 {
         AUTO(volume_move_state_deinit) VolumeMoveState move_state = { 0 };
-        int r = move_states_read(j, volid, &move_state, err);
 
-        return r < 0 ? r : str_eq(move_state.id, m->id);
+        TRY(move_states_read(j, volid, &move_state, err));
+        return str_eq(move_state.id, m->id);
 }
 
-int64_t marks_identify(Job *j, const char *volid)
+int64_t move_read_identity(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
@@ -94,17 +98,17 @@ int64_t marks_identify(Job *j, const char *volid)
 
 bool move_states_knows_copy(Job *j, const VolumeMoveState *move_state)
 {
-        return move_state->copy_identity != 0 && move_state->copy_identity == marks_identify(j, move_state->to);
+        return move_state->copy_identity != 0 && move_state->copy_identity == move_read_identity(j, move_state->to);
 }
 
 int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                     struct storaged_error *err)
 {
-        /* It only borrows its texts. */
+        /* `move_state` only borrows its strings, so it needs no deinit. */
         VolumeMoveState move_state = { state, side == SIDE_TO ? d->to : d->from, d->from, d->to, job_get_core(j)->node,
                                        m->id };
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
-        AUTO(file_deinit) MarkFile f = { 0 };
+        AUTO(file_deinit) StateFile f = { 0 };
         AUTO_JSON *o = NULL;
         int r = state == MOVE_PHASE_MOVED ? move_stat(j, move_state.volume, &stat, err) : 0;
 
@@ -115,60 +119,48 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
         move_state.has_identity = state == MOVE_PHASE_MOVED && r >= 0;
         move_state.identity = stat.ctime;
         if (move_state.has_identity)
-                move_state.copy_identity = d->source.name.is_template ? marks_identify(j, d->to) : d->to_identity;
-        if (r == -ENOENT)
+                move_state.copy_identity = d->source.name.is_template ? move_read_identity(j, d->to) : d->to_identity;
+        if (r == -ENOENT) /* an old volume that is already gone keeps no move state */
                 state = MOVE_PHASE_NONE;
-        if (r >= 0 || r == -ENOENT)
-                r = file_open(j, move_state.volume, true, &f, err);
-        if (r < 0)
-                return r;
+        else
+                TRY(r);
+        TRY(file_open(j, move_state.volume, true, &f, err));
         if (state == MOVE_PHASE_NONE)
                 return str_eq(f.move_state.id, m->id) ? file_remove(j, &f, err) : 0;
-        r = outcome_check_move_state(m, d, side, state, &f.move_state, err);
-        if (r < 0)
-                return r;
+        TRY(outcome_check_move_state(m, d, side, state, &f.move_state, err));
         move_state.since = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         o = volume_move_state_to_json(&move_state);
-        f.records->ids[0].has_mark = false; /* the new mark replaces those under other ids */
-        return job_record_write(j, f.kind, f.volid, o, f.lock, err) ?: file_remove(j, &f, err);
+        /* Make file_remove() keep the new state, and remove only the states under the volume's other ids. */
+        f.records->ids[0].has_move_state = false;
+        TRY(job_record_write(j, f.kind, f.volid, o, f.lock, err));
+        return file_remove(j, &f, err);
 }
 
-/* --- for others */
+/* --- functions for the routes and for other modules */
 
-static int list(Job *j, const RecordKind *kind, json_object *rows, struct storaged_error *err)
+static int list_states(Job *j, const RecordKind *kind, json_object *rows, struct storaged_error *err)
 {
-        AUTO(record_list_deinit) RecordList marks = { 0 };
-        int r = job_record_list(j, kind, &marks, err);
+        AUTO(record_list_deinit) RecordList records = { 0 };
+        const char *rollback = volume_move_phase_to_string(MOVE_PHASE_ROLLING_BACK);
 
-        VEC_EACH (move_state, &marks)
-                if (r >= 0 && !str_eq(json_get_string(move_state->data, "state"),
-                                      volume_move_phase_to_string(MOVE_PHASE_ROLLING_BACK)))
-                        r = move_state->data ? move_check_memory(json_push(rows, TAKE(move_state->data)), err)
-                                             : record_damaged(&job_get_core(j)->paths, kind, move_state->name, err);
-        return r;
+        TRY(job_record_list(j, kind, &records, err));
+        VEC_EACH (record, &records) {
+                if (!record->data)
+                        return record_damaged(&job_get_core(j)->paths, kind, record->name, err);
+                if (!str_eq(json_get_string(record->data, "state"), rollback))
+                        json_array_append(rows, TAKE(record->data));
+        }
+        return 0;
 }
 
 int job_move_list(Job *j, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *rows = json_object_new_array();
-        int r = rows ? list(j, &volume_move_state_record_kind, rows, err)
-                                ?: list(j, &local_volume_move_state_record_kind, rows, err)
-                     : error_oom(err);
+        AUTO_JSON *rows = json_array();
 
-        if (r >= 0)
-                *ret = TAKE(rows);
-        return r;
-}
-
-static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
-{
-        (void) data;
-        return job_move_list(j, ret, err);
-}
-
-void move_list(Core *c, reply_fn fn, void *userdata)
-{
-        job_begin(c, &(JobSpec) { .name = "list", .id = "moves", .run = list_run }, fn, userdata);
+        TRY(list_states(j, &volume_move_state_record_kind, rows, err));
+        TRY(list_states(j, &local_volume_move_state_record_kind, rows, err));
+        *ret = TAKE(rows);
+        return 0;
 }
 
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
@@ -184,70 +176,53 @@ int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err)
         r = move_stat(j, volid, &stat, err);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        r = move_states_read(j, volid, &move_state, err);
-        if (r >= 0 && (move_state.state != MOVE_PHASE_MOVED || volume_move_state_is_stale(&move_state, stat.ctime)))
+        TRY(move_states_read(j, volid, &move_state, err));
+        if (move_state.state != MOVE_PHASE_MOVED || volume_move_state_is_stale(&move_state, stat.ctime))
                 return error_set(err, -EINVAL, "volume '%s' was not left behind by a move, or has changed since",
                                  volid);
-        if (r >= 0)
-                r = job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err);
-        if (r >= 0 && stat.is_protected) /* its copy is protected now */
-                r = move_call(j, VOLUME_SET_ATTRIBUTES, volid,
-                              move_with(json_object_new_object(), "protected", json_object_new_boolean(false)), NULL,
-                              err);
-        return r < 0 ? r : move_do(j, VOLUME_FREE, volid, err);
+        TRY(job_check_in_use(j, volid, NULL, IN_USE_DISCARD, err));
+        if (stat.is_protected) /* the protection has passed to the copy */
+                TRY(move_call(j, VOLUME_SET_ATTRIBUTES, volid, JSON_OBJECT(J_BOOLEAN("protected", false)), NULL, err));
+        return move_do(j, VOLUME_FREE, volid, err);
 }
 
-/* The journal of a lost node is out of reach. But the other mark, or the guest, may show that this is the wrong copy.
+/*
+ * Refuses to unmark a volume that is known not to be the live copy. The journal of a lost node is out of reach, but the
+ * move state of the other copy, or the guest's configuration, may show which copy is live.
  */
 static int refuse_outdated(Job *j, const VolumeMoveState *move_state, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         bool is_target = move_state->state == MOVE_PHASE_INCOMPLETE;
-        const char *other = is_target                                   ? move_state->from
-                            : move_state->state == MOVE_PHASE_SWITCHING ? move_state->to
-                                                                        : NULL;
-        AUTO(volume_move_state_deinit) VolumeMoveState twin = { 0 };
+        const char *other = is_target ? move_state->from : move_state->to;
+        AUTO(volume_move_state_deinit) VolumeMoveState other_state = { 0 };
         enum move_side live = SIDE_UNKNOWN;
-        int r;
 
-        if (!other || move_states_read(j, other, &twin, &ignored) < 0 || !str_eq(twin.id, move_state->id))
+        if (!is_target && move_state->state != MOVE_PHASE_SWITCHING)
                 return 0;
-        r = lost_find_live(j, is_target ? &twin : move_state, &live, err);
-        if (r < 0 || live != (is_target ? SIDE_FROM : SIDE_TO))
-                return r;
+        if (!other || move_states_read(j, other, &other_state, &ignored) < 0 || !str_eq(other_state.id, move_state->id))
+                return 0;
+        TRY(lost_find_live(j, is_target ? &other_state : move_state, &live, err));
+        if (live != (is_target ? SIDE_FROM : SIDE_TO))
+                return 0;
         return error_set(
                 err, -EBUSY,
                 "volume '%s' is not the live copy; '%s' has the current data: unmark that one first, and keep it",
                 move_state->volume, other);
 }
 
-static int unmark_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+int job_move_unmark(Job *j, const char *volid, struct storaged_error *err)
 {
-        AUTO(file_deinit) MarkFile f = { 0 };
-        const char *volid = data;
-        int r = volid ? file_open(j, volid, true, &f, err) : error_oom(err);
-        const Move *m;
+        AUTO(file_deinit) StateFile f = { 0 };
 
-        (void) ret;
-        if (r < 0)
-                return r;
+        TRY(file_open(j, volid, true, &f, err));
         if (f.move_state.state == MOVE_PHASE_NONE)
                 return error_set_param(err, -ENOENT, "volume", "volume '%s' is not marked", volid);
-        m = move_find(volid);
-        if (m && m->spec)
+        if (move_is_running(volid))
                 return error_set(err, -EBUSY, "volume '%s' is being moved: stop the task instead", volid);
         if (f.move_state.state != MOVE_PHASE_MOVED && !str_eq(f.move_state.node, job_get_core(j)->node)) {
-                r = job_check_gone_from(j, f.move_state.node, volid, err);
-                if (r >= 0)
-                        r = refuse_outdated(j, &f.move_state, err);
+                TRY(job_check_gone_from(j, f.move_state.node, volid, err));
+                TRY(refuse_outdated(j, &f.move_state, err));
         }
-        return r < 0 ? r : file_remove(j, &f, err);
-}
-
-void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata)
-{
-        job_begin(c,
-                  &(JobSpec) {
-                          .name = "unmark", .id = volid, .run = unmark_run, .data = strdup(volid), .free_data = free },
-                  fn, userdata);
+        return file_remove(j, &f, err);
 }

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A request to move volumes. All are planned before the first is touched. Then the disks of each running guest move
- * together, and every other volume alone; templates go first, so that their clones can stay linked.
+ * Carries out a request to move volumes. All volumes are planned before any is touched. Then the disks of each running
+ * guest move together, and every other volume moves alone. Templates go first, so that their clones can stay linked.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/job/background-task.h"
 #include "core/storage/action.h"
 #include "modules/move/file.h"
@@ -11,10 +13,11 @@
 #include "base/fault.h"
 #include "core/storage/storage.h"
 #include "modules/guest/switch.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 #define RECOVERY_WAIT_USEC (60 * USEC_PER_SEC)
-#define SETTLE_ATTEMPTS 3
+#define RECONCILE_ATTEMPTS 3
 
 typedef struct Batch {
         const MoveSpec *spec;
@@ -35,75 +38,72 @@ static int wait_for_recovery(Job *j, const char *volid, struct storaged_error *e
 {
         uint64_t deadline = now_usec() + RECOVERY_WAIT_USEC;
         const Move *m;
-        int r = 0;
 
-        while (r >= 0 && (m = move_find(volid)) && !m->spec && now_usec() < deadline)
-                r = job_sleep(j, 100 * USEC_PER_MSEC, err);
-        return r;
+        while ((m = move_find(volid)) && !m->spec && now_usec() < deadline)
+                TRY(job_sleep(j, 100 * USEC_PER_MSEC, err));
+        return 0;
 }
 
-static int refuse(const MoveDisk *d, struct storaged_error *err)
+static int obstacle_to_errno(enum move_obstacle obstacle)
 {
-        enum move_obstacle o = d->plan.obstacle;
-        bool is_busy = o == OBSTACLE_MOVING || o == OBSTACLE_IN_USE || o == OBSTACLE_ELSEWHERE;
-
-        return error_set(err,
-                         is_busy               ? -EBUSY
-                         : o == OBSTACLE_SPACE ? -ENOSPC
-                                               : -EINVAL,
-                         "can't move volume '%s': %s; %s", d->from, d->plan.reason, d->plan.remedy);
+        if (obstacle == OBSTACLE_MOVING || obstacle == OBSTACLE_IN_USE || obstacle == OBSTACLE_ELSEWHERE)
+                return -EBUSY;
+        return obstacle == OBSTACLE_SPACE ? -ENOSPC : -EINVAL;
 }
 
-/* A repeated request succeeds, as long as the copy is still there. */
+static int refuse_disk(const MoveDisk *d, struct storaged_error *err)
+{
+        return error_set(err, obstacle_to_errno(d->plan.obstacle), "can't move volume '%s': %s; %s", d->from,
+                         d->plan.reason, d->plan.remedy);
+}
+
+/* Accepts a volume that has already moved to the target, so that a repeated request succeeds while the copy exists. */
 static int accept_moved(Job *j, MoveDisk *d, struct storaged_error *err)
 {
         const char *to = d->source.move_state.to, *rest = to ? str_skip(to, d->plan.storage) : NULL;
         AUTO(volume_move_state_deinit) VolumeMoveState move_state = { 0 };
 
-        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0 ||
-            move_states_read(j, to, &move_state, err) < 0 || move_state.state != MOVE_PHASE_NONE)
-                return refuse(d, err);
+        if (!rest || *rest != ':' || move_do(j, VOLUME_STAT, to, err) < 0)
+                return refuse_disk(d, err);
+        if (move_states_read(j, to, &move_state, err) < 0 || move_state.state != MOVE_PHASE_NONE)
+                return refuse_disk(d, err);
         d->live = SIDE_TO;
-        return move_set_text(&d->to, to, err) ?: move_read_path(j, to, &d->to_path, err);
+        str_assign(&d->to, to);
+        return move_read_path(j, to, &d->to_path, err);
 }
 
-/* The plan would refuse a storage that has only stalled. */
+/* Waits for the source and target storages if they have stalled, because the plan would refuse a stalled storage. */
 static int await_storages(Job *j, const MoveSpec *spec, const char *volid, struct storaged_error *err)
 {
         char source[STORAGE_ID_MAX];
         const char *volname;
-        int r = path_is_local(volid) ? 0 : volid_split(volid, source, &volname, err) ?: job_storage_await(j, source, err);
 
-        return r ?: job_storage_await(j, spec->storage, err);
+        if (!path_is_local(volid)) {
+                TRY(volid_split(volid, source, &volname, err));
+                TRY(job_storage_await(j, source, err));
+        }
+        return job_storage_await(j, spec->storage, err);
 }
 
 static int plan_disk(Job *j, const MoveSpec *spec, const char *volid, MoveDisk **ret, struct storaged_error *err)
 {
         AUTO(move_disk_unrefp) MoveDisk *d = move_disk_new();
-        int r;
 
-        if (!d)
-                return error_oom(err);
-        r = await_storages(j, spec, volid, err) ?: wait_for_recovery(j, volid, err);
-        if (r >= 0)
-                r = source_read(j, spec->guests, volid, &d->source, err)
-                            ?: source_give_vmid(&d->source, spec->vmid, err);
-        if (r >= 0)
-                r = plan_make(j, spec, &d->source, &d->plan, err);
-        if (r >= 0)
-                r = move_set_text(&d->from, d->source.volid, err);
-        if (r < 0)
-                return r;
-        /* A running guest may see less than the volume's size: after a mirror to a storage that rounds up. */
+        TRY(await_storages(j, spec, volid, err));
+        TRY(wait_for_recovery(j, volid, err));
+        TRY(source_read(j, spec->guests, volid, &d->source, err));
+        source_give_vmid(&d->source, spec->vmid);
+        TRY(plan_make(j, spec, &d->source, &d->plan, err));
+        d->from = xstrdup(d->source.volid);
+        /* Use the size that the running guest sees, which is smaller after a mirror to a storage that rounds up. */
         d->plan.size = d->source.use.disk.size ?: d->plan.size;
         d->was_active = d->source.holder != NULL;
         if (d->plan.obstacle == OBSTACLE_MOVED)
-                r = accept_moved(j, d, err);
+                TRY(accept_moved(j, d, err));
         else if (d->plan.obstacle != OBSTACLE_NONE)
-                r = refuse(d, err);
-        if (r >= 0)
-                *ret = TAKE(d);
-        return r;
+                return refuse_disk(d, err);
+        *ret = TAKE(d);
+        return 0;
 }
 
 static int plan_all(Job *j, Batch *b, struct storaged_error *err)
@@ -112,20 +112,14 @@ static int plan_all(Job *j, Batch *b, struct storaged_error *err)
 
         for (size_t i = 0; volumes[i]; i++) {
                 MoveDisk *d = NULL;
-                int r;
 
                 for (size_t k = 0; k < i; k++)
                         if (volid_is_same(volumes[k], volumes[i]))
                                 return error_set(err, -EINVAL, "volume '%s' is given twice", volumes[i]);
-                r = plan_disk(j, b->spec, volumes[i], &d, err);
-                if (r < 0)
-                        return r;
-                if (VEC_PUSH(&b->disks, d) < 0) {
-                        (void) move_disk_unref(d);
-                        return error_oom(err);
-                }
-                if (d->live == SIDE_UNKNOWN) /* a directory may have no size */
-                        d->share = d->plan.size ?: d->plan.needed;
+                TRY(plan_disk(j, b->spec, volumes[i], &d, err));
+                VEC_APPEND(&b->disks, d);
+                if (d->live == SIDE_UNKNOWN)
+                        d->share = d->plan.size ?: d->plan.needed; /* a directory may have no size */
                 b->meter.total += d->share;
         }
         return 0;
@@ -149,35 +143,36 @@ static void warn_of_settings(Job *j, const char *volid)
 
 /* --- one move */
 
-static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+static void log_plan(Job *j, const Move *m, const MoveDisk *d)
 {
-        int r = move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_MOVING, err);
-
-        if (r >= 0)
-                job_log(j, "moving '%s' to storage '%s' as %s%s", d->from, m->storage, d->plan.format,
-                        m->method == METHOD_MIRROR ? " while its guest runs" : "");
-        if (r >= 0)
-                warn_of_settings(j, d->from);
-        if (r >= 0 && d->plan.snapshots.loss)
+        job_log(j, "moving '%s' to storage '%s' as %s%s", d->from, m->storage, d->plan.format,
+                m->method == METHOD_MIRROR ? " while its guest runs" : "");
+        warn_of_settings(j, d->from);
+        if (d->plan.snapshots.loss)
                 job_log(j, "its snapshots do not go along: %s", d->plan.snapshots.loss);
-        if (r >= 0 && d->plan.ends_bitmaps)
+        if (d->plan.ends_bitmaps)
                 job_log(j, "warning: its dirty bitmaps do not go along: take a full backup");
-        if (r >= 0 && d->plan.loses_backups)
+        if (d->plan.loses_backups)
                 job_log(j,
                         "warning: tools for incremental backups may skip a disk that is not a qcow2 file: "
                         "check the next backup of guest %s",
                         d->source.use.guest.id);
-        if (r >= 0 && source_needs_lease(&d->source))
-                r = move_do(j, VOLUME_ACTIVATE, d->from, err);
-        if (r >= 0)
-                r = source_check_unchanged(j, &d->source, err);
-        /* Some storages know the exact size only of an active volume. */
-        if (r >= 0 && d->source.use.disk.size == 0 && d->source.stat.has_size)
-                d->plan.size = d->source.stat.size;
-        return r < 0 ? r : move_read_path(j, d->from, &d->from_path, err);
 }
 
-static int transfer(Job *j, Move *m, struct storaged_error *err)
+static int open_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
+{
+        TRY(move_states_set(j, m, d, SIDE_FROM, MOVE_PHASE_MOVING, err));
+        log_plan(j, m, d);
+        if (source_needs_lease(&d->source))
+                TRY(move_do(j, VOLUME_ACTIVATE, d->from, err));
+        TRY(source_check_unchanged(j, &d->source, err));
+        /* Update the size, because some storages know the exact size only of an active volume. */
+        if (d->source.use.disk.size == 0 && d->source.stat.has_size)
+                d->plan.size = d->source.stat.size;
+        return move_read_path(j, d->from, &d->from_path, err);
+}
+
+static int copy_and_switch(Job *j, Move *m, struct storaged_error *err)
 {
         LimitSpec limit = { .operation = "move",
                             .storages = { m->disks[0]->source.name.storage, m->spec->storage },
@@ -185,51 +180,63 @@ static int transfer(Job *j, Move *m, struct storaged_error *err)
                             .requested = m->spec->has_bwlimit ? (int64_t) m->spec->bwlimit : LIMIT_UNSET };
         int r = job_limit(j, &limit, &m->limit, err);
 
-        move_reach(j, m, PHASE_PREPARE, 0);
-        MOVE_EACH_DISK_WHILE (d, m, r >= 0)
-                r = open_source(j, m, d, err);
-        if (r >= 0)
-                r = move_check_fault(fault_point("move.recorded"), err);
-        if (r < 0)
-                return r;
+        move_begin_pass(j, m, PHASE_PREPARE, 0);
+        TRY(r);
+        MOVE_EACH_DISK (d, m)
+                TRY(open_source(j, m, d, err));
+        TRY(move_check_fault(fault_point("move.recorded"), err));
         return m->method == METHOD_MIRROR ? mirror_run(j, m, err) : move_run_stopped(j, m, err);
 }
 
-/* What counts is where the disks are in the end, not whether each step was confirmed. */
-static int judge(Job *j, const Move *m, int result, struct storaged_error *err)
+/*
+ * Returns the result of a reconciled move, and notifies the background tasks of the new volumes. The move has succeeded
+ * if all disks are on their targets, even if `result` says that a step has failed.
+ */
+static int report_outcome(Job *j, const Move *m, int result, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
 
         storage_touch(c, m->storage);
         MOVE_EACH_DISK (d, m) {
-                if (d->live != SIDE_TO || !d->to)
-                        return result < 0 ? result
-                                          : error_set(err, -EIO, "the guest has stayed on volume '%s'", d->from);
+                if (d->live != SIDE_TO || !d->to) {
+                        TRY(result);
+                        return error_set(err, -EIO, "the guest has stayed on volume '%s'", d->from);
+                }
                 background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_VOLUME, .storage = m->storage, .action = "move",
                                                                 .volname = strchr(d->to, ':') + 1 });
         }
         return 0;
 }
 
-static int run_one(Job *j, void *data, struct storaged_error *err)
+static int reconcile_with_retries(Job *j, Move *m, struct storaged_error *err)
+{
+        for (unsigned attempt = 1;; attempt++) {
+                int r = move_reconcile(j, m, err);
+
+                if (r >= 0 || attempt == RECONCILE_ATTEMPTS)
+                        return r;
+        }
+}
+
+static int run_move(Job *j, void *data, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Move **m = data;
-        int settled = -EAGAIN, r = move_save(j, *m, err);
+        int transferred, reconciled;
 
-        if (r < 0)
-                return r;
-        r = transfer(j, *m, err);
+        TRY(move_save(j, *m, err));
+        transferred = copy_and_switch(j, *m, err);
         job_undo(j);
-        if (r >= 0)
-                move_reach(j, *m, PHASE_CLEAN_UP, 0);
-        for (unsigned i = 0; settled < 0 && i < SETTLE_ATTEMPTS; i++)
-                settled = move_reconcile(j, *m, &why);
-        if (settled >= 0)
-                return judge(j, *m, r, err);
+        if (transferred >= 0)
+                move_begin_pass(j, *m, PHASE_CLEAN_UP, 0);
+        reconciled = reconcile_with_retries(j, *m, &why);
+        if (reconciled >= 0)
+                return report_outcome(j, *m, transferred, err);
+
         job_log(j, "cleaning up continues in the background, see `pvesm move list`: %s", why.text);
         move_reconcile_later(job_get_core(j), TAKE(*m));
-        return r < 0 ? r : error_set(err, settled, "the move is not finished: %s", why.text);
+        TRY(transferred);
+        return error_set(err, reconciled, "the move is not finished: %s", why.text);
 }
 
 static int run_nothing(Job *j, void *data, struct storaged_error *err)
@@ -238,47 +245,48 @@ static int run_nothing(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static bool is_companion(const MoveDisk *a, const MoveDisk *b)
+static bool switch_together(const MoveDisk *a, const MoveDisk *b)
 {
         const Guest *g = &a->source.use.guest, *h = &b->source.use.guest;
+        const bool are_mirrored = a->plan.method == METHOD_MIRROR && b->plan.method == METHOD_MIRROR;
+        const bool is_same_guest = g->pid == h->pid && str_eq(g->id, h->id);
 
-        return a == b || (a->plan.method == METHOD_MIRROR && b->plan.method == METHOD_MIRROR && g->pid == h->pid &&
-                          str_eq(g->id, h->id));
+        return a == b || (are_mirrored && is_same_guest);
 }
 
-/* A volume's mark would refuse a second move. */
+/* Refuses a second move of a file that was given by its path. For a volume, the move state prevents a second move. */
 static int check_not_moving(const MoveDisk *d, const char *node, struct storaged_error *err)
 {
-        return path_is_local(d->from) && move_find(d->from)
-                       ? error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from, node)
-                       : 0;
+        if (path_is_local(d->from) && move_find(d->from))
+                return error_set(err, -EBUSY, "volume '%s' is part of another move, on node '%s'", d->from, node);
+        return 0;
 }
 
 static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_error *err)
 {
         AUTO(move_freep) Move *m = NULL;
-        int r = move_new(b->spec, first->plan.method, &m, err);
 
-        if (r < 0)
-                return r;
+        TRY(move_new(b->spec, first->plan.method, &m, err));
         m->meter = &b->meter;
-        for (size_t i = 0; r >= 0 && i < b->disks.n && m->n_disks < MOVE_DISKS_MAX; i++)
-                if (b->disks.items[i]->live == SIDE_UNKNOWN && is_companion(first, b->disks.items[i]))
-                        r = check_not_moving(b->disks.items[i], job_get_core(j)->node, err)
-                                    ?: move_add_disk(m, b->disks.items[i], err);
-        /* As a part, so that job_undo() does not outlast it. */
-        return r < 0 ? r : job_both(j, run_one, run_nothing, &m, err);
+        for (size_t i = 0; i < b->disks.n && m->n_disks < MOVE_DISKS_MAX; i++) {
+                MoveDisk *d = b->disks.items[i];
+
+                if (d->live != SIDE_UNKNOWN || !switch_together(first, d))
+                        continue;
+                TRY(check_not_moving(d, job_get_core(j)->node, err));
+                move_add_disk(m, d);
+        }
+        /* Run the move as a part of the job, so that its job_undo() does not make the following moves unstoppable. */
+        return job_both(j, run_move, run_nothing, &m, err);
 }
 
-/* --- all of them */
+/* --- all moves of a request */
 
 static int plan_again(Job *j, Batch *b, size_t i, struct storaged_error *err)
 {
         MoveDisk *old = b->disks.items[i];
-        int r = plan_disk(j, b->spec, b->spec->volumes[i], &b->disks.items[i], err);
 
-        if (r < 0)
-                return r;
+        TRY(plan_disk(j, b->spec, b->spec->volumes[i], &b->disks.items[i], err));
         if (b->disks.items[i]->live == SIDE_UNKNOWN)
                 b->disks.items[i]->share = old->share;
         else
@@ -287,29 +295,30 @@ static int plan_again(Job *j, Batch *b, size_t i, struct storaged_error *err)
         return 0;
 }
 
+/* Goes through the disks twice: the first pass moves the templates, and the second pass moves the rest. */
 static int move_all(Job *j, Batch *b, struct storaged_error *err)
 {
         size_t n = b->disks.n;
         bool is_plan_old = false;
-        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < 2 * n; i++) {
+        for (size_t i = 0; i < 2 * n; i++) {
                 MoveDisk **d = &b->disks.items[i % n];
 
                 if ((*d)->live != SIDE_UNKNOWN || (i < n && !(*d)->source.name.is_template))
                         continue;
                 if (is_plan_old)
-                        r = plan_again(j, b, i % n, err);
-                if (r >= 0 && (*d)->live == SIDE_UNKNOWN)
-                        r = move_group(j, b, *d, err);
+                        TRY(plan_again(j, b, i % n, err));
+                if ((*d)->live == SIDE_UNKNOWN)
+                        TRY(move_group(j, b, *d, err));
                 is_plan_old = true;
         }
-        return r;
+        return 0;
 }
 
 /*
- * The name of an earlier move's copy may have been freed and reused since. The copy can be recognized if that move
- * was to delete the source, or if it is a template, whose clones may have kept the old one from being deleted.
+ * Checks that the target of an earlier move is still the source's copy, because its name may have been freed and reused
+ * since. The copy can be recognized if the earlier move was to delete the source, or if the source is a template, whose
+ * clones may have delayed its deletion.
  */
 static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error *err)
 {
@@ -319,7 +328,7 @@ static int check_copy_is_known(Job *j, const MoveDisk *d, struct storaged_error 
                          d->to);
 }
 
-/* Templates go last, after their clones. */
+/* Deletes the old volumes. Templates are deleted last, after their clones. */
 static void delete_sources(Job *j, const Batch *b)
 {
         size_t n = b->disks.n;
@@ -337,19 +346,21 @@ static void delete_sources(Job *j, const Batch *b)
         }
 }
 
-/* Logs it, and returns its row of the result. NULL: out of memory. */
-static json_object *report(Job *j, const MoveDisk *d)
+/* Logs that the disk has moved, and returns its row of the task's result. */
+static json_object *report_disk(Job *j, const MoveDisk *d)
 {
         const char *fate = d->is_deleted ? "deleted" : "kept";
         AUTO(freep) char *todo = NULL;
 
         job_log(j, "moved '%s' to '%s'; the old volume is %s", d->from, d->to, fate);
-        if (d->plan.method == METHOD_MIRROR && !guest_has_config(&d->source.use.guest) &&
-            str_printf(&todo, "the guest has no configuration: from now on, start it with %s as %s", d->to_path,
-                       d->plan.format) >= 0)
+        if (d->plan.method == METHOD_MIRROR && !guest_has_config(&d->source.use.guest)) {
+                todo = xasprintf("the guest has no configuration: from now on, start it with %s as %s", d->to_path,
+                                 d->plan.format);
                 job_log(j, "%s", todo);
-        return TEXTS("from", d->from, "to", d->to, "method", move_methods[d->plan.method], "source", fate, "path",
-                     d->to_path, "todo", todo);
+        }
+        return JSON_OBJECT(J_STRING("from", d->from), J_STRING("to", d->to),
+                           J_STRING("method", move_methods[d->plan.method]), J_STRING("source", fate),
+                           J_STRING("path", d->to_path), J_STRING("todo", todo));
 }
 
 int job_move(Job *j, const MoveSpec *given, json_object **ret, struct storaged_error *err)
@@ -357,20 +368,19 @@ int job_move(Job *j, const MoveSpec *given, json_object **ret, struct storaged_e
         AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
         MoveSpec spec = *given;
         AUTO(batch_deinit) Batch b = { .spec = &spec };
-        AUTO_JSON *rows = json_object_new_array();
-        int r;
+        AUTO_JSON *rows = json_array();
 
         move_show_steps(j);
-        r = move_file_complete(j, &spec, &sources, err) ?: plan_all(j, &b, err);
-        if (r >= 0)
-                r = move_all(j, &b, err);
-        if (r >= 0 && spec.delete_source)
+        TRY(move_file_complete(j, &spec, &sources, err));
+        TRY(plan_all(j, &b, err));
+        TRY(move_all(j, &b, err));
+        if (spec.delete_source)
                 delete_sources(j, &b);
-        for (size_t i = 0; r >= 0 && i < b.disks.n; i++)
-                r = move_check_memory(json_push(rows, report(j, b.disks.items[i])), err);
-        if (r >= 0 && ret)
+        VEC_EACH (disk, &b.disks)
+                json_array_append(rows, report_disk(j, *disk));
+        if (ret)
                 *ret = TAKE(rows);
-        return r;
+        return 0;
 }
 
 bool move_is_switching(const char *path)

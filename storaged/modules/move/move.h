@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Moving volumes to another storage, whether their guest runs or not. All of it runs on this node. */
+/* Moves volumes to another storage, whether their guest runs or not. The whole move runs on this node. */
 #include "core/job/background-task.h"
 #include "modules/guest/inventory.h"
 
-/* One look at the guests and overlays for the plans of all volumes of a storage. Zeroed: not taken yet. */
+/* One scan of the guests and overlays, shared by the plans of all volumes of a storage. Initialize it with zeroes. */
 typedef struct MoveScan {
         Inventory guests;
         bool is_taken;
@@ -12,55 +12,65 @@ typedef struct MoveScan {
 } MoveScan;
 
 typedef struct MoveSpec {
-        const char *const *volumes; /* ids or paths (file.h), NULL ends. Disks of one running guest switch together. */
-        const char *storage;        /* the target */
-        const char *format;         /* NULL: the source's if the target has it, else one that keeps its snapshots */
-        const char *user;           /* NULL: root@pam */
+        /* A NULL-terminated list of volume ids or paths (file.h). The disks of one running guest switch together. */
+        const char *const *volumes;
+        const char *storage; /* the target storage */
+        /* The target format. NULL keeps the source's format if possible, or picks one that keeps the snapshots. */
+        const char *format;
+        const char *user; /* NULL means root@pam */
         bool has_bwlimit;
         uint64_t bwlimit;    /* KiB/s, 0: unlimited; without has_bwlimit the configured limits apply */
-        bool delete_source;  /* else the old volume is kept, and marked */
-        uint32_t vmid;       /* for the new name, if neither the volume nor its guest has one; or 0 */
+        bool delete_source;  /* if false, the old volume is kept, with the move state "moved" */
+        uint32_t vmid;       /* the VMID for the new name if neither the volume nor its guest has one, or 0 */
         bool drop_snapshots; /* move even if snapshots can't go along */
         bool skip_verify;    /* do not read the copy of a stopped volume back */
-        /* For the plans of many volumes: from job_move_scan(). NULL: the guests are asked now. */
+        /* The result of job_move_scan(), for planning many volumes. If NULL, the guests are scanned now. */
         const Inventory *guests;
-        const char *round; /* of move_plan(): requests with the same text share a survey; or NULL */
-        const char
-                *guest; /* of move_begin() and move_plan() without volumes: all its disks; NULL: those of all guests */
+        const char *round; /* for move_plan(): requests with the same text share one scan; may be NULL */
+        /* For move_begin() and move_plan() without `volumes`: the guest whose disks move, or NULL for all guests. */
+        const char *guest;
 } MoveSpec;
 
-/* Takes it unless that was done or has failed before. Deinit its inventory also after an error. */
+/* Scans the guests on the first call, and repeats that result on later calls. Deinit s->guests even after an error. */
 int job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_error *err);
 /*
- * Whether and how volumes[0] could move; changes nothing. An array with a row for spec->storage, or for each storage if
- * that is NULL: {"storage", "type", "possible", "code"?, "reason"?, "remedy"?, "node"?, "format"?, "method"?, "size",
- * "needed"?, "avail"?, "snapshots": {"names", "fate", "reason"?, "referenced"?: the guest's configuration has them, so
- * the old volume can't be deleted}, "linked"?}. Fails only if the source can't be read.
+ * Plans whether and how spec->volumes[0] could move, and changes nothing. Fails only if the source can't be read.
+ * *ret is an array with a row for spec->storage, or for each storage if spec->storage is NULL:
+ *
+ *      {"storage", "type", "possible", "code"?, "reason"?, "remedy"?, "node"?, "format"?, "method"?, "size", "needed"?,
+ *       "avail"?, "snapshots": {"names", "fate", "reason"?, "referenced"?}, "linked"?}
+ *
+ * "referenced" means that the guest's configuration has the snapshots, so the old volume can't be deleted.
  */
 int job_move_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
 /*
- * Moves them within the job's task: [{"from", "to", "method", "source": "kept" or "deleted", "path", "todo"?}]. A
- * volume that has moved to that storage before, and was kept, is only reported. An interrupted move of it is settled
- * first.
+ * Moves the volumes within the job's task. *ret is [{"from", "to", "method", "source": "kept" or "deleted", "path",
+ * "todo"?}]. A volume that has moved to the target before, and was kept, is only reported. An interrupted move of a
+ * volume is recovered first.
  */
 int job_move(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err);
-/* Unfinished moves and kept old volumes, as this node sees them: [{"from", "to"?, "state", "node", "since"}]. */
+/* Lists the unfinished moves and kept old volumes that this node sees: [{"from", "to"?, "state", "node", "since"}]. */
 int job_move_list(Job *j, json_object **ret, struct storaged_error *err);
-/* Whether a task of this node is moving the volume, rather than a recovery. */
+/* Returns true if a task of this node is moving the volume. A move that is being recovered does not count. */
 bool move_is_running(const char *volid);
-/* Whether a move is about to give a stopped guest the copy of that file. */
+/* Returns true if a move is about to switch a stopped guest from the file `path` to its copy. */
 bool move_is_switching(const char *path);
-/* Deletes an old volume that a move has kept. 0 also if it is gone; -EINVAL: it exists, and is not marked. */
+/*
+ * Deletes an old volume that a move has kept. Succeeds if the volume is already gone. Returns -EINVAL if the volume
+ * does not have the move state "moved".
+ */
 int job_move_delete_old(Job *j, const char *volid, struct storaged_error *err);
 
-/* -EACCES unless the user may put that volume on the storage. `name`: from volume_info(). */
+/* Returns -EACCES unless the user may put a volume on the storage. `name` is the volume's answer from volume_info(). */
 int move_require_target(Core *c, const char *user, json_object *name, const char *storage, struct storaged_error *err);
 
-/* The same as jobs of their own; move_begin() replies with a UPID. */
+/* Run job_move() and job_move_plan() in new jobs. move_begin() replies with a UPID. */
 void move_begin(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
 void move_plan(Core *c, const MoveSpec *spec, reply_fn fn, void *userdata);
-void move_list(Core *c, reply_fn fn, void *userdata);
-/* Makes a marked volume usable again; refused while a node that is online still works on its move. */
-void move_unmark(Core *c, const char *volid, reply_fn fn, void *userdata);
-/* Settles the moves that a crash of this node has interrupted, and those that could not be settled at once. */
+/* Removes a volume's move state, so that the volume can be used again. Fails while an online node works on the move. */
+int job_move_unmark(Job *j, const char *volid, struct storaged_error *err);
+/*
+ * The first task recovers this node's moves after a crash or a failed cleanup. The second task recovers the moves of
+ * removed nodes.
+ */
 extern const BackgroundTask move_reconcile_background_task, move_lost_background_task;

@@ -1,18 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Start scripts name disks, so a disk keeps its name wherever it can, and never gets that of another one. */
+/*
+ * A moved disk keeps its name if possible, and never gets the name of another disk, because start scripts name disks.
+ */
 #include "modules/move/name.h"
 
 #include <errno.h>
 
 #include "wire/guest.h"
 
-#define LABEL_SIZE 64 /* leaves room for the names of snapshots on LVM */
+#define LABEL_SIZE 64 /* short enough that the names of snapshots still fit on LVM */
 #define LABEL_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
-/* A disk must be able to become a template, so the prefix makes no difference. */
+/* Returns the name without its prefix. Names that differ only there conflict, because a disk may become a template. */
 static const char *skip_prefix(const char *name)
 {
-        return str_skip(name, "vm-") ?: str_skip(name, "base-") ?: str_skip(name, "subvol-") ?: str_skip(name, "basevol-") ?: name;
+        static const char *const prefixes[] = { "vm-", "base-", "subvol-", "basevol-", NULL };
+
+        for (const char *const *prefix = prefixes; *prefix; prefix++) {
+                const char *rest = str_skip(name, *prefix);
+
+                if (rest)
+                        return rest;
+        }
+        return name;
 }
 
 static int length_of_stem(const char *name)
@@ -45,7 +55,10 @@ void name_make(const NameSpec *s, const char *label, char ret[static DISK_NAME_S
                         LABEL_SIZE, label, has_extension ? "." : "", has_extension ? s->format : "");
 }
 
-/* "disk-0.old" of vm-100-disk-0.old.raw, and "windows" of windows.raw; "" if not every storage would accept it. */
+/*
+ * Extracts the label from a name: "disk-0.old" from vm-100-disk-0.old.raw, and "windows" from windows.raw. The result
+ * is "" if not every storage would accept the label.
+ */
 static void get_label(const char *name, char ret[static LABEL_SIZE])
 {
         const char *rest = skip_prefix(name);
@@ -57,8 +70,8 @@ static void get_label(const char *name, char ret[static LABEL_SIZE])
                         label);
 }
 
-/* The name as close to its own as the target allows; false if there is none. */
-static bool translate(const NameSpec *s, const char *own, const char *label, char ret[static DISK_NAME_SIZE])
+/* Builds the name on the target that is closest to the disk's name `own`. Returns false if there is no valid name. */
+static bool translate_name(const NameSpec *s, const char *own, const char *label, char ret[static DISK_NAME_SIZE])
 {
         const char *colon = strchr(s->from, ':');
         bool is_file = colon && colon[1] >= '0' && colon[1] <= '9' && strchr(colon, '/');
@@ -68,8 +81,10 @@ static bool translate(const NameSpec *s, const char *own, const char *label, cha
         if (s->naming == STORAGED_NAMING_FILE && is_file && !s->is_template)
                 return snprintf(ret, DISK_NAME_SIZE, "%.*s.%s", length_of_stem(own), own, s->format) < DISK_NAME_SIZE;
         name_make(s, label, ret);
-        return label[0] && (s->naming == STORAGED_NAMING_FILE ||
-                            (volname_parse(s->naming, ret, &parsed, &why) >= 0 && str_eq(parsed.format, s->format)));
+        if (!label[0])
+                return false;
+        return s->naming == STORAGED_NAMING_FILE ||
+               (volname_parse(s->naming, ret, &parsed, &why) >= 0 && str_eq(parsed.format, s->format));
 }
 
 int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
@@ -78,17 +93,17 @@ int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
         char label[LABEL_SIZE];
 
         get_label(own, label);
-        if (translate(s, own, label, ret)) {
+        if (translate_name(s, own, label, ret)) {
                 bool is_own = str_eq(ret, own), is_cloudinit = str_eq(label, "cloudinit");
                 bool is_exact = is_own && s->naming == STORAGED_NAMING_FILE && !is_cloudinit;
-                /* A name that differs in more than its extension yields to a volume that has it in any format. */
+                /* If more than the extension changes, yield the name to an awaited volume of any format. */
                 bool is_new =
                         strncmp(skip_prefix(ret), skip_prefix(own), (size_t) length_of_stem(skip_prefix(own))) != 0;
+                bool is_reserved = !is_own && !is_cloudinit && has_name(s->awaited, ret, is_new);
 
-                if (!has_name(s->taken, ret, !is_exact) &&
-                    (is_own || is_cloudinit || !has_name(s->awaited, ret, is_new)))
+                if (!has_name(s->taken, ret, !is_exact) && !is_reserved)
                         return 0;
-                if (is_cloudinit) /* Proxmox VE recognizes it by its name */
+                if (is_cloudinit) /* Proxmox VE recognizes a cloud-init drive by its name */
                         return -EEXIST;
         }
         for (unsigned n = 0;; n++) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Chooses the name of a moved disk. Pure. */
+/* Chooses the name of a moved disk. Does no I/O. */
 #include "base/str.h"
 #include "wire/volname.h"
 
@@ -9,14 +9,17 @@
 typedef struct NameSpec {
         const char *from; /* the source's volume id */
         const char *format;
-        enum storaged_naming naming; /* of the target */
+        enum storaged_naming naming; /* the naming scheme of the target storage */
         uint32_t vmid;
-        bool is_template;       /* it is named vm-… first */
+        bool is_template;       /* a template is named vm-… first, and renamed later */
         const StrList *taken;   /* volume ids on the target */
-        const StrList *awaited; /* of other volumes, which may follow it there */
+        const StrList *awaited; /* ids of other volumes that may move to the target later */
 } NameSpec;
 
-/* vm-100-LABEL, with an extension if the target has them. */
+/* Builds the name vm-VMID-LABEL, with an extension if the target needs one. */
 void name_make(const NameSpec *s, const char *label, char ret[static DISK_NAME_SIZE]);
-/* Its own name if the target allows it and it is free, else the next disk number. -EEXIST: it must keep its name. */
+/*
+ * Chooses the disk's present name if the target allows it and it is free, and otherwise the next free disk number.
+ * Returns -EEXIST if the name of a cloud-init drive is taken, because such a drive must keep its name.
+ */
 int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* No side is chosen by default: each needs evidence that the other one has no newer data. */
+/* Neither copy is live by default: choosing a copy takes evidence that the other copy has no newer data. */
 #include "modules/move/outcome.h"
 
 #include "modules/guest/switch.h"
@@ -24,7 +24,10 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
         assert(m->method == METHOD_COPY);
         if (m->state != MOVE_SWITCHING)
                 return SIDE_FROM;
-        /* The guest may have been switched, and have written to the target, while storaged was down. */
+        /*
+         * Recovery must not guess: while storaged was down, the guest may have been switched, and have written to the
+         * target.
+         */
         if (names == GUEST_NAMES_NEITHER && !m->spec && guest_has_config(&m->disks[0]->source.use.guest))
                 return names_neither(m->disks[0], err);
         return names == GUEST_NAMES_TO ? SIDE_TO : SIDE_FROM;
@@ -33,7 +36,10 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
 enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
                                        enum guest_owner of_target)
 {
-        /* qm switches its guest before it writes the configuration, which then keeps the source as an unused disk. */
+        /*
+         * A Proxmox VE configuration that names the source proves nothing: qm switches the guest before it writes the
+         * configuration, which then keeps the source as an unused disk.
+         */
         bool names_source = of_source != GUEST_NONE && of_source != GUEST_PVE, names_target = of_target != GUEST_NONE;
 
         if (source == MOVE_PHASE_MOVING)
@@ -56,7 +62,7 @@ enum guest_names outcome_in_notes(const Move *m, const MoveDisk *d)
         return m->state == MOVE_SWITCHING && is_switched ? GUEST_NAMES_TO : GUEST_NAMES_FROM;
 }
 
-/* Without its job, the target's node exists only if the guest uses it. */
+/* Once the mirror job is gone, the target's block node exists only if the guest uses the target. */
 enum move_side outcome_of_qemu(enum guest_names commit, bool has_target_node, bool has_source_device)
 {
         return has_target_node || (commit == GUEST_NAMES_TO && !has_source_device) ? SIDE_TO : SIDE_FROM;
@@ -91,15 +97,25 @@ bool outcome_was_there_before(const MoveDisk *d, const char *volid)
         return false;
 }
 
+/* Returns the volume that the guest uses, or was last known to use, in the disk's slot. */
+static const char *get_current_volume(const MoveDisk *d, const char *live, const char *configured)
+{
+        if (live)
+                return live;
+        if (d->notes.live)
+                return d->notes.live;
+        return configured ?: d->from;
+}
+
 QmOutcome outcome_of_qm(const MoveDisk *d, const char *live, const char *configured, struct storaged_error *err)
 {
         const GuestUse *use = &d->source.use;
-        QmOutcome o = { .volid = live ?: d->notes.live ?: configured ?: d->from };
+        QmOutcome o = { .volid = get_current_volume(d, live, configured) };
 
         if (!volid_is_same(o.volid, d->from)) {
                 o.is_foreign =
                         (str_skip(o.volid, d->plan.storage) ?: "")[0] != ':' || outcome_was_there_before(d, o.volid);
-                /* Either way, nothing is deleted that the guest has used. */
+                /* Even with a foreign volume in the slot, a target that the guest has used must not be deleted. */
                 o.side = !o.is_foreign || d->notes.live ? SIDE_TO : SIDE_FROM;
         } else if (d->notes.live) {
                 o.side = runs_on_outdated(d, d->notes.live, err);
@@ -124,7 +140,7 @@ enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d)
 int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                              const VolumeMoveState *found, struct storaged_error *err)
 {
-        /* A target is new, so any mark with its name is stale. */
+        /* A target is a new volume, so any move state under its name is stale. */
         if (side == SIDE_TO || str_eq(found->id, m->id))
                 return 0;
         if (found->state != MOVE_PHASE_NONE)

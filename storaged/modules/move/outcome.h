@@ -1,35 +1,44 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The decisions at the end of a move: from its journal and from what the guest shows, which copy is live, and what
- * becomes of leases and marks. Pure. A function that returns a side returns SIDE_UNKNOWN with `err` if it can't be
- * told: then both volumes are kept.
+ * Decides at the end of a move which copy is live, and what becomes of the leases and move states. The decisions use
+ * the journal and the guest's state, and do no I/O. If the live side can't be determined, a function returns
+ * SIDE_UNKNOWN and sets `err`. Both volumes are then kept.
  */
 #include "modules/guest/switch.h"
 #include "modules/move/journal.h"
 
-/* A volume that no guest had attached. `names`: what the configuration has; it only counts while switching. */
+/*
+ * Returns the live side of a volume that no running guest had attached. `names` says which volume the guest's
+ * configuration has, and counts only in the state MOVE_SWITCHING.
+ */
 enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct storaged_error *err);
 
-/* After its node was lost: by the source's mark, and by the owners of the <vmid>.conf that have each volume. */
+/*
+ * Returns the live side after the move's node was lost. `source` is the source's move state. `of_source` and
+ * `of_target` are the owners of the guests whose <vmid>.conf has each volume.
+ */
 enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
                                        enum guest_owner of_target);
 
 /* --- plain QEMU */
 
-/* Whether the guest's configuration is what says that the switch has taken place. */
+/* Returns true if the guest's configuration, and not the journal, says whether the switch is committed. */
 bool outcome_is_in_config(const Move *m, const MoveDisk *d);
-/* If not: what the journal says. */
+/* Returns the side that the journal has committed. Use it only if outcome_is_in_config() is false. */
 enum guest_names outcome_in_notes(const Move *m, const MoveDisk *d);
-/* Once QEMU has no job for the disk. If the disk was unplugged, the commit counts. */
+/* Returns the live side once QEMU has no block job for the disk. If the disk was unplugged, the commit decides. */
 enum move_side outcome_of_qemu(enum guest_names commit, bool has_target_node, bool has_source_device);
-/* After QEMU has ended. is_source_in_use: by a guest that was started since. */
+/* Returns the live side after QEMU has ended. `is_source_in_use` means that a guest was started on the source since. */
 enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, bool is_source_in_use,
                                     struct storaged_error *err);
 
 /* --- libvirt */
 
-/* Once it has no job for the disk. `from` and `to` are the domain's drives on these volumes, or NULL. */
+/*
+ * Returns the live side once libvirt has no block job for the disk. `from` and `to` are the domain's drives on the
+ * source and the target, or NULL.
+ */
 enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const DiskRef *to,
                                   struct storaged_error *err);
 
@@ -37,25 +46,28 @@ enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const 
 
 typedef struct QmOutcome {
         enum move_side side;
-        const char *volid; /* what is in the disk's place; borrowed */
-        bool is_foreign;   /* somebody else has put it there */
+        const char *volid; /* the volume that is now in the disk's slot; borrowed */
+        bool is_foreign;   /* somebody else has put the volume into the slot */
 } QmOutcome;
 
-/* Whether the target storage had the volume when qm was started. */
+/* Returns true if the target storage had the volume when qm was started. */
 bool outcome_was_there_before(const MoveDisk *d, const char *volid);
-/* Once qm has ended. The guest runs on `live` and is configured with `configured`; each may be NULL. */
+/*
+ * Returns the outcome after qm has ended. The guest runs on `live` and is configured with `configured`; each may be
+ * NULL.
+ */
 QmOutcome outcome_of_qm(const MoveDisk *d, const char *live, const char *configured, struct storaged_error *err);
 
-/* --- leases and marks */
+/* --- leases and move states */
 
 enum lease_outcome {
         LEASE_STAYS,
         LEASE_ENDS,       /* the volume is deactivated */
-        LEASE_IF_MANAGED, /* it stays active; its lease only stays if Proxmox VE will end it */
+        LEASE_IF_MANAGED, /* the volume stays active, but keeps its lease only if Proxmox VE will end the lease */
 };
 
-/* Of the live copy, which the move has activated. */
+/* Decides what becomes of the lease of the live copy, which the move has activated. */
 enum lease_outcome outcome_of_lease(const Move *m, const MoveDisk *d);
-/* Whether the move may give that side a mark in `state`, in place of the one that was `found`. */
+/* Checks that the move may give one side of the disk the move state `state`, in place of the state `found`. */
 int outcome_check_move_state(const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                              const VolumeMoveState *found, struct storaged_error *err);

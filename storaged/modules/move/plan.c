@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* First the pure decision, then how its facts are collected. The first obstacle is the one that is reported. */
+/*
+ * Plans a move. The first part of this file decides without I/O, and the second part collects the facts. The functions
+ * check_*() and choose_*() of the first part return false at an obstacle. Only the first obstacle is reported.
+ */
 #include "modules/move/plan.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
 
 #include "access/access.h"
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/draining.h"
@@ -17,14 +22,15 @@
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
 #include "wire/image/image.h"
+#include "wire/json-literal.h"
 #include "wire/volname-types.h"
 #include "wire/volname.h"
 
-/* After a mirror, the guest sees the disk's size and not what the target has rounded it up to. */
+/* How much a storage may round a size up. After a mirror, the guest still sees the size from before the rounding. */
 #define ROUNDING_BYTES (UINT64_C(1) << 20)
 #define LVM_ROUNDING_BYTES (UINT64_C(64) << 20)
 
-/* A plan in the making. Its texts are borrowed. */
+/* The working state while a plan is made. The strings are borrowed. */
 typedef struct Plan {
         const MoveSpec *spec;
         const char *here;
@@ -36,10 +42,10 @@ typedef struct Plan {
         const char *old_format;
         size_t n_snapshots;
         bool is_running;
-        bool is_file; /* and no volume */
+        bool is_file; /* the source is given by its path, and is not a volume */
 
         const char *format, *stream;
-        const char *loss; /* why its snapshots can't go along */
+        const char *loss; /* why the snapshots can't move with the volume, or NULL */
         bool is_linked;
         bool is_rootdir;
         uint64_t needed, thin_step, thin_data;
@@ -74,7 +80,7 @@ static bool has_feature(const StorageConfig *s, const char *format, uint32_t fea
         return f && (f->current & feature) && has_format(s, format);
 }
 
-static bool check_mark(Plan *p)
+static bool check_move_state(Plan *p)
 {
         const VolumeMoveState *move_state = &p->source->move_state;
 
@@ -99,14 +105,14 @@ static bool check_link(Plan *p)
 static bool check_backing(Plan *p)
 {
         const char *parent = p->stat->parent, *overlay = p->source->overlay;
+        const bool has_foreign_parent = parent && !strstr(parent, "base-") && !str_skip(parent, "snap-");
 
         if (overlay)
                 return refuse(
                         p, OBSTACLE_BACKING,
                         "stop that image's guest, then detach it with `qemu-img rebase -b ''` or `qemu-img convert`",
                         "the image %s is built on it", overlay);
-        if (parent && !p->is_running && p->from->type->naming == STORAGED_NAMING_FILE && !strstr(parent, "base-") &&
-            !str_skip(parent, "snap-"))
+        if (has_foreign_parent && !p->is_running && p->from->type->naming == STORAGED_NAMING_FILE)
                 return refuse(p, OBSTACLE_BACKING, "stop its guest, then detach it with `qemu-img rebase -b ''`",
                               "its backing file '%s' is not a template", parent);
         return true;
@@ -134,7 +140,7 @@ static bool check_storage(Plan *p)
                                   ? STORAGED_CONTENT_ROOTDIR
                                   : STORAGED_CONTENT_IMAGES;
         p->is_rootdir = content == STORAGED_CONTENT_ROOTDIR;
-        /* Otherwise the guests on its LUNs are not tracked. */
+        /* A storage of whole LUNs must have the content "images", or the guests on its LUNs are not tracked. */
         if (storage_has_whole_luns(p->from) && !(p->from->contents & STORAGED_CONTENT_IMAGES))
                 return refuse(p, OBSTACLE_CONTENT, "set its content to images first",
                               "storage '%s' does not hold content '%s'", p->from->id, "images");
@@ -176,12 +182,15 @@ static bool guest_accepts(const Plan *p, const char *format)
         return !p->use->has_formats || (p->use->formats & format_from_string(format)) || str_eq(format, p->old_format);
 }
 
-/* libvirt's mirror would fill the holes of a raw copy. */
+/* Returns true if a sparse file should become qcow2, because libvirt's mirror would fill the holes of a raw copy. */
 static bool needs_qcow2_to_stay_sparse(const Plan *p)
 {
-        return p->is_file && p->is_running && p->use->guest.owner == GUEST_LIBVIRT && !p->use->disk.can_unmap &&
-               !p->use->disk.is_shareable && p->stat->used < p->stat->size &&
-               p->to->type->naming == STORAGED_NAMING_FILE && has_format(p->to, "qcow2");
+        const bool is_sparse_file = p->is_file && p->stat->used < p->stat->size;
+        const bool fills_holes = p->is_running && p->use->guest.owner == GUEST_LIBVIRT && !p->use->disk.can_unmap;
+
+        if (!is_sparse_file || !fills_holes || p->use->disk.is_shareable)
+                return false;
+        return p->to->type->naming == STORAGED_NAMING_FILE && has_format(p->to, "qcow2");
 }
 
 static bool prefers_qcow2(const Plan *p)
@@ -190,13 +199,14 @@ static bool prefers_qcow2(const Plan *p)
                 return true;
         if (p->n_snapshots > 0)
                 return has_feature(p->to, "qcow2", STORAGED_FEATURE_SNAPSHOT);
-        return storage_is_thin(p->to) && !p->is_rootdir && !p->use->disk.is_shareable &&
-               (!p->use->disk.never_pauses || str_eq(p->to->id, p->from->id));
+        if (!storage_is_thin(p->to) || p->is_rootdir || p->use->disk.is_shareable)
+                return false;
+        return !p->use->disk.never_pauses || str_eq(p->to->id, p->from->id);
 }
 
 static bool choose_format(Plan *p)
 {
-        const char *wish = p->spec->format;
+        const char *requested = p->spec->format;
         bool is_disk = source_is_image(p->source) && !str_eq(p->old_format, "subvol");
 
         if (!p->old_format || str_eq(p->old_format, "invalid"))
@@ -207,20 +217,22 @@ static bool choose_format(Plan *p)
         if (p->stat->has_data_file)
                 return refuse(p, OBSTACLE_FORMAT, "make one file of it with `qemu-img convert`",
                               "it keeps its data in another file");
-        if (wish && !str_eq(wish, p->old_format) && !is_disk)
+        if (requested && !str_eq(requested, p->old_format) && !is_disk)
                 return refuse(p, OBSTACLE_FORMAT,
                               str_eq(p->old_format, "subvol") ? "leave the format out, or use `pct move-volume`"
                                                               : "leave the format out",
                               "format '%s' can't be converted", p->old_format);
-        p->format = wish ? wish : p->is_file && !str_eq(p->old_format, "raw") ? "qcow2" : p->old_format;
+        p->format = requested ?: p->old_format;
+        if (!requested && p->is_file && !str_eq(p->old_format, "raw"))
+                p->format = "qcow2";
         if (!is_disk)
                 p->stream = source_is_image(p->source) ? "tar+size" : "raw+size";
-        else if (!wish && prefers_qcow2(p) && guest_accepts(p, "qcow2"))
+        else if (!requested && prefers_qcow2(p) && guest_accepts(p, "qcow2"))
                 p->format = "qcow2";
-        else if (!wish && !has_format(p->to, p->format))
+        else if (!requested && !has_format(p->to, p->format))
                 p->format = format_to_string(p->to->type->default_format);
         if (is_disk && is_machine_too_old(p, p->format)) {
-                if (wish || (str_eq(p->to->id, p->from->id) && !p->stat->is_thin))
+                if (requested || (str_eq(p->to->id, p->from->id) && !p->stat->is_thin))
                         return refuse_old_machine(p);
                 p->format = "raw";
         }
@@ -233,21 +245,23 @@ static bool choose_format(Plan *p)
         return true;
 }
 
-/* A clone of files is always qcow2. */
+/* Decides whether a linked clone stays linked to its moved template. On a file storage, a clone is always qcow2. */
 static void choose_link(Plan *p)
 {
         const char *base = p->source->base, *rest = base ? str_skip(base, p->to->id) : NULL;
         const char *format = p->to->type->naming == STORAGED_NAMING_FILE ? "qcow2" : "raw";
+        const bool is_base_on_target = rest && *rest == ':' && strstr(rest, "base-");
+        const bool is_stopped_disk = !p->is_running && !p->stream && !p->source->name.is_template;
+        const bool can_clone = type_has_op(p->to->type, SCHEMA_OP_CLONE) && p->to->type->naming != STORAGED_NAMING_LVM;
 
-        p->is_linked = rest && *rest == ':' && strstr(rest, "base-") && !p->is_running && !p->stream &&
-                       !p->source->name.is_template && type_has_op(p->to->type, SCHEMA_OP_CLONE) &&
-                       p->to->type->naming != STORAGED_NAMING_LVM && !is_machine_too_old(p, format) &&
-                       (!p->spec->format || str_eq(p->spec->format, format));
+        if (!is_base_on_target || !is_stopped_disk || !can_clone)
+                return;
+        p->is_linked = !is_machine_too_old(p, format) && (!p->spec->format || str_eq(p->spec->format, format));
         if (p->is_linked)
                 p->format = format;
 }
 
-/* Within one storage, a move only converts from or to a thin disk. */
+/* Decides whether the target is a thin disk. Within one storage, a move must convert from or to a thin disk. */
 static bool choose_thin(Plan *p)
 {
         if (storage_is_thin(p->to) && str_eq(p->format, "qcow2"))
@@ -266,7 +280,10 @@ static bool choose_thin(Plan *p)
         return true;
 }
 
-/* QEMU accepts any name. A snapshot that is recreated has to follow stricter rules than one that is only read. */
+/*
+ * Returns true if all snapshot names pass `is_valid`. QEMU accepts any name, and the rules for recreating a snapshot
+ * are stricter than the rules for reading it.
+ */
 static bool has_valid_names(const Plan *p, bool (*is_valid)(const char *name))
 {
         for (size_t i = 0; i < p->n_snapshots; i++)
@@ -275,10 +292,23 @@ static bool has_valid_names(const Plan *p, bool (*is_valid)(const char *name))
         return true;
 }
 
-/* A snapshot is compared under its name. ZFS's stream has checksums, so one that can't be named may come along. */
+/*
+ * Returns true if the snapshots of a whole-volume copy can be verified. Comparing a snapshot takes a valid name, but
+ * ZFS needs no comparison, because its stream has checksums.
+ */
 static bool can_verify_snapshots(const Plan *p)
 {
         return has_valid_names(p, args_is_snapshot) || p->from->type->naming == STORAGED_NAMING_ZFS;
+}
+
+/* Returns true if one stream can carry the volume with all its snapshots to the target. */
+static bool can_stream_snapshots(const Plan *p, const Feature *from, const Feature *to)
+{
+        if (p->is_running || p->is_linked || p->stat->parent)
+                return false;
+        if (storage_has_chains(p->from) || storage_has_chains(p->to) || !can_verify_snapshots(p))
+                return false;
+        return *to->exports_with_snapshots && str_eq(from->exports_with_snapshots, to->exports_with_snapshots);
 }
 
 static void choose_snapshots(Plan *p)
@@ -302,9 +332,7 @@ static void choose_snapshots(Plan *p)
                 p->loss = "the files of its chain contain further snapshots, which `qemu-img snapshot -l` shows";
         else if (p->is_running && is_file && !p->stat->chain_used)
                 p->loss = "snapshots inside a qcow2 file can't be read while the guest runs";
-        else if (!p->is_running && !p->is_linked && !p->stat->parent && !storage_has_chains(p->from) &&
-                 can_verify_snapshots(p) && !storage_has_chains(p->to) && *to->exports_with_snapshots &&
-                 str_eq(from->exports_with_snapshots, to->exports_with_snapshots))
+        else if (can_stream_snapshots(p, from, to))
                 p->stream = to->exports_with_snapshots;
         else if (p->stream)
                 p->loss = "an archive of a directory has only its current state";
@@ -316,7 +344,10 @@ static void choose_snapshots(Plan *p)
                 p->loss = "they contain the guest's memory, which only a copy of the whole qcow2 file keeps";
 }
 
-/* Such a target has a device only while storaged has activated it. Proxmox VE opens it by a URL instead. */
+/*
+ * Checks that the guest can use a target on a storage that is reached through sessions. Such a target has a device only
+ * while storaged has activated it, and Proxmox VE opens the target by a URL instead.
+ */
 static bool check_lun_target(Plan *p)
 {
         const Guest *g = &p->use->guest;
@@ -332,13 +363,37 @@ static bool check_lun_target(Plan *p)
         return true;
 }
 
-static bool check_guest(Plan *p)
+/* Returns another node that has the volume's lease or its guest, or NULL. */
+static const char *find_other_node(const Plan *p)
 {
-        const char *holder = p->source->holder, *id = p->use->guest.id;
-        const char *node = p->use->guest.node, *problem = p->use->guest.problem;
+        const char *holder = p->source->holder, *node = p->use->guest.node;
+
+        if (holder && !str_eq(holder, p->here))
+                return holder;
+        return str_eq(node, p->here) ? NULL : node;
+}
+
+/* Returns true if the source is a writable, unshared disk of a virtual machine that has a mirror driver. */
+static bool can_mirror(const Plan *p)
+{
         const DiskRef *disk = &p->use->disk;
 
-        p->node = holder && !str_eq(holder, p->here) ? holder : node && !str_eq(node, p->here) ? node : NULL;
+        if (!mirror_find_driver(p->use->guest.owner) || p->use->guest.is_container)
+                return false;
+        if (!p->use->has_disk || p->stream || str_eq(disk->slot, "tpmstate0"))
+                return false;
+        if (disk->is_readonly || disk->is_cdrom || disk->is_shareable)
+                return false;
+        return source_needs_lease(p->source) || p->is_file;
+}
+
+static bool check_guest(Plan *p)
+{
+        const char *id = p->use->guest.id, *problem = p->use->guest.problem;
+        const DiskRef *disk = &p->use->disk;
+        const bool uses_other_format = disk->format && !str_eq(disk->format, p->old_format);
+
+        p->node = find_other_node(p);
         if (p->node)
                 return refuse(p, OBSTACLE_ELSEWHERE, "move it there, with --node", "it is used on node '%s'", p->node);
         if (p->source->problem)
@@ -349,7 +404,7 @@ static bool check_guest(Plan *p)
         if (p->use->needs_file && p->to->type->naming != STORAGED_NAMING_FILE)
                 return refuse(p, OBSTACLE_FORMAT, "choose a directory or NFS storage",
                               "it holds the UEFI variables of guest %s, which must stay a file", id);
-        if (!p->is_running && source_is_image(p->source) && disk->format && !str_eq(disk->format, p->old_format))
+        if (!p->is_running && source_is_image(p->source) && uses_other_format)
                 return refuse(p, OBSTACLE_FORMAT, "use `pvesm copy`, and change the guest by hand",
                               "guest %s uses it as %s, but it is listed as %s", id, disk->format, p->old_format);
         if (storage_has_sessions(p->to) && !check_lun_target(p))
@@ -358,31 +413,40 @@ static bool check_guest(Plan *p)
                 return true;
         if (problem)
                 return refuse(p, OBSTACLE_IN_USE, "stop the guest", "guest %s: %s", id, problem);
-        if (!p->use->has_disk || p->stream || !mirror_find_driver(p->use->guest.owner) || p->use->guest.is_container ||
-            !(source_needs_lease(p->source) || p->is_file) || str_eq(disk->slot, "tpmstate0") || disk->is_readonly ||
-            disk->is_cdrom || disk->is_shareable)
+        if (!can_mirror(p))
                 return refuse(p, OBSTACLE_IN_USE, "stop the guest, or detach the volume",
                               "guest %s runs, and only writable, unshared disks of virtual machines can be mirrored",
                               id);
         return true;
 }
 
-/* A mirror copies only what the guest sees. Proxmox VE shows only the used part of an EFI disk. */
+/* Returns by how many bytes the storage may have rounded the size of a volume up. */
+static uint64_t get_rounding(const StorageConfig *s)
+{
+        if (s->type->naming == STORAGED_NAMING_LVM)
+                return LVM_ROUNDING_BYTES;
+        return s->type->naming == STORAGED_NAMING_FILE ? IMAGE_RAW_UNIT : ROUNDING_BYTES;
+}
+
+/*
+ * Refuses if the running guest sees only a part of the volume, because a mirror copies only that part. An EFI disk is
+ * exempt: Proxmox VE shows the guest only its used part.
+ */
 static bool check_visible(Plan *p)
 {
         uint64_t size = p->stat->size, seen = p->use->disk.size ?: size;
-        uint64_t rounding = p->from->type->naming == STORAGED_NAMING_LVM    ? LVM_ROUNDING_BYTES
-                            : p->from->type->naming == STORAGED_NAMING_FILE ? IMAGE_RAW_UNIT
-                                                                            : ROUNDING_BYTES;
 
-        if (p->is_running && seen + rounding <= size && !str_eq(p->use->disk.slot, "efidisk0"))
+        if (p->is_running && seen + get_rounding(p->from) <= size && !str_eq(p->use->disk.slot, "efidisk0"))
                 return refuse(p, OBSTACLE_IN_USE, "stop the guest, or tell it the volume's size",
                               "guest %s sees only %" PRIu64 " of its %" PRIu64 " MiB", p->use->guest.id, seen >> 20,
                               size >> 20);
         return true;
 }
 
-/* What the volume takes now, with the snapshots in its chain and the part of its template that the copy has to hold. */
+/*
+ * Returns the bytes that the volume takes now, with the snapshots in its chain and the part of its template that the
+ * copy has to hold.
+ */
 static uint64_t count_data(const Plan *p)
 {
         uint64_t used = (p->stat->has_used ? p->stat->used : p->stat->size) + p->stat->chain_used;
@@ -397,7 +461,7 @@ static uint64_t count_data(const Plan *p)
         return p->is_running && !p->stat->chain_used && !p->stat->is_thin ? used + MIN(used, p->stat->size) : used;
 }
 
-/* Whether the mirror allocates its target where it zeroes it. */
+/* Returns true if the mirror allocates space when it zeroes the target. */
 static bool mirror_fills_holes(const Plan *p)
 {
         enum guest_owner owner = p->use->guest.owner;
@@ -408,18 +472,22 @@ static bool mirror_fills_holes(const Plan *p)
                 return true;
         if (owner == GUEST_LIBVIRT && str_eq(p->format, "raw") && !p->use->disk.can_unmap)
                 return true;
-        /* Proxmox VE skips the zeroing, and so do we if we can read the source ourselves. */
-        return is_raw_file && !storage_can_punch_holes(p->to) && owner != GUEST_PVE &&
-               !(owner == GUEST_QEMU && is_readable);
+        /* Proxmox VE skips the zeroing, and so does storaged if it can read the source of a plain QEMU itself. */
+        if (owner == GUEST_PVE || (owner == GUEST_QEMU && is_readable))
+                return false;
+        return is_raw_file && !storage_can_punch_holes(p->to);
 }
 
-/* libvirt's mirror has written its first buffer by the time that the driver turns the detection on. */
+/* Returns true if the driver turns zero detection on only after libvirt's mirror has written its first buffer. */
 static bool detects_zeroes_late(const Plan *p)
 {
         return p->use->guest.owner == GUEST_LIBVIRT && str_eq(p->format, "qcow2") && !p->use->disk.has_zero_detection;
 }
 
-/* Proxmox VE gives a target the disk's settings since it uses -blockdev, with which drives have no name. */
+/*
+ * Returns true if the mirror's target detects zeroes. With -blockdev, Proxmox VE gives the target the settings of the
+ * disk. A drive without a name shows that -blockdev is used.
+ */
 static bool mirror_detects_zeroes(const Plan *p)
 {
         enum guest_owner owner = p->use->guest.owner;
@@ -433,26 +501,33 @@ static bool is_preallocated(const Plan *p)
 {
         const char *mode = storage_config_get(p->to, "preallocation");
 
-        if (type_find_property(p->to->type, "sparse")) /* without it, a disk reserves its whole size */
+        if (type_find_property(p->to->type, "sparse")) /* without "sparse", a disk reserves its whole size */
                 return !str_eq(storage_config_get(p->to, "sparse"), "1") && str_eq(p->format, "raw") && !p->is_linked;
         return (str_eq(mode, "full") || str_eq(mode, "falloc")) && !p->stream && !p->is_linked;
 }
 
 /*
- * Without snapshots, too, some volumes are faster as a whole. A qcow2 file needs no QEMU then, and the storage may copy
- * it. So may Ceph; but if the source has to be read for its checksum anyway, that saves nothing.
+ * Chooses to copy a volume without snapshots in one stream, where that is faster. A qcow2 file then needs no QEMU, and
+ * the storage may copy the file itself. Ceph can also copy by itself, but that saves nothing if the source has to be
+ * read for its checksum anyway.
  */
 static void choose_shortcut(Plan *p)
 {
         const Feature *from = type_find_feature(p->from->type, p->old_format, false);
         const Feature *to = type_find_feature(p->to->type, p->format, false);
+        const bool is_stopped_volume = !p->is_file && !p->is_running && !p->source->name.is_template;
+        const bool has_layers = p->n_snapshots > 0 || p->is_linked || p->stat->parent;
+        const bool is_decided = p->stream || p->spec->format;
+        bool streams_qcow2, has_chains;
 
-        if (p->stream || p->is_file || p->n_snapshots > 0 || p->is_running || p->is_linked || p->spec->format ||
-            !from || !to || p->source->name.is_template || p->stat->parent ||
-            !storage_has_trait(p->to, STORAGED_TRAIT_HOST_STREAMS))
+        if (!is_stopped_volume || has_layers || is_decided)
                 return;
-        if (str_eq(from->exports_with_snapshots, "qcow2+size") && str_eq(to->exports_with_snapshots, "qcow2+size") &&
-            !storage_has_chains(p->from) && !storage_has_chains(p->to) && !is_preallocated(p))
+        if (!from || !to || !storage_has_trait(p->to, STORAGED_TRAIT_HOST_STREAMS))
+                return;
+        streams_qcow2 =
+                str_eq(from->exports_with_snapshots, "qcow2+size") && str_eq(to->exports_with_snapshots, "qcow2+size");
+        has_chains = storage_has_chains(p->from) || storage_has_chains(p->to);
+        if (streams_qcow2 && !has_chains && !is_preallocated(p))
                 p->stream = "qcow2+size";
         else if (p->spec->skip_verify && p->from->type == p->to->type &&
                  str_eq(from->exports_with_snapshots, "rbd+size"))
@@ -460,36 +535,47 @@ static void choose_shortcut(Plan *p)
 }
 
 /*
- * Adds the tables and the free room of each layer. Returns whether the data is known: what a full-size logical volume
- * takes says nothing about that, unless the mirror writes all its zeroes.
+ * Returns true if the amount of data that a thin target gets is known. The space that a full-size logical volume takes
+ * says nothing about its data, unless the mirror writes all its zeroes.
  */
+static bool is_thin_data_known(const Plan *p)
+{
+        if (p->stat->is_thin)
+                return true;
+        if (has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT))
+                return p->stat->has_used;
+        return p->is_running && !mirror_detects_zeroes(p) && str_eq(p->old_format, "raw");
+}
+
+/* Adds the qcow2 tables and the spare space of each layer to p->needed. Returns true if the amount of data is known. */
 static bool count_thin(Plan *p)
 {
         uint64_t layers = p->loss ? 1 : 1 + p->n_snapshots, size = p->stat->size;
-        bool is_known = p->stat->is_thin ||
-                        (has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT)
-                                 ? p->stat->has_used
-                                 : p->is_running && !mirror_detects_zeroes(p) && str_eq(p->old_format, "raw"));
+        bool is_known = is_thin_data_known(p);
 
         p->thin_data = (is_known ? p->needed : 0) + storage_count_thin(p->to, size, 0, 0);
         p->needed = storage_count_thin(p->to, size, p->needed, layers);
         return is_known;
 }
 
-/* If it is not known how much of a thin volume is used, the move is tried. */
+/*
+ * Computes the space that the copy needs, and refuses if the target has less. If the used space of a thin volume is
+ * unknown, the move is allowed.
+ */
 static bool check_space(Plan *p)
 {
         bool is_thin = !source_is_image(p->source) || p->thin_step > 0 ||
                        has_feature(p->to, p->format, STORAGED_FEATURE_SPARSEINIT);
         bool is_known =
                 !is_thin || p->stat->has_used || !has_feature(p->from, p->old_format, STORAGED_FEATURE_SPARSEINIT);
-        uint64_t avail = p->target->avail;
+        const bool is_thin_mirror = is_thin && p->is_running;
+        uint64_t avail = p->target->avail, layers = p->loss ? 1 : 1 + p->n_snapshots;
 
-        p->needed = is_thin ? count_data(p) : p->stat->size * (p->loss ? 1 : 1 + p->n_snapshots);
+        p->needed = is_thin ? count_data(p) : p->stat->size * layers;
         /* Clusters that were preallocated count as data, although they are holes in the file. */
-        if (is_thin && p->is_running && !mirror_detects_zeroes(p))
+        if (is_thin_mirror && !mirror_detects_zeroes(p))
                 p->needed = MAX(p->needed, MIN(p->stat->size, p->stat->file_size + p->source->base_used));
-        if (is_thin && p->is_running && detects_zeroes_late(p) && p->needed < p->stat->size)
+        if (is_thin_mirror && detects_zeroes_late(p) && p->needed < p->stat->size)
                 p->needed = MIN(p->stat->size, p->needed + MIRROR_GENTLE_BUFFER_BYTES);
         if (is_preallocated(p) || (p->is_running && mirror_fills_holes(p))) {
                 p->needed = MAX(p->needed, p->stat->size);
@@ -510,7 +596,10 @@ static bool check_rights(Plan *p)
                refuse(p, OBSTACLE_FORBIDDEN, "ask an administrator for this privilege", "%s", p->target->forbidden);
 }
 
-/* A raw disk has no dirty bitmaps, and virtnbdbackup 1.9 reads only files. It skips the others without an error. */
+/*
+ * Returns true if incremental backups may skip the disk after the move. A raw disk has no dirty bitmaps, and
+ * virtnbdbackup 1.9 reads only files. It skips other disks without an error.
+ */
 static bool loses_backups(const Plan *p)
 {
         if (p->use->guest.owner != GUEST_LIBVIRT || !p->format || !str_eq(p->old_format, "qcow2"))
@@ -538,16 +627,18 @@ static bool check_replication(Plan *p)
 
 static void decide(Plan *p)
 {
-        if (!check_mark(p) || !check_link(p) || !check_storage(p) || !check_rights(p) || !check_backing(p) ||
-            !choose_format(p))
+        if (!check_move_state(p) || !check_link(p) || !check_storage(p))
+                return;
+        if (!check_rights(p) || !check_backing(p) || !choose_format(p))
                 return;
         choose_link(p);
         if (!choose_thin(p))
                 return;
         choose_snapshots(p);
         choose_shortcut(p);
-        if (check_guest(p) && check_visible(p) && check_space(p) && check_replication(p) && p->loss &&
-            !p->spec->drop_snapshots)
+        if (!check_guest(p) || !check_visible(p) || !check_space(p))
+                return;
+        if (check_replication(p) && p->loss && !p->spec->drop_snapshots)
                 (void) refuse(p, OBSTACLE_SNAPSHOTS, "use --drop-snapshots to move it without them",
                               "its snapshots can't go along: %s", p->loss);
 }
@@ -557,11 +648,28 @@ void plan_deinit(MovePlan *p)
         json_struct_deinit(plan_fields, p);
 }
 
-static int set_obstacle(MovePlan *p, enum move_obstacle obstacle, const char *remedy, const char *reason)
+static void set_obstacle(MovePlan *p, enum move_obstacle obstacle, const char *remedy, const char *reason)
 {
         p->obstacle = obstacle;
         p->is_possible = obstacle == OBSTACLE_NONE;
-        return p->is_possible ? 0 : str_set(&p->remedy, remedy) ?: str_set(&p->reason, reason);
+        if (p->is_possible)
+                return;
+        str_assign(&p->remedy, remedy);
+        str_assign(&p->reason, reason);
+}
+
+static enum clone_fate get_clone_fate(const Plan *p)
+{
+        if (p->is_linked)
+                return CLONE_KEPT;
+        return p->source->name.basename ? CLONE_FLATTENED : CLONE_NONE;
+}
+
+static enum snapshot_fate get_snapshot_fate(const Plan *p)
+{
+        if (p->n_snapshots == 0)
+                return SNAPSHOTS_NONE;
+        return p->loss || !p->format ? SNAPSHOTS_LOST : SNAPSHOTS_MOVED;
 }
 
 int plan_decide(const PlanFacts *facts, MovePlan *ret)
@@ -585,12 +693,14 @@ int plan_decide(const PlanFacts *facts, MovePlan *ret)
         assert(p.obstacle != OBSTACLE_NONE || p.format);
         *ret = (MovePlan) {
                 .method = p.is_running ? METHOD_MIRROR : METHOD_COPY,
-                .clone = p.is_linked             ? CLONE_KEPT
-                         : source->name.basename ? CLONE_FLATTENED
-                                                 : CLONE_NONE,
-                .snapshots.fate = p.n_snapshots == 0    ? SNAPSHOTS_NONE
-                                  : p.loss || !p.format ? SNAPSHOTS_LOST
-                                                        : SNAPSHOTS_MOVED,
+                .storage = xstrdup(facts->to.id),
+                .type = xstrdup(facts->to.type),
+                .node = xstrdup(p.node),
+                .format = xstrdup(p.format),
+                .stream = xstrdup(p.stream),
+                .clone = get_clone_fate(&p),
+                .snapshots.fate = get_snapshot_fate(&p),
+                .snapshots.loss = xstrdup(p.loss),
                 .snapshots.is_referenced = p.loss && source->is_in_guest_snapshot,
                 .loses_backups = loses_backups(&p),
                 .ends_bitmaps = ends_bitmaps(&p),
@@ -600,17 +710,13 @@ int plan_decide(const PlanFacts *facts, MovePlan *ret)
                 .thin_data = p.thin_data,
                 .avail = facts->to.avail,
         };
-        for (size_t i = 0; i < p.n_snapshots; i++)
-                if (strlist_adds(&ret->snapshots.names, source->snapshots.items[i]) < 0)
-                        return -ENOMEM;
-        if (str_set(&ret->storage, facts->to.id) < 0 || str_set(&ret->type, facts->to.type) < 0 ||
-            str_set(&ret->node, p.node) < 0 || str_set(&ret->format, p.format) < 0 ||
-            str_set(&ret->stream, p.stream) < 0 || str_set(&ret->snapshots.loss, p.loss) < 0)
-                return -ENOMEM;
-        return set_obstacle(ret, p.obstacle, p.remedy, p.why.text);
+        VEC_EACH (name, &source->snapshots)
+                strlist_append(&ret->snapshots.names, *name);
+        set_obstacle(ret, p.obstacle, p.remedy, p.why.text);
+        return 0;
 }
 
-/* --- the facts */
+/* --- collecting the facts for a plan */
 
 int move_require_target(Core *c, const char *user, json_object *name, const char *storage, struct storaged_error *err)
 {
@@ -618,17 +724,26 @@ int move_require_target(Core *c, const char *user, json_object *name, const char
                                       (uint32_t) json_get_uint(name, "vmid", 0), err);
 }
 
-/* -EACCES unless the user may change each guest that would follow the volume. This also holds for a drain's moves. */
+/*
+ * Returns -EACCES unless the user may change each guest that would follow the volume. Also applies to a drain's moves.
+ */
 static int require_guests(Core *c, const char *user, const GuestUse *use, struct storaged_error *err)
 {
-        int r = use->guest.id ? access_require_guest(c, user ?: ROOT_USER, &use->guest, err) : 0;
-
-        for (size_t i = 0; r >= 0 && i < use->followers.n; i++)
-                r = require_guests(c, user, &use->followers.items[i], err);
-        return r;
+        if (use->guest.id)
+                TRY(access_require_guest(c, user ?: ROOT_USER, &use->guest, err));
+        VEC_EACH (follower, &use->followers)
+                TRY(require_guests(c, user, follower, err));
+        return 0;
 }
 
-/* `status` is its row of status_query(). The result borrows from that and from `why`. */
+static int check_storages_usable(Core *c, const StorageConfig *from, const PlanTarget *to, struct storaged_error *err)
+{
+        TRY(draining_check(c, to->id, err));
+        TRY(node_check_quorum(c, to->config, err));
+        return node_check_quorum(c, from, err);
+}
+
+/* Describes a target storage from its row of status_query(). The result borrows strings from `status` and `why`. */
 static PlanTarget read_target(Core *c, const PlanFacts *f, json_object *status, struct storaged_error *why)
 {
         PlanTarget t = { .id = json_get_string(status, "storage"),
@@ -639,8 +754,7 @@ static PlanTarget read_target(Core *c, const PlanFacts *f, json_object *status, 
         if (!t.is_active && !str_eq(json_get_string(status, "state"), "unknown"))
                 t.inactive = json_get_string(status, "reason") ?: "it does not answer";
         t.config = core_find_usable(c, t.id, why);
-        if (!t.config || draining_check(c, t.id, why) < 0 || node_check_quorum(c, t.config, why) < 0 ||
-            node_check_quorum(c, f->from, why) < 0)
+        if (!t.config || check_storages_usable(c, f->from, &t, why) < 0)
                 t.unusable = why->text;
         else if (move_require_target(c, f->spec->user, f->source->name.json, t.id, why) < 0 ||
                  require_guests(c, f->spec->user, &f->source->use, why) < 0)
@@ -651,42 +765,36 @@ static PlanTarget read_target(Core *c, const PlanFacts *f, json_object *status, 
 static int check_place(Job *j, const Source *source, MovePlan *p, struct storaged_error *err)
 {
         AUTO(freep) char *reason = NULL;
-        int r = job_is_also_on(j, source->volid, p->storage, err);
 
-        if (r <= 0)
-                return r;
-        r = str_printf(&reason, "storage '%s' is the same place, and has this very volume", p->storage);
-        return move_check_memory(r < 0 ? r : set_obstacle(p, OBSTACLE_SAME_PLACE, "choose another storage", reason),
-                                 err);
+        if (!TRY(job_is_also_on(j, source->volid, p->storage, err)))
+                return 0;
+        reason = xasprintf("storage '%s' is the same place, and has this very volume", p->storage);
+        set_obstacle(p, OBSTACLE_SAME_PLACE, "choose another storage", reason);
+        return 0;
 }
 
-static int check_login(Job *j, const GuestUse *use, MovePlan *p, struct storaged_error *err)
+static void check_login(Job *j, const GuestUse *use, MovePlan *p)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         bool has_domain = use->guest.owner == GUEST_LIBVIRT;
 
         VEC_EACH (follower, &use->followers)
                 has_domain |= follower->guest.owner == GUEST_LIBVIRT;
-        if (!has_domain || job_ceph_login_check(j, p->storage, &why) >= 0)
-                return 0;
-        return move_check_memory(set_obstacle(p, OBSTACLE_UNSUPPORTED,
-                                              "change it with `pvesm set`, or choose another storage", why.text),
-                                 err);
+        if (has_domain && job_ceph_login_check(j, p->storage, &why) < 0)
+                set_obstacle(p, OBSTACLE_UNSUPPORTED, "change it with `pvesm set`, or choose another storage",
+                             why.text);
 }
 
-/* A file keeps its name. */
-static int check_name(Job *j, const Source *source, MovePlan *p, struct storaged_error *err)
+/* Sets an obstacle if the target has a volume with the source's name. A file that is not a disk must keep its name. */
+static void check_name(Job *j, const Source *source, MovePlan *p)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        AUTO(freep) char *volid = NULL, *reason = NULL;
-        int r = str_printf(&volid, "%s%s", p->storage, strchr(source->volid, ':'));
+        AUTO(freep) char *volid = xasprintf("%s%s", p->storage, strchr(source->volid, ':')), *reason = NULL;
 
-        if (r >= 0 && move_do(j, VOLUME_STAT, volid, &why) >= 0) {
-                r = str_printf(&reason, "volume '%s' exists already", volid);
-                if (r >= 0)
-                        r = set_obstacle(p, OBSTACLE_EXISTS, "delete one of the two", reason);
-        }
-        return move_check_memory(r, err);
+        if (move_do(j, VOLUME_STAT, volid, &why) < 0)
+                return;
+        reason = xasprintf("volume '%s' exists already", volid);
+        set_obstacle(p, OBSTACLE_EXISTS, "delete one of the two", reason);
 }
 
 static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_object *status, MovePlan *ret,
@@ -701,26 +809,27 @@ static int plan_target(Job *j, const MoveSpec *spec, const Source *source, json_
                         .from = path_is_local(source->volid) && outside.type
                                         ? &outside
                                         : move_find_storage(j, source->volid, err) };
-        int r;
 
         if (!f.from)
                 return err->code;
         f.to = read_target(c, &f, status, &why);
-        r = move_check_memory(plan_decide(&f, ret), err);
-        /* These wait, so afterwards the facts must not be used. */
-        if (r >= 0 && ret->is_possible && f.from != &outside && f.from != f.to.config &&
-            f.from->type->naming == f.to.config->type->naming)
-                r = check_place(j, source, ret, err);
-        if (r >= 0 && ret->is_possible)
-                r = check_login(j, &source->use, ret, err);
-        return r < 0 || !ret->is_possible || source_is_image(source) ? r : check_name(j, source, ret, err);
+        TRY(plan_decide(&f, ret));
+        if (!ret->is_possible)
+                return 0;
+        /* The following checks wait, so the pointers in `f` must not be used after the first check. */
+        if (f.from != &outside && f.from != f.to.config && f.from->type->naming == f.to.config->type->naming)
+                TRY(check_place(j, source, ret, err));
+        if (ret->is_possible)
+                check_login(j, &source->use, ret);
+        if (ret->is_possible && !source_is_image(source))
+                check_name(j, source, ret);
+        return 0;
 }
 
-/* Of one storage, or of all if that is NULL. */
+/* Reads the status of one storage, or of all storages if `storage` is NULL. */
 static int read_status(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
         JobCall *call;
-        int r;
 
         if (storage && !config_find(job_get_core(j)->config, storage))
                 return error_set_param(err, -ENOENT, "target-storage", "storage '%s' does not exist", storage);
@@ -729,20 +838,20 @@ static int read_status(Job *j, const char *storage, json_object **ret, struct st
                 return err->code;
         status_query(job_get_core(j), &(StatusFilter) { .storage = storage, .is_fresh = storage != NULL },
                      job_call_on_reply, call);
-        r = job_call_wait(call, NULL, NULL, ret, err);
-        if (r >= 0 && storage && json_count_rows(*ret) != 1)
+        TRY(job_call_wait(call, NULL, NULL, ret, err));
+        if (storage && json_count_rows(*ret) != 1)
                 return error_set_param(err, -ENOENT, "target-storage", "storage '%s' is not available on this node",
                                        storage);
-        return r;
+        return 0;
 }
 
 int plan_make(Job *j, const MoveSpec *spec, const Source *source, MovePlan *ret, struct storaged_error *err)
 {
         AUTO_JSON *statuses = NULL;
-        int r = read_status(j, spec->storage, &statuses, err);
 
         assert(spec->storage);
-        return r < 0 ? r : plan_target(j, spec, source, json_get_row(statuses, 0), ret, err);
+        TRY(read_status(j, spec->storage, &statuses, err));
+        return plan_target(j, spec, source, json_get_row(statuses, 0), ret, err);
 }
 
 int plan_preview(Job *j, const Source *source, const StorageConfig *to, MovePlan *ret, struct storaged_error *err)
@@ -753,28 +862,26 @@ int plan_preview(Job *j, const Source *source, const StorageConfig *to, MovePlan
                               .from = move_find_storage(j, source->volid, err),
                               .to = { to->id, to->type_name, to } };
 
-        return f.from ? move_check_memory(plan_decide(&f, ret), err) : err->code;
+        return f.from ? plan_decide(&f, ret) : err->code;
 }
 
 int job_move_plan(Job *j, const MoveSpec *given, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *statuses = NULL, *rows = json_object_new_array();
+        AUTO_JSON *statuses = NULL, *rows = json_array();
         AUTO(source_deinit) Source source = { 0 };
         AUTO(strlist_deinit) StrList sources = STRLIST_INIT;
-        MoveSpec *spec = (MoveSpec[]) { *given };
-        int r = move_file_complete(j, spec, &sources, err) ?: source_read(j, spec->guests, spec->volumes[0], &source, err)
-                        ?: source_give_vmid(&source, spec->vmid, err);
+        MoveSpec spec = *given;
 
-        if (r >= 0)
-                r = read_status(j, spec->storage, &statuses, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(statuses); i++) {
+        TRY(move_file_complete(j, &spec, &sources, err));
+        TRY(source_read(j, spec.guests, spec.volumes[0], &source, err));
+        source_give_vmid(&source, spec.vmid);
+        TRY(read_status(j, spec.storage, &statuses, err));
+        JSON_EACH (status, statuses) {
                 AUTO(plan_deinit) MovePlan plan = { 0 };
 
-                r = plan_target(j, spec, &source, json_get_row(statuses, i), &plan, err);
-                if (r >= 0)
-                        r = move_check_memory(json_struct_write(plan_fields, &plan, json_push_object(rows)), err);
+                TRY(plan_target(j, &spec, &source, status, &plan, err));
+                json_array_append(rows, json_checked(json_struct_new(plan_fields, &plan)));
         }
-        if (r >= 0)
-                *ret = TAKE(rows);
-        return r;
+        *ret = TAKE(rows);
+        return 0;
 }

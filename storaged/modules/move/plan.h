@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether and how a volume can move to a storage. A move and its dry run use the same plan. */
+/* Decides whether and how a volume can move to a storage. A move and its dry run use the same plan. */
 #include "core/config/config.h"
 #include "modules/move/move.h"
 #include "modules/move/source.h"
@@ -10,7 +10,7 @@
 
 enum move_obstacle {
         OBSTACLE_NONE,
-        OBSTACLE_CHANGED, /* it has moved before, and was written since */
+        OBSTACLE_CHANGED, /* the volume has moved before, and was written since */
         OBSTACLE_MOVED,
         OBSTACLE_MOVING,
         OBSTACLE_LINK,
@@ -30,8 +30,8 @@ enum move_obstacle {
 };
 
 enum move_method {
-        METHOD_COPY,   /* nobody writes to it */
-        METHOD_MIRROR, /* its guest runs */
+        METHOD_COPY,   /* nobody writes to the volume */
+        METHOD_MIRROR, /* the volume's guest is running */
 };
 
 enum snapshot_fate { SNAPSHOTS_NONE, SNAPSHOTS_MOVED, SNAPSHOTS_LOST };
@@ -39,39 +39,39 @@ enum clone_fate { CLONE_NONE, CLONE_KEPT, CLONE_FLATTENED };
 
 typedef struct SnapshotPlan {
         enum snapshot_fate fate;
-        char *loss;         /* why they can't go along, or NULL */
-        bool is_referenced; /* they are lost, and the guest's configuration has them */
+        char *loss;         /* why the snapshots can't move with the volume, or NULL */
+        bool is_referenced; /* the snapshots would be lost, but the guest's configuration refers to them */
         StrList names;
 } SnapshotPlan;
 
-/* Zeroed is empty. */
+/* The plan for moving one volume to one storage. A zeroed plan is empty. */
 typedef struct MovePlan {
-        char *storage, *type; /* of the target */
+        char *storage, *type; /* the id and type of the target storage */
         bool is_possible;     /* there is no obstacle */
         enum move_obstacle obstacle;
         char *reason, *remedy;
-        char *node; /* where it can be moved instead, or NULL */
+        char *node; /* the node that can move the volume instead of this node, or NULL */
         enum move_method method;
         char *format;
-        char *stream; /* the format of a stream that carries it as it is; NULL: it is copied by blocks */
+        char *stream; /* the format of a stream that carries the whole volume; NULL to copy block by block */
         enum clone_fate clone;
         SnapshotPlan snapshots;
-        bool loses_backups; /* the tools that back its guest up may skip it there */
+        bool loses_backups; /* backup tools may skip the disk on the target */
         bool ends_bitmaps;
         uint64_t size, needed, avail;
 
-        /* in memory */
-        uint64_t thin_step; /* 0: the copy is not a thin disk */
-        uint64_t thin_data; /* what its image is known to get */
+        /* The following members exist only in memory. */
+        uint64_t thin_step; /* the bytes by which a thin target grows; 0 if the target is not a thin disk */
+        uint64_t thin_data; /* the bytes that the image of a thin target is known to need */
 } MovePlan;
 
-/* A storage that it might move to. The texts are borrowed. */
+/* A storage that a volume might move to. The strings are borrowed. */
 typedef struct PlanTarget {
         const char *id, *type;
         const StorageConfig *config;
-        const char *unusable;  /* why it can't be used now, or NULL. Then there may be no config */
+        const char *unusable;  /* why the storage can't be used now, or NULL; if set, `config` may be NULL */
         const char *forbidden; /* the privilege that the user lacks, or NULL */
-        const char *inactive;  /* why it is not active; NULL if it is, or was never tried */
+        const char *inactive;  /* why the storage is not active; NULL if it is active or was never tried */
         bool is_active;
         uint64_t avail;
 } PlanTarget;
@@ -85,16 +85,19 @@ typedef struct PlanFacts {
         PlanTarget to;
 } PlanFacts;
 
-/* Their names in the API and in journals. */
+/* The names of enum move_method in the API and in journals. */
 extern const char *const move_methods[];
-/* A row of job_move_plan(). */
+/* The JSON fields of a MovePlan, as in a row of job_move_plan(). */
 extern const JsonField plan_fields[];
 
-/* Frees its texts. */
+/* Frees the strings of the plan. */
 void plan_deinit(MovePlan *p);
-/* Pure. 0, also if there is an obstacle, or -ENOMEM. Deinit *ret in both cases. */
+/* Makes a plan from the facts, without I/O. Returns 0, even if the plan has an obstacle. The caller deinits *ret. */
 int plan_decide(const PlanFacts *facts, MovePlan *ret);
-/* Collects the facts about spec->storage, and decides. Deinit *ret also after an error. */
+/* Collects the facts about spec->storage, and makes the plan. Deinit *ret even after an error. */
 int plan_make(Job *j, const MoveSpec *spec, const Source *source, MovePlan *ret, struct storaged_error *err);
-/* For a storage that this node does not have yet, so its state and its free space are not checked. It does not wait. */
+/*
+ * Plans a move to a storage that this node does not have yet, so the storage's state and free space are not checked.
+ * Does not wait.
+ */
 int plan_preview(Job *j, const Source *source, const StorageConfig *to, MovePlan *ret, struct storaged_error *err);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/move/record-kinds.h"
 
+#include "base/try.h"
 #include "core/job/record-table.h"
 
 static bool is_move(json_object *journal)
@@ -16,8 +17,7 @@ static int work_of_move(json_object *record, Work w, WorkList *list)
         w.step = WORK_TEXT(record, "state");
         JSON_EACH (disk, json_get(record, "disks")) {
                 w.object = WORK_TEXT(disk, "from");
-                if (work_list_add(list, &w) < 0)
-                        return -ENOMEM;
+                TRY(work_list_add(list, &w));
         }
         return 0;
 }

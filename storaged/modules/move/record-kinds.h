@@ -7,5 +7,5 @@ extern const RecordKind old_file_record_kind;
 extern const RecordKind old_shared_file_record_kind;
 extern const RecordKind move_record_kind;
 
-/* Lists all of these kinds, and ends with NULL. */
+/* Lists the module's record kinds, and ends with NULL. */
 extern const RecordKind *const move_record_kinds[];

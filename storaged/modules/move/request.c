@@ -1,25 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A move and its dry run as jobs of their own.
+ * Starts a move or its dry run as a new job.
  *
- * A look at the guests costs as much as there are guests, so a drain's plan takes one for all volumes. A drain on
- * another node asks for one volume after another: its survey is kept here for a while. A move never relies on one.
+ * A scan of the guests takes longer the more guests there are, so a drain's plan uses one scan for all volumes. A drain
+ * on another node asks for one volume after another, so its scan is cached here for a while. A real move never relies
+ * on a cached scan.
  */
 #include "modules/move/parts.h"
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/guest/guest.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
-#define KEPT_USEC (60 * USEC_PER_SEC)
-#define KEPT_MAX 4
+#define CACHE_USEC (60 * USEC_PER_SEC)
+#define CACHE_SLOTS 4
 
-typedef struct Kept {
+typedef struct CachedScan {
         char *key;
-        MoveScan survey;
+        MoveScan scan;
         unsigned n_refs;
-} Kept;
+} CachedScan;
 
-static Kept *kept[KEPT_MAX];
+static CachedScan *cache[CACHE_SLOTS];
 
 int job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_error *err)
 {
@@ -31,79 +35,82 @@ int job_move_scan(Job *j, const char *storage, MoveScan *s, struct storaged_erro
         return s->failure.code < 0 ? error_set(err, s->failure.code, "%s", s->failure.text) : 0;
 }
 
-static void kept_unrefp(Kept **k)
+static void cached_scan_unrefp(CachedScan **cached)
 {
-        if (!*k || --(*k)->n_refs > 0)
+        if (!*cached || --(*cached)->n_refs > 0)
                 return;
-        inventory_deinit(&(*k)->survey.guests);
-        free((*k)->key);
-        free(*k);
+        inventory_deinit(&(*cached)->scan.guests);
+        free((*cached)->key);
+        free(*cached);
 }
 
-static int keep_run(Job *j, void *slot, json_object **ret, struct storaged_error *err)
+static int wait_for_expiry(Job *j, void *slot, json_object **ret, struct storaged_error *err)
 {
         (void) slot, (void) ret;
-        return job_sleep(j, KEPT_USEC, err);
+        return job_sleep(j, CACHE_USEC, err);
 }
 
-static void keep_end(void *data)
+static void clear_slot(void *data)
 {
-        Kept **slot = data;
+        CachedScan **slot = data;
 
-        kept_unrefp(slot);
+        cached_scan_unrefp(slot);
         *slot = NULL;
 }
 
-static void on_kept(void *userdata, const Reply *reply, const struct storaged_error *err)
+static void ignore_reply(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         (void) userdata, (void) reply, (void) err;
 }
 
-/* If all slots are taken, the newest survey replaces the first, and inherits what is left of its time. */
-static void keep(Core *c, Kept *k)
+/* Caches a scan. If all slots are taken, the scan replaces the first slot's scan, and inherits its remaining time. */
+static void cache_scan(Core *c, CachedScan *cached)
 {
-        Kept **slot = kept;
+        CachedScan **slot = cache;
 
-        while (slot < kept + KEPT_MAX && *slot)
+        while (slot < cache + CACHE_SLOTS && *slot)
                 slot++;
-        k->n_refs++;
-        if (slot == kept + KEPT_MAX) {
-                kept_unrefp(&kept[0]);
-                kept[0] = k;
+        cached->n_refs++;
+        if (slot == cache + CACHE_SLOTS) {
+                cached_scan_unrefp(&cache[0]);
+                cache[0] = cached;
                 return;
         }
-        *slot = k;
-        job_begin(c,
-                  &(JobSpec) { .name = "keep", .id = "survey", .run = keep_run, .data = slot, .free_data = keep_end },
-                  on_kept, NULL);
+        *slot = cached;
+        job_begin(
+                c,
+                &(JobSpec) {
+                        .name = "keep", .id = "survey", .run = wait_for_expiry, .data = slot, .free_data = clear_slot },
+                ignore_reply, NULL);
 }
 
-static Kept *find(const char *key)
+static CachedScan *find_cached_scan(const char *key)
 {
-        for (size_t i = 0; i < KEPT_MAX; i++)
-                if (kept[i] && str_eq(kept[i]->key, key))
-                        return kept[i];
+        for (size_t i = 0; i < CACHE_SLOTS; i++)
+                if (cache[i] && str_eq(cache[i]->key, key))
+                        return cache[i];
         return NULL;
 }
 
-static int survey_plan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
+static int plan_with_cached_scan(Job *j, const MoveSpec *spec, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = strndup(spec->volumes[0], strcspn(spec->volumes[0], ":")), *key = NULL;
-        AUTO(kept_unrefp) Kept *k = NULL;
-        MoveSpec surveyed = *spec;
+        AUTO(freep) char *storage = xstrndup(spec->volumes[0], strcspn(spec->volumes[0], ":"));
+        AUTO(freep) char *key = xasprintf("%s/%s", storage, spec->round);
+        AUTO(cached_scan_unrefp) CachedScan *cached = find_cached_scan(key);
+        MoveSpec scanned = *spec;
         int r;
 
-        if (!storage || str_printf(&key, "%s/%s", storage, spec->round) < 0 ||
-            !(k = find(key) ?: calloc(1, sizeof(*k))))
-                return error_oom(err);
-        k->n_refs++;
-        r = job_move_scan(j, storage, &k->survey, err);
-        if (!k->key && r != -ECANCELED) {
-                k->key = TAKE(key);
-                keep(job_get_core(j), k);
+        if (!cached)
+                cached = xcalloc(1, sizeof(*cached));
+        cached->n_refs++;
+        r = job_move_scan(j, storage, &cached->scan, err);
+        if (!cached->key && r != -ECANCELED) {
+                cached->key = TAKE(key);
+                cache_scan(job_get_core(j), cached);
         }
-        surveyed.guests = &k->survey.guests;
-        return r < 0 ? r : job_move_plan(j, &surveyed, ret, err);
+        TRY(r);
+        scanned.guests = &cached->scan.guests;
+        return job_move_plan(j, &scanned, ret, err);
 }
 
 typedef struct MoveRequest {
@@ -116,20 +123,20 @@ static void request_free(void *data)
 {
         MoveRequest *q = data;
 
-        if (!q)
-                return;
         strlist_deinit(&q->volumes);
         json_object_put(q->texts);
         free(q);
 }
 
-static int request_init(MoveRequest *q, const MoveSpec *spec)
+static MoveRequest *copy_request(const MoveSpec *spec)
 {
+        MoveRequest *q = xcalloc(1, sizeof(*q));
+
         for (size_t i = 0; spec->volumes && spec->volumes[i]; i++)
-                if (strlist_adds(&q->volumes, spec->volumes[i]) < 0)
-                        return -ENOMEM;
-        q->texts = TEXTS("storage", spec->storage, "format", spec->format, "user", spec->user, "round", spec->round,
-                         "guest", spec->guest);
+                strlist_append(&q->volumes, spec->volumes[i]);
+        q->texts = JSON_OBJECT(J_STRING("storage", spec->storage), J_STRING("format", spec->format),
+                               J_STRING("user", spec->user), J_STRING("round", spec->round),
+                               J_STRING("guest", spec->guest));
         q->spec = *spec;
         q->spec.volumes = (const char *const *) q->volumes.items;
         q->spec.storage = json_get_string(q->texts, "storage");
@@ -137,7 +144,7 @@ static int request_init(MoveRequest *q, const MoveSpec *spec)
         q->spec.user = json_get_string(q->texts, "user");
         q->spec.round = json_get_string(q->texts, "round");
         q->spec.guest = json_get_string(q->texts, "guest");
-        return q->texts ? 0 : -ENOMEM;
+        return q;
 }
 
 static int request_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -146,20 +153,22 @@ static int request_run(Job *j, void *data, json_object **ret, struct storaged_er
 
         if (q->volumes.n == 0)
                 return move_guests(j, &q->spec, !job_get_upid(j), ret, err);
-        return (job_get_upid(j) ? job_move : q->spec.round ? survey_plan : job_move_plan)(j, &q->spec, ret, err);
+        if (job_get_upid(j))
+                return job_move(j, &q->spec, ret, err);
+        if (q->spec.round)
+                return plan_with_cached_scan(j, &q->spec, ret, err);
+        return job_move_plan(j, &q->spec, ret, err);
 }
 
 static void request_begin(Core *c, const MoveSpec *spec, bool has_task, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        MoveRequest *q = calloc(1, sizeof(*q));
+        const char *guests = spec->guest ?: "all";
         char storage[STORAGE_ID_MAX];
-        const char *volname = NULL, *first = spec->volumes ? spec->volumes[0] : spec->guest ?: "all";
+        const char *volname = NULL, *first = spec->volumes ? spec->volumes[0] : guests;
         const bool is_volume = spec->volumes && !path_is_local(first);
 
-        if (move_check_memory(q ? request_init(q, spec) : -ENOMEM, &err) < 0 ||
-            (is_volume && (volid_split(first, storage, &volname, &err) < 0 || !core_find_usable(c, storage, &err)))) {
-                request_free(q);
+        if (is_volume && (volid_split(first, storage, &volname, &err) < 0 || !core_find_usable(c, storage, &err))) {
                 fn(userdata, NULL, &err);
                 return;
         }
@@ -171,7 +180,7 @@ static void request_begin(Core *c, const MoveSpec *spec, bool has_task, reply_fn
                                .has_task = has_task,
                                .user = spec->user,
                                .run = request_run,
-                               .data = q,
+                               .data = copy_request(spec),
                                .free_data = request_free },
                   fn, userdata);
 }

@@ -4,14 +4,17 @@
 
 #include <sys/param.h>
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "modules/guest/guest.h"
 #include "modules/guest/overlays.h"
 #include "modules/guest/places.h"
 #include "modules/move/file.h"
 #include "modules/move/parts.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
-/* --- the answers of other rooms */
+/* --- parsing the answers of the core and of the module `guest` */
 
 void volume_name_read(json_object *o, VolumeName *ret)
 {
@@ -54,10 +57,9 @@ int guest_use_read(json_object *o, GuestUse *ret)
 {
         json_object *formats = json_get(o, "formats"), *followers = json_get(o, "followers");
         AUTO(guest_use_deinit) GuestUse old = *ret;
-        int r;
 
         *ret = (GuestUse) { .json = json_object_get(o),
-                            .guest.owner = GUEST_NONE, /* also if a later release has more owners */
+                            .guest.owner = GUEST_NONE, /* stays if the owner is unknown to this release */
                             .has_disk = json_get(o, "disk"),
                             .needs_file = json_get(o, "needs_file"),
                             .rules_out_chains = json_get(o, "no_chains"),
@@ -65,13 +67,14 @@ int guest_use_read(json_object *o, GuestUse *ret)
                             .has_formats = formats };
         for (size_t i = 0; i < json_count_rows(formats); i++)
                 ret->formats |= format_from_string(json_object_get_string(json_get_row(formats, i)) ?: "");
-        r = guest_from_json(o, &ret->guest);
-        if (r >= 0 && ret->has_disk)
-                r = disk_ref_from_json(json_get(o, "disk"), &ret->disk);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(followers); i++)
-                r = VEC_PUSH(&ret->followers, (GuestUse) { 0 })
-                            ?: guest_use_read(json_get_row(followers, i), &ret->followers.items[i]);
-        return r;
+        TRY(guest_from_json(o, &ret->guest));
+        if (ret->has_disk)
+                TRY(disk_ref_from_json(json_get(o, "disk"), &ret->disk));
+        for (size_t i = 0; i < json_count_rows(followers); i++) {
+                VEC_APPEND(&ret->followers, (GuestUse) { 0 });
+                TRY(guest_use_read(json_get_row(followers, i), &ret->followers.items[i]));
+        }
+        return 0;
 }
 
 void volume_stat_deinit(VolumeStat *s)
@@ -96,7 +99,7 @@ int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error 
 
         if (path_is_local(volid))
                 return move_file_stat(j, volid, ret, err);
-        r = move_call(j, VOLUME_STAT, volid, json_object_new_object(), &row, err);
+        r = move_call(j, VOLUME_STAT, volid, json_empty_object(), &row, err);
         volume_stat_read(row, ret);
         return r;
 }
@@ -104,12 +107,11 @@ int move_stat(Job *j, const char *volid, VolumeStat *ret, struct storaged_error 
 int move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_error *err)
 {
         AUTO_JSON *use = NULL;
-        int r;
 
         if (path_is_local(volid))
                 return move_file_find_use(j, volid, ret, err);
-        r = job_guest_find(j, volid, &use, err);
-        return r < 0 ? r : move_check_memory(guest_use_read(use, ret), err);
+        TRY(job_guest_find(j, volid, &use, err));
+        return guest_use_read(use, ret) < 0 ? error_oom(err) : 0;
 }
 
 /* --- the source */
@@ -142,35 +144,37 @@ bool source_needs_lease(const Source *s)
 static int read_snapshots(Job *j, Source *s, StrList *names, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
-        int r = source_is_image(s) ? move_call(j, VOLUME_LIST_SNAPSHOTS, s->volid, json_object_new_object(), &rows, err)
-                                   : 0;
+        int r;
 
+        if (!source_is_image(s))
+                return 0;
+        r = move_call(j, VOLUME_LIST_SNAPSHOTS, s->volid, json_empty_object(), &rows, err);
         if (r < 0)
                 return r == -EOPNOTSUPP ? 0 : r;
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
-                r = strlist_adds(names, json_get_string(json_get_row(rows, i), "name") ?: "");
-                s->has_vmstate |= json_get(json_get_row(rows, i), "vmstate") != NULL;
-                s->largest_snapshot = MAX(s->largest_snapshot, json_get_uint(json_get_row(rows, i), "size", 0));
+        JSON_EACH (row, rows) {
+                strlist_append(names, json_get_string(row, "name") ?: "");
+                s->has_vmstate |= json_get(row, "vmstate") != NULL;
+                s->largest_snapshot = MAX(s->largest_snapshot, json_get_uint(row, "size", 0));
         }
-        return move_check_memory(r, err);
+        return 0;
 }
 
 int source_read_holder(Job *j, Source *s, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
-        int r = move_call(j, VOLUME_HOLDERS, s->volid, json_object_new_object(), &rows, err);
 
         free(TAKE(s->holder));
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
-                json_object *row = json_get_row(rows, i);
+        TRY(move_call(j, VOLUME_HOLDERS, s->volid, json_empty_object(), &rows, err));
+        JSON_EACH (row, rows) {
                 const char *node = json_get_string(row, "node");
 
-                /* Of the two nodes of a migration, the other one counts. */
-                if (node && str_eq(json_get_string(row, "what"), "lease") &&
-                    (!s->holder || !str_eq(node, job_get_core(j)->node)))
-                        r = move_set_text(&s->holder, node, err);
+                if (!node || !str_eq(json_get_string(row, "what"), "lease"))
+                        continue;
+                /* During a migration, two nodes have the lease. The remote node then counts as the holder. */
+                if (!s->holder || !str_eq(node, job_get_core(j)->node))
+                        str_assign(&s->holder, node);
         }
-        return r;
+        return 0;
 }
 
 static bool are_equal(const StrList *a, const StrList *b)
@@ -185,17 +189,16 @@ int source_check_unchanged(Job *j, Source *s, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList snapshots = STRLIST_INIT;
         AUTO(volume_stat_deinit) VolumeStat now = { 0 };
-        int r;
+        bool is_resized;
 
-        if (path_is_local(s->volid)) /* its snapshots stay behind, and the switch checks its time */
+        /* A file that is not a volume needs no check: its snapshots stay behind, and the switch checks its ctime. */
+        if (path_is_local(s->volid))
                 return 0;
-        r = read_snapshots(j, s, &snapshots, err);
-        if (r >= 0)
-                r = move_stat(j, s->volid, &now, err);
-        if (r < 0)
-                return r;
+        TRY(read_snapshots(j, s, &snapshots, err));
+        TRY(move_stat(j, s->volid, &now, err));
+        is_resized = s->stat.has_size && s->stat.size != (now.has_size ? now.size : 0);
         if (!are_equal(&snapshots, &s->snapshots) || now.has_inner_snapshots != s->stat.has_inner_snapshots ||
-            (s->stat.has_size && s->stat.size != (now.has_size ? now.size : 0)))
+            is_resized)
                 return error_set(err, -EBUSY, "volume '%s' has changed since its move was planned: repeat the move",
                                  s->volid);
         volume_stat_read(now.json, &s->stat);
@@ -206,94 +209,103 @@ static int read_use(const Inventory *guests, Source *s, struct storaged_error *e
 {
         const DiskRef *overlay = overlays_get(guests, s->volid);
         AUTO_JSON *use = NULL;
-        int r = move_set_text(&s->overlay, overlay ? overlay->slot : NULL, err);
+        int r;
 
-        if (r >= 0)
-                r = guest_find_use(guests, s->volid, &use, err);
-        if (r == -EBUSY)
-                return move_set_text(&s->problem, err->text, err);
-        if (r >= 0)
-                r = move_check_memory(guest_use_read(use, &s->use), err);
+        str_assign(&s->overlay, overlay ? overlay->slot : NULL);
+        r = guest_find_use(guests, s->volid, &use, err);
+        if (r == -EBUSY) {
+                str_assign(&s->problem, err->text);
+                return 0;
+        }
+        TRY(r);
+        if (guest_use_read(use, &s->use) < 0)
+                return error_oom(err);
         s->is_in_guest_snapshot = s->use.is_in_snapshot && s->snapshots.n > 0;
-        return r;
+        return 0;
 }
 
 static int read_base(Job *j, Source *s, struct storaged_error *err)
 {
         const char *name = s->name.basename, *at = name ? strstr(strchr(s->volid, ':'), name) : NULL;
-        AUTO(freep) char *base = at ? strndup(s->volid, (size_t) (at - s->volid) + strlen(name)) : NULL;
+        AUTO(freep) char *base = NULL;
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
         AUTO(volume_move_state_deinit) VolumeMoveState move_state = { 0 };
-        int r = base ? move_states_read(j, base, &move_state, err) : 0;
 
-        s->has_base_used = r >= 0 && base && move_stat(j, base, &stat, err) >= 0;
+        if (!at)
+                return 0;
+        base = xstrndup(s->volid, (size_t) (at - s->volid) + strlen(name));
+        TRY(move_states_read(j, base, &move_state, err));
+        s->has_base_used = move_stat(j, base, &stat, err) >= 0;
         s->base_used = stat.used;
-        if (r < 0 || !move_state.to || move_state.state != MOVE_PHASE_MOVED ||
-            move_do(j, VOLUME_STAT, move_state.to, err) < 0)
-                return r;
-        return move_set_text(&s->base, move_state.to, err);
+        if (move_state.to && move_state.state == MOVE_PHASE_MOVED && move_do(j, VOLUME_STAT, move_state.to, err) >= 0)
+                str_assign(&s->base, move_state.to);
+        return 0;
 }
 
-/* A storage lists a link to an ISO image or the like as a file that takes no space. */
+/* Finds out whether the source is a symbolic link. A storage lists such a link as a file that takes no space. */
 static int read_link(Job *j, Source *s, struct storaged_error *err)
 {
-        int r = source_is_image(s) || s->stat.used > 0 ? 0 : job_is_link(j, s->volid, err);
-
-        s->is_link = r > 0;
-        return r < 0 ? r : 0;
+        if (!source_is_image(s) && s->stat.used == 0)
+                s->is_link = TRY(job_is_link(j, s->volid, err)) > 0;
+        return 0;
 }
 
 static int read_name(Job *j, const char *volid, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
+        AUTO(freep) char *storage = xstrndup(volid, strcspn(volid, ":"));
 
         if (!volume_is_lease_only(job_get_core(j), volid))
                 return volume_info(job_get_core(j), volid, ret, err);
-        return storage && (*ret = TEXTS("storage", storage, "vtype", "images")) ? 0 : error_oom(err);
+        *ret = JSON_OBJECT(J_STRING("storage", storage), J_STRING("vtype", "images"));
+        return 0;
 }
 
-/* Without a guest it may be another application's image, whose writes we would not see. */
-static int complete_named_by_hand(Job *j, const Inventory *guests, Source *s, struct storaged_error *err)
+/*
+ * Gives an image that was named by hand the VMID of its guest's other disks. An image without a guest can't move: it
+ * may belong to another application, whose writes storaged would not see.
+ */
+static void complete_named_by_hand(Job *j, const Inventory *guests, Source *s)
 {
         if (s->use.guest.owner == GUEST_NONE && !s->problem)
-                return move_set_text(&s->problem, "no guest has it: give it a volume's name with `rbd rename`", err);
-        return source_give_vmid(s, move_find_vmid(job_get_core(j), guests, s->volid), err);
+                str_assign(&s->problem, "no guest has it: give it a volume's name with `rbd rename`");
+        else
+                source_give_vmid(s, move_find_vmid(job_get_core(j), guests, s->volid));
 }
 
 int source_read(Job *j, const Inventory *guests, const char *volid, Source *ret, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory own = { 0 };
         AUTO_JSON *name = NULL;
-        int r;
 
         if (path_is_local(volid))
                 return move_file_read(j, volid, ret, err);
-        r = read_name(j, volid, &name, err);
         *ret = (Source) { .use.guest.owner = GUEST_NONE };
+        TRY(read_name(j, volid, &name, err));
         volume_name_read(name, &ret->name);
-        if (r >= 0)
-                r = move_set_text(&ret->volid, volid, err);
-        if (r >= 0)
-                r = move_stat(j, volid, &ret->stat, err);
-        if (r >= 0)
-                r = move_states_read(j, volid, &ret->move_state, err);
-        if (r >= 0)
-                r = read_snapshots(j, ret, &ret->snapshots, err);
-        if (r >= 0 && source_needs_lease(ret))
-                r = source_read_holder(j, ret, err);
-        if (r >= 0 && ret->move_state.state == MOVE_PHASE_NONE && !guests)
-                r = job_guests_for_moves(j, NULL, volid, &own, err);
-        if (r >= 0 && ret->move_state.state == MOVE_PHASE_NONE)
-                r = read_use(guests ?: &own, ret, err);
-        if (r >= 0 && volume_is_lease_only(job_get_core(j), volid))
-                r = complete_named_by_hand(j, guests ?: &own, ret, err);
-        return r < 0 ? r : read_base(j, ret, err) ?: read_link(j, ret, err);
+        ret->volid = xstrdup(volid);
+
+        TRY(move_stat(j, volid, &ret->stat, err));
+        TRY(move_states_read(j, volid, &ret->move_state, err));
+        TRY(read_snapshots(j, ret, &ret->snapshots, err));
+        if (source_needs_lease(ret))
+                TRY(source_read_holder(j, ret, err));
+        if (ret->move_state.state == MOVE_PHASE_NONE) {
+                if (!guests)
+                        TRY(job_guests_for_moves(j, NULL, volid, &own, err));
+                TRY(read_use(guests ?: &own, ret, err));
+        }
+        if (volume_is_lease_only(job_get_core(j), volid))
+                complete_named_by_hand(j, guests ?: &own, ret);
+        TRY(read_base(j, ret, err));
+        return read_link(j, ret, err);
 }
 
-int source_give_vmid(Source *s, uint32_t vmid, struct storaged_error *err)
+void source_give_vmid(Source *s, uint32_t vmid)
 {
-        if (vmid == 0 || !source_is_image(s) || s->name.vmid > 0 || s->use.guest.vmid > 0)
-                return 0;
+        const bool has_vmid = s->name.vmid > 0 || s->use.guest.vmid > 0;
+
+        if (vmid == 0 || !source_is_image(s) || has_vmid)
+                return;
         s->name.vmid = vmid;
-        return move_check_memory(json_add_uint(s->name.json, "vmid", vmid), err); /* for the journal, and the rights */
+        JSON_SET(s->name.json, J_UINT("vmid", vmid)); /* the journal and the permission check use the JSON */
 }
