@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * One change of the snapshots of a guest's disks. For this room only.
+ * A Change is one operation on the snapshots of a guest's disks. This header is private to the module.
  *
- * At every step the volumes, read by their names, have all that the guest has written. So no data needs the journal if
- * QEMU or the node dies. It tells the next storaged which guest to look at.
+ * At every step, the volumes have all that the guest has written when they are opened by their names. So no data
+ * depends on the journal if QEMU or the node dies. The journal only tells a restarted storaged which guest to
+ * reconcile.
  */
 #include "core/storage/limit.h"
 #include "core/volume/operation-lock.h"
@@ -17,32 +18,34 @@
 
 typedef struct ChangeDisk {
         char *storage, *volname;
-        char *device; /* its name for the guest's agent; NULL: no running guest has it */
-        /* Not in the journal: */
+        char *device; /* the disk's name in QEMU or libvirt; NULL if no running guest has the disk */
+        /* The following members are not in the journal. */
         Layers layers;
-        OpLock *hold;
-        bool is_deactivated; /* for a rollback */
-        int64_t ctime;       /* before it; or 0 */
+        OpLock *op_lock;
+        bool is_deactivated; /* a rollback has deactivated the volume, and has to activate it again */
+        int64_t ctime;       /* the file's ctime before a rollback, or 0 */
 } ChangeDisk;
 
 typedef struct Change {
-        char *id; /* of the guest */
+        char *id; /* the guest's id */
         enum snapshot_action action;
         char *name, *user;
         int64_t bwlimit;
         json_object *process; /* the guest, as JSON */
         VEC(ChangeDisk) disks;
-        bool has_paused;                            /* we have to resume the guest */
-        bool may_be_frozen;                         /* we have to thaw it */
-        bool is_in_place;                           /* in-place.c, or the guest is stopped */
-        char *child_name, *child_link, *child_file; /* the newer snapshot that is being merged into this one; or NULL */
-        uint64_t partial_until; /* not 0: the new snapshot may be on only some disks, and is no younger than this */
-        /* Not in the journal: */
+        bool has_paused;    /* the change has to resume the guest */
+        bool may_be_frozen; /* the change has to thaw the guest's file systems */
+        bool is_in_place;   /* the guest stays on its images (in-place.c), or is stopped */
+        /* The newer snapshot that is being merged into the snapshot `name`, or NULL. */
+        char *child_name, *child_link, *child_file;
+        /* If not 0, the new snapshot may exist on only some disks, and was taken no later than this time. */
+        uint64_t partial_until;
+        /* The following members are not in the journal. */
         Guest guest;
         GuestControl control;
-        bool is_frozen;    /* for certain */
+        bool is_frozen;    /* the guest's file systems are known to be frozen */
         bool is_cut_short; /* the guest has ended, or has lost a disk */
-        ClusterLock *lock; /* of the volume, for the next call to it; or NULL */
+        ClusterLock *lock; /* the volume's lock, which is passed to the next volume operation, or NULL */
 } Change;
 
 #define CHANGE_EACH_DISK(d, c) for (ChangeDisk *d = (c)->disks.items; d && d < (c)->disks.items + (c)->disks.n; d++)
@@ -53,76 +56,92 @@ int change_from_json(json_object *journal, Change **ret, struct storaged_error *
 Change *change_free(Change *c);
 DEFINE_CLEANUP(Change *, change_free)
 int change_add_disk(Change *c, const DiskRef *n, struct storaged_error *err);
-/* Until it is freed, nothing else changes, activates, migrates or moves its volumes. */
-int change_hold(Core *core, Change *c, struct storaged_error *err);
-/* -EBUSY if the guest has a journal. */
-int change_check_first(Job *j, const Change *c, struct storaged_error *err);
+/*
+ * Takes an operation lock on each volume. Until the change is freed, nothing else changes, activates, migrates or moves
+ * the volumes.
+ */
+int change_lock_volumes(Core *core, Change *c, struct storaged_error *err);
+/* Returns -EBUSY if the guest has the journal of an unfinished change. */
+int change_check_no_journal(Job *j, const Change *c, struct storaged_error *err);
 int change_save(Job *j, const Change *c, struct storaged_error *err);
-/* Before each disk gets a new snapshot. */
+/* Journals that the new snapshot may exist on only some disks. Call it before each disk gets the snapshot. */
 int change_announce_disk(Job *j, Change *c, struct storaged_error *err);
-int change_forget(Job *j, const Change *c, struct storaged_error *err);
+int change_remove_journal(Job *j, const Change *c, struct storaged_error *err);
 
-/* Whether its snapshots can change under a running guest. */
+/* Returns true if the volume is a qcow2 chain whose snapshots can change under a running guest. */
 bool change_can_be_live(const Core *core, const char *volid);
 int change_fault(const char *point, struct storaged_error *err);
-/* An operation on the volume, and one of helpers/guest/stack.h. They take `args`. `ret` may be NULL. */
-int change_call(Job *j, Change *c, const ChangeDisk *d, enum volume_op op, json_object *args, json_object **ret,
-                struct storaged_error *err);
-int change_ask(Job *j, const Change *c, const ChangeDisk *d, const char *op, json_object *args, json_object **ret,
-               struct storaged_error *err);
-/* Their short forms. */
+/* Runs a volume operation on the disk. Takes the reference to `args`. `ret` may be NULL. */
+int change_call_volume(Job *j, Change *c, const ChangeDisk *d, enum volume_op op, json_object *args, json_object **ret,
+                       struct storaged_error *err);
+/* Runs an operation of helpers/guest/stack.h on the guest's disk. Takes the reference to `args`. `ret` may be NULL. */
+int change_call_guest(Job *j, const Change *c, const ChangeDisk *d, const char *op, json_object *args,
+                      json_object **ret, struct storaged_error *err);
+/* Makes the storage run one step on the disk's chain of images (VOLUME_STEP_CHAIN). */
 int change_step(Job *j, Change *c, const ChangeDisk *d, const char *step, const char *image,
                 struct storaged_error *err);
-int change_tell(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err);
-/* An action of the volume's storage. It gets `key`, unless `value` is NULL. */
-int change_act(Job *j, const ChangeDisk *d, const char *action, const char *key, const char *value, json_object **ret,
-               struct storaged_error *err);
-/* Replace d->layers, or only what the guest has open. */
+/* Runs an operation of helpers/guest/stack.h that has neither arguments nor a result. */
+int change_run_in_guest(Job *j, const Change *c, const ChangeDisk *d, const char *op, struct storaged_error *err);
+/* Runs an action of the volume's storage. The action gets the parameter `key`, unless `value` is NULL. */
+int change_run_action(Job *j, const ChangeDisk *d, const char *action, const char *key, const char *value,
+                      json_object **ret, struct storaged_error *err);
+/* Reads d->layers again, from the storage and from the guest. */
 int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
+/* Reads again which images the guest has open, into d->layers. */
 int change_read_open(Job *j, const Change *c, ChangeDisk *d, struct storaged_error *err);
 int change_pause(Job *j, Change *c, struct storaged_error *err);
-/* By the guest's agent, if it has one. */
+/* Freezes the file systems of a libvirt guest through its guest agent, if the guest has an agent. */
 int change_freeze(Job *j, Change *c, struct storaged_error *err);
 int change_thaw(Job *j, Change *c, struct storaged_error *err);
-/* Only if we have paused it. */
+/* Resumes the guest if this change has paused it. */
 int change_resume(Job *j, Change *c, struct storaged_error *err);
-/* Pauses the guest, to make it LAYERS_PINNED or LAYERS_BY_PATH. Takes `args`: further ones of "pin". */
+/*
+ * Pauses the guest, and makes it reopen the disk's images by their links (LAYERS_PINNED) or their paths
+ * (LAYERS_BY_PATH). Takes the reference to `args`, which has further arguments for the operation "pin".
+ */
 int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, json_object *args,
                   struct storaged_error *err);
 
-/* --- live.c: adds or removes the snapshot under the running guest. Takes `change`. A removal has one disk. */
+/* --- live.c */
+/* Adds or removes the snapshot under the running guest. Takes ownership of `change`. A removal has only one disk. */
 int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 
-/* What can be known of a removal beforehand. */
+/* Checks, as far as possible in advance, that the snapshot can be removed from the disk. */
 int live_check_removal(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err);
 
-/* --- in-place.c: the same for disks without chains */
+/* --- in-place.c: snapshots of a running guest whose disks have no chains */
 bool in_place_is_possible(const Core *core, const Guest *g, const DiskRef *n);
-/* Whether QEMU has to make the change, rather than the storage. */
+/* Returns true if the disk is a file, so that QEMU has to make the change instead of the storage. */
 bool in_place_is_file(const Core *core, const ChangeDisk *d);
-/* -EBUSY during a move or a migration. */
+/* Returns -EBUSY while the volume is being moved or migrated. */
 int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err);
-/* Takes `change`. */
+/* Takes the snapshot of all disks while the guest is paused. Takes ownership of `change`. */
 int in_place_add(Job *j, Change *change, struct storaged_error *err);
-/* After a crash that the guest has survived: removes the new snapshot, unless all disks have it. */
+/* Removes the new snapshot unless all disks have it. This is for a crash of storaged that the guest has survived. */
 void in_place_drop_partial(Job *j, Change *c);
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err);
 
-/* --- merge.c: has the guest merge the layer above the snapshot into it; reconcile_change() does the rest */
+/* --- merge.c */
+/* Makes QEMU merge the layer above the snapshot into the snapshot's image. reconcile_change() finishes the removal. */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
 
-/* --- resize.c: enlarges the one disk of `c` */
+/* --- resize.c */
+/* Enlarges the change's only disk under its running guest. */
 int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err);
 
-/* --- rollback.c: for disks that are held, and have passed their checks */
+/* --- rollback.c */
+/* Rolls all disks back. The disks must have their operation locks, and must have passed their checks. */
 int rollback_run(Job *j, Change *c, struct storaged_error *err);
 
 /* --- reconcile.c */
-/* Frees the layers that were replaced, and the spare room of that snapshot. A failure is only logged. */
+/* Frees the layers that were replaced, and the spare space of the snapshot `image`. A failure is only logged. */
 void reconcile_space(Job *j, Change *c, const char *image);
-/* For volumes that agree with the guest: one of libvirt returns to their paths, and the journal is removed. */
+/*
+ * Ends a change whose volumes agree with what the guest has open. A libvirt guest reopens its images by their paths,
+ * and the journal is removed.
+ */
 int reconcile_finish(Job *j, Change *c, struct storaged_error *err);
-/* Makes the volumes agree with what the guest has open, resumes it, and removes the journal. */
+/* Makes the volumes agree with what the guest has open, resumes the guest, and removes the journal. */
 int reconcile_change(Job *j, Change *c, struct storaged_error *err);
-/* Repeats that in the background until it succeeds. Takes `c`. */
+/* Repeats reconcile_change() in the background until it succeeds. Takes ownership of `c`. */
 int reconcile_later(Core *core, Change *c);

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Snapshots that leave a running guest on the image that it has open: the storage takes them beneath it, or QEMU inside
- * a qcow2 file. The guest is paused meanwhile, which flushes its disks and gives all of them the same instant.
+ * Snapshots that leave a running guest on the image that it has open. Either the storage takes the snapshot, or QEMU
+ * takes it inside a qcow2 file. The guest is paused meanwhile, which flushes its disks and gives all snapshots the same
+ * instant.
  */
 #include "modules/snapshot/change.h"
 
+#include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/traits.h"
 #include "modules/guest/volumes.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
@@ -28,7 +32,8 @@ bool in_place_is_possible(const Core *core, const Guest *g, const DiskRef *n)
 
         if (!s || !n->is_attached || volid_is_overlay(n->volid))
                 return false;
-        GUEST_EACH_DISK_REF (layer, g) /* a chain stays one, whatever its storage says now */
+        /* A volume that is a chain of images stays a chain, even if the storage's settings have changed. */
+        GUEST_EACH_DISK_REF (layer, g)
                 if (disk_ref_is_on_snapshot_of(layer, n->volid))
                         return false;
         if (s->type->naming == STORAGED_NAMING_FILE)
@@ -45,17 +50,19 @@ bool in_place_is_file(const Core *core, const ChangeDisk *d)
 
 int in_place_check(Job *j, const ChangeDisk *d, struct storaged_error *err)
 {
-        AUTO(freep) char *volid = NULL;
+        AUTO(freep) char *volid = xasprintf("%s:%s", d->storage, d->volname);
         GuestVolumeState state = { 0 };
-        int r = str_printf(&volid, "%s:%s", d->storage, d->volname) < 0 ? error_oom(err)
-                                                                        : job_guest_volume_state(j, volid, &state, err);
 
-        if (r >= 0 && (state.is_moving || state.is_migrating))
+        TRY(job_guest_volume_state(j, volid, &state, err));
+        if (state.is_moving || state.is_migrating)
                 return error_set(err, -EBUSY, "volume '%s' is being moved or migrated: wait for that", volid);
-        return r;
+        return 0;
 }
 
-/* QEMU counts a reference to each cluster, also to a preallocated one, and serves no request meanwhile. */
+/*
+ * Refuses qcow2 files that are too large for a short pause. QEMU updates the reference count of each cluster, even of a
+ * preallocated cluster, and serves no request meanwhile.
+ */
 static int check_pause(Job *j, Change *c, struct storaged_error *err)
 {
         uint64_t bytes = 0;
@@ -63,28 +70,33 @@ static int check_pause(Job *j, Change *c, struct storaged_error *err)
         CHANGE_EACH_DISK (d, c) {
                 AUTO_JSON *stat = NULL;
 
-                if (in_place_is_file(job_get_core(j), d) && str_ends_with(d->volname, ".qcow2") &&
-                    change_call(j, c, d, VOLUME_STAT, json_object_new_object(), &stat, err) < 0)
-                        return err->code;
+                if (!in_place_is_file(job_get_core(j), d) || !str_ends_with(d->volname, ".qcow2"))
+                        continue;
+                TRY(change_call_volume(j, c, d, VOLUME_STAT, json_empty_object(), &stat, err));
                 bytes += json_get_uint(stat, "file-size", 0);
         }
-        return bytes <= FILES_BYTES_MAX ? 0
-                                        : error_set(err, -EBUSY,
-                                                    "its qcow2 files are too large for a short pause: stop the guest, "
-                                                    "or move it to LVM or RBD");
+        if (bytes > FILES_BYTES_MAX)
+                return error_set(err, -EBUSY,
+                                 "its qcow2 files are too large for a short pause: stop the guest, "
+                                 "or move it to LVM or RBD");
+        return 0;
 }
 
 static int change_disk(Job *j, Change *c, const ChangeDisk *d, bool is_new, struct storaged_error *err)
 {
         if (in_place_is_file(job_get_core(j), d))
-                return change_ask(j, c, d, "inside", TEXTS("name", c->name, "remove", is_new ? NULL : "1"), NULL, err);
-        return change_call(j, c, d, is_new ? VOLUME_SNAPSHOT : VOLUME_DELETE_SNAPSHOT, TEXTS("snapshot", c->name), NULL,
-                           err);
+                return change_call_guest(
+                        j, c, d, "inside",
+                        JSON_OBJECT(J_STRING("name", c->name), J_STRING("remove", is_new ? NULL : "1")), NULL, err);
+        return change_call_volume(j, c, d, is_new ? VOLUME_SNAPSHOT : VOLUME_DELETE_SNAPSHOT,
+                                  JSON_OBJECT(J_STRING("snapshot", c->name)), NULL, err);
 }
 
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err)
 {
-        return in_place_check(j, d, err) ?: check_pause(j, c, err) ?: change_disk(j, c, d, false, err);
+        TRY(in_place_check(j, d, err));
+        TRY(check_pause(j, c, err));
+        return change_disk(j, c, d, false, err);
 }
 
 void in_place_drop_partial(Job *j, Change *c)
@@ -93,39 +105,65 @@ void in_place_drop_partial(Job *j, Change *c)
         const ChangeDisk *last = &c->disks.items[c->disks.n - 1];
         AUTO_JSON *rows = NULL;
 
-        if (change_call(j, c, last, VOLUME_LIST_SNAPSHOTS, json_object_new_object(), &rows, &why) < 0 ||
+        if (change_call_volume(j, c, last, VOLUME_LIST_SNAPSHOTS, json_empty_object(), &rows, &why) < 0 ||
             json_find_row(rows, "name", c->name))
                 return;
         for (const ChangeDisk *d = c->disks.items; d < last; d++)
-                (void) change_disk(j, c, d, false, &why); /* not all of them have it */
+                (void) change_disk(j, c, d, false, &why); /* fails for the disks that don't have the snapshot */
+}
+
+/* Pauses the guest, and takes the snapshot of each disk. *n_taken counts the disks that may have the snapshot. */
+static int take_snapshots(Job *j, Change *c, size_t *n_taken, struct storaged_error *err)
+{
+        TRY(change_freeze(j, c, err));
+        TRY(change_pause(j, c, err));
+        TRY(change_fault("snap.paused", err));
+        CHANGE_EACH_DISK (d, c) {
+                int r = change_announce_disk(j, c, err);
+
+                if (r >= 0)
+                        r = change_disk(j, c, d, true, err);
+                /* After a timeout, the snapshot may still be taken once the guest has been resumed. */
+                if (r >= 0 || r == -ETIMEDOUT)
+                        ++*n_taken;
+                TRY(r);
+        }
+        return 0;
+}
+
+/* Removes the new snapshot from the first `n_taken` disks, as long as the change has their operation locks. */
+static void undo_snapshots(Job *j, Change *c, size_t n_taken)
+{
+        struct storaged_error why = STORAGED_ERROR_INIT;
+
+        for (size_t i = 0; i < n_taken && c->disks.items[i].op_lock; i++)
+                if (change_disk(j, c, &c->disks.items[i], false, &why) < 0)
+                        job_log(j, "WARN: '%s' may keep the snapshot: %s", c->disks.items[i].volname, why.text);
 }
 
 int in_place_add(Job *j, Change *change, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(change_freep) Change *c = change;
-        int settled, r = change_check_first(j, c, err) ?: change_hold(job_get_core(j), c, err) ?: check_pause(j, c, err);
-        size_t n = 0;
+        size_t n_taken = 0;
+        bool is_reconciled;
+        int r;
 
+        TRY(change_check_no_journal(j, c, err));
+        TRY(change_lock_volumes(job_get_core(j), c, err));
+        TRY(check_pause(j, c, err));
         CHANGE_EACH_DISK (d, c)
-                r = r ?: in_place_check(j, d, err);
-        if (r < 0)
-                return r;
+                TRY(in_place_check(j, d, err));
+
         job_undo(j);
         c->is_in_place = true;
-        r = change_freeze(j, c, err) ?: change_pause(j, c, err) ?: change_fault("snap.paused", err);
-        while (r >= 0 && n < c->disks.n) {
-                r = change_announce_disk(j, c, err) ?: change_disk(j, c, &c->disks.items[n], true, err);
-                if (r >= 0 || r == -ETIMEDOUT) /* it may still be taken, after the guest was resumed */
-                        n++;
-        }
-        settled = reconcile_change(j, c, &why);
-        if (settled < 0)
+        r = take_snapshots(j, c, &n_taken, err);
+        is_reconciled = reconcile_change(j, c, &why) >= 0;
+        if (!is_reconciled)
                 job_log(j, "WARN: storaged keeps trying to resume the guest: %s", why.text);
-        for (size_t i = 0; r < 0 && i < n && c->disks.items[i].hold; i++)
-                if (change_disk(j, c, &c->disks.items[i], false, &why) < 0)
-                        job_log(j, "WARN: '%s' may keep the snapshot: %s", c->disks.items[i].volname, why.text);
-        if (settled < 0)
-                (void) reconcile_later(job_get_core(j), TAKE(c)); /* or the next storaged does */
+        if (r < 0)
+                undo_snapshots(j, c, n_taken);
+        if (!is_reconciled)
+                (void) reconcile_later(job_get_core(j), TAKE(c)); /* on failure, storaged's next start reconciles */
         return r;
 }

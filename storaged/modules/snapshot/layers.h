@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Compares a volume's chain of images with what its guest has open. Pure. */
+/* Compares a volume's chain of images with the images that its guest has open. Does no I/O. */
 #include "wire/json-struct.h"
 
 typedef struct Layer {
-        char *name;        /* of its snapshot, or STORAGED_CHAIN_TOP */
-        char *path, *link; /* by its present name; as in wire/image/layer-link.h */
+        char *name;        /* the name of the layer's snapshot, or STORAGED_CHAIN_TOP */
+        char *path, *link; /* the image's current path, and a link that survives renames (wire/image/layer-link.h) */
 } Layer;
 
-/* Both lists are top down. */
+/* The images of a disk, as the storage and the guest see them. Both lists begin with the top layer. */
 typedef struct Layers {
-        VEC(Layer) stored; /* by the headers, without a template's images */
-        StrList open;      /* the guest's paths */
-        uint64_t written;  /* how far QEMU has written in the first of these */
+        VEC(Layer) stored; /* the chain according to the image headers, without a template's images */
+        StrList open;      /* the paths that the guest has open */
+        uint64_t written;  /* the highest offset that QEMU has written in the top open image */
         bool is_thin;
 } Layers;
 
@@ -21,16 +21,16 @@ void layers_deinit(Layers *l);
 
 enum layers_match {
         LAYERS_FOREIGN,
-        LAYERS_BY_PATH,  /* the guest has them all, but a rename would mislead it */
-        LAYERS_PINNED,   /* it has them all by their links */
-        LAYERS_BYPASSED, /* the same without the top: it is not yet in use, or has been merged */
+        LAYERS_BY_PATH,  /* the guest has all layers open, but by paths that a rename would change */
+        LAYERS_PINNED,   /* the guest has all layers open by their links */
+        LAYERS_BYPASSED, /* like LAYERS_PINNED, but without the top layer, which is new or has been merged */
 };
 
 enum layers_match layers_match(const Layers *l);
-/* Borrowed, or NULL. */
+/* Returns the stored layer with the given name, or NULL. The result is borrowed. */
 const Layer *layers_find(const Layers *l, const char *name);
 /*
- * If the guest has merged the image with this link into the snapshot and has closed it: the link of the image that now
- * lies on the snapshot. Else NULL.
+ * Returns the link of the image that now lies above `snapshot`, if the guest has merged the image `link` into the
+ * snapshot and has closed that image. Otherwise returns NULL.
  */
 const char *layers_find_above_merged(const Layers *l, const char *snapshot, const char *link);

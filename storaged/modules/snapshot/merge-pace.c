@@ -6,7 +6,7 @@
 #include "base/clock.h"
 
 #define DOUBLINGS_MAX 6
-#define CREDIT_MIN (4 << 20) /* several of QEMU's requests, between which a slow job sleeps */
+#define CREDIT_MIN (4 << 20) /* enough for several of QEMU's requests, between which a slow job sleeps */
 
 uint64_t merge_pace_next(MergePace *p, uint64_t rate, uint64_t bytes, uint64_t usec)
 {

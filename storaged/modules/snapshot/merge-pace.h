@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * When QEMU merges a lower layer, its limit also counts what the guest has trimmed, although that causes no I/O. So the
- * job's speed is raised while the layer's device is read more slowly than the limit allows. Pure.
+ * Computes the speed for merging a layer below the top. QEMU's limit also counts what the guest has trimmed, although
+ * that causes no I/O. So the block job's speed is raised while the layer's device is read more slowly than the limit
+ * allows.
  */
 #include <stdint.h>
 
-/* Zeroed at first. */
+/* The state between two calls of merge_pace_next(). Initialize it with zeroes. */
 typedef struct MergePace {
-        int64_t credit; /* bytes that the job could have read */
+        int64_t credit; /* bytes that the limit allowed, but the block job has not read */
         unsigned doublings;
 } MergePace;
 
-/* The job's speed, after `bytes` were read in `usec`. A `rate` of 0 is no limit. */
+/* Returns the block job's next speed, after `bytes` were read in `usec`. A `rate` of 0 means no limit. */
 uint64_t merge_pace_next(MergePace *p, uint64_t rate, uint64_t bytes, uint64_t usec);

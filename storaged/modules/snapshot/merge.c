@@ -8,15 +8,19 @@
  */
 #include "modules/snapshot/change.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
+#include "base/try.h"
 #include "core/volume/lock.h"
 #include "modules/guest/block-job.h"
 #include "modules/snapshot/merge-pace.h"
+#include "wire/json-literal.h"
 
 #define POLL_MIN_USEC (20 * USEC_PER_MSEC)
 #define POLL_MAX_USEC (500 * USEC_PER_MSEC)
@@ -33,16 +37,14 @@ typedef struct Commit {
         bool is_of_top;
         uint64_t speed, first_pass;
         MergePace pace;
-        uint64_t sectors_read, read_usec; /* of the child's device; and when */
+        uint64_t sectors_read, read_usec; /* the sectors read from the child's device, and when they were counted */
         struct storaged_error *err;
 } Commit;
 
-static json_object *with_number(json_object *o, const char *key, uint64_t value)
-{
-        return json_with(o, key, json_object_new_uint64(value));
-}
-
-/* Up to the first count, and if the kernel has none, it is the limit itself. */
+/*
+ * Returns the speed for merging a layer below the top, from the kernel's read counter of the child's device. Returns
+ * the plain limit on the first call, and if the kernel has no counter.
+ */
 static uint64_t pace_lower_merge(Commit *m)
 {
         uint64_t rate = limit_get_rate(m->limit), before = m->sectors_read, since = m->read_usec;
@@ -61,116 +63,134 @@ static uint64_t pace_lower_merge(Commit *m)
                          : rate;
 }
 
-/* What is left after the first pass are the guest's own writes: with a limit, the merge might never catch up. */
-static int keep_speed(Commit *m, uint64_t done)
+/*
+ * Updates the speed of the block job. A merge of the top layer has no limit after its first pass: only the guest's own
+ * writes are left, and a limited merge might never catch up.
+ */
+static int update_speed(Commit *m, uint64_t done)
 {
         uint64_t speed = m->is_of_top ? limit_get_rate(m->limit) : pace_lower_merge(m);
-        int r;
 
         if (m->is_of_top && m->first_pass > 0 && done >= m->first_pass)
                 speed = 0;
         if (speed == m->speed)
                 return 0;
-        r = job_block_job_set_speed(m->job, &m->block_job, speed, &m->status, m->err);
-        if (r >= 0)
-                m->speed = speed;
-        return r;
+        TRY(job_block_job_set_speed(m->job, &m->block_job, speed, &m->status, m->err));
+        m->speed = speed;
+        return 0;
 }
 
-static int start(Commit *m)
+static int start_block_job(Commit *m)
 {
         Change *c = m->change;
-        int r;
+        json_object *args;
 
-        if (!m->is_of_top &&
-            (str_set(&c->child_name, m->child->name) < 0 || str_set(&c->child_link, m->child->link) < 0 ||
-             str_set(&c->child_file, basename(m->child->path)) < 0))
-                return error_oom(m->err);
+        if (!m->is_of_top) {
+                str_assign(&c->child_name, m->child->name);
+                str_assign(&c->child_link, m->child->link);
+                str_assign(&c->child_file, basename(m->child->path));
+        }
         m->speed = limit_get_rate(m->limit);
-        r = change_save(m->job, c, m->err);
-        if (r >= 0)
-                r = change_ask(
-                        m->job, c, m->disk, "commit",
-                        with_number(TEXTS("top", m->child->link, "base", m->base->link, "backing", c->child_file),
-                                    "speed", m->speed),
-                        NULL, m->err);
-        return r ?: change_fault("merge.started", m->err);
+        TRY(change_save(m->job, c, m->err));
+        args = JSON_OBJECT(J_STRING("top", m->child->link), J_STRING("base", m->base->link),
+                           J_STRING("backing", c->child_file), J_UINT("speed", m->speed));
+        TRY(change_call_guest(m->job, c, m->disk, "commit", args, NULL, m->err));
+        return change_fault("merge.started", m->err);
 }
 
-/* 1: it is ready, or has ended. */
-static int look(Commit *m)
-{
-        int r = job_block_job_read(m->job, &m->block_job, &m->status, m->err);
+/* The answer of poll_block_job() when the block job is ready or has ended. */
+enum { MERGE_E_COPIED = 1 };
 
-        if (r < 0 || m->status.state == BLOCK_JOB_READY || block_job_has_ended(&m->status))
-                return r < 0 ? r : 1;
+/* Reads the block job's status, reports its progress and updates its speed. Returns 0, MERGE_E_COPIED or an error. */
+static int poll_block_job(Commit *m)
+{
+        TRY(job_block_job_read(m->job, &m->block_job, &m->status, m->err));
+        if (m->status.state == BLOCK_JOB_READY || block_job_has_ended(&m->status))
+                return MERGE_E_COPIED;
         if (m->first_pass == 0 && m->status.done > 0)
                 m->first_pass = m->status.total;
         job_progress(m->job, m->status.done, m->status.total);
-        return keep_speed(m, m->status.done);
+        return update_speed(m, m->status.done);
 }
 
-/* QEMU goes on merging while another client has its monitor, and giving up would spoil the snapshot. */
-static int follow(Commit *m)
+/*
+ * Polls the block job until it is ready or has ended. Timeouts are tolerated for a while: QEMU continues the merge
+ * while another client has its monitor, and giving up would leave the snapshot unusable.
+ */
+static int await_block_job(Commit *m)
 {
-        uint64_t heard = now_usec();
+        uint64_t answered_usec = now_usec();
 
         for (uint64_t pause = POLL_MIN_USEC;; pause = MIN(2 * pause, POLL_MAX_USEC)) {
-                int r = look(m);
+                int r = poll_block_job(m);
 
+                if (r == MERGE_E_COPIED)
+                        return 0;
                 if (r == 0)
-                        heard = now_usec();
-                else if (r != -ETIMEDOUT || now_usec() - heard > SILENCE_MAX_USEC)
-                        return MIN(r, 0);
-                r = job_sleep(m->job, pause, m->err);
-                if (r < 0)
+                        answered_usec = now_usec();
+                else if (r != -ETIMEDOUT || now_usec() - answered_usec > SILENCE_MAX_USEC)
                         return r;
+                TRY(job_sleep(m->job, pause, m->err));
         }
 }
 
-/* libvirt does this itself. */
+/* Carries the dirty bitmaps over from the child to the snapshot's image. libvirt does so itself for its guests. */
 static void carry_bitmaps(const Commit *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         if (m->change->guest.owner != GUEST_LIBVIRT &&
-            change_ask(m->job, m->change, m->disk, "carry", TEXTS("top", m->child->link, "base", m->base->link), NULL,
-                       &why) < 0)
+            change_call_guest(m->job, m->change, m->disk, "carry",
+                              JSON_OBJECT(J_STRING("top", m->child->link), J_STRING("base", m->base->link)), NULL,
+                              &why) < 0)
                 job_log(m->job, "WARN: the disk loses its dirty bitmaps, so its next backup must be a full one: %s",
                         why.text);
 }
 
-/* The lock comes first, so that the guest does not wait for it. */
+/*
+ * Pauses the guest, and switches it to the merged image. The volume's lock is taken first, so that the paused guest
+ * does not wait for the lock.
+ */
 static int pivot(Commit *m)
 {
         Change *c = m->change;
-        AUTO(freep) char *volid = NULL;
-        int r = str_printf(&volid, "%s:%s", m->disk->storage, m->disk->volname) < 0 ? error_oom(m->err) : 0;
+        AUTO(freep) char *volid = xasprintf("%s:%s", m->disk->storage, m->disk->volname);
 
-        r = r ?: keep_speed(m, m->first_pass = 1);
-        r = r ?: job_lock_volume(m->job, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &c->lock, m->err);
-        r = r ?: change_pause(m->job, c, m->err);
-        if (r >= 0)
-                carry_bitmaps(m);
-        r = r ?: job_block_job_pivot(m->job, &m->block_job, &m->status, m->err);
-        if (r < 0 || block_job_has_ended(&m->status))
-                return r;
+        /* Treat the first pass as finished, which removes the speed limit. */
+        m->first_pass = 1;
+        TRY(update_speed(m, m->first_pass));
+        TRY(job_lock_volume(m->job, volid, LOCK_VOLUME, LOCK_WAIT_USEC, &c->lock, m->err));
+        TRY(change_pause(m->job, c, m->err));
+        carry_bitmaps(m);
+        TRY(job_block_job_pivot(m->job, &m->block_job, &m->status, m->err));
+        if (block_job_has_ended(&m->status))
+                return 0;
         return job_block_job_await(m->job, &m->block_job, BLOCK_JOB_CONCLUDED, &m->status, m->err);
 }
 
-static int commit(Commit *m)
+static int run_block_job(Commit *m)
+{
+        Change *c = m->change;
+
+        TRY(start_block_job(m));
+        TRY(await_block_job(m));
+        if (m->status.state == BLOCK_JOB_READY)
+                TRY(pivot(m));
+        TRY(change_fault("merge.pending", m->err));
+        TRY(change_read_open(m->job, c, m->disk, m->err));
+        if (strlist_has(&m->disk->layers.open, m->child->link))
+                return error_set(m->err, -EIO, "guest %s: the merge of snapshot '%s' failed: %s", c->id, c->name,
+                                 m->status.error ?: "it was cancelled, or the storage has failed");
+        return 0;
+}
+
+static int commit_child(Commit *m)
 {
         Change *c = m->change;
         int r;
 
         m->block_job = (BlockJob) { &c->guest, NULL, GUEST_MERGE_JOB, m->disk->device, m->base->link };
-        r = start(m) ?: follow(m);
-        if (r >= 0 && m->status.state == BLOCK_JOB_READY)
-                r = pivot(m);
-        r = r ?: change_fault("merge.pending", m->err) ?: change_read_open(m->job, c, m->disk, m->err);
-        if (r >= 0 && strlist_has(&m->disk->layers.open, m->child->link))
-                r = error_set(m->err, -EIO, "guest %s: the merge of snapshot '%s' failed: %s", c->id, c->name,
-                              m->status.error ?: "it was cancelled, or the storage has failed");
+        r = run_block_job(m);
         if (r < 0)
                 job_log(m->job, "the disk is unharmed, but snapshot '%s' can only be removed now", c->name);
         block_job_status_deinit(&m->status);
@@ -183,20 +203,20 @@ int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err)
         Commit m = {
                 .job = j, .change = c, .disk = d, .base = layers_find(&d->layers, c->name), .limit = limit, .err = err
         };
-        int r;
+        json_object *args;
 
+        assert(c->disks.n == 1 && d->op_lock);
         if (m.base == d->layers.stored.items)
                 return error_set_param(err, -EINVAL, "snapname", "'%s' is the volume itself, not a snapshot", c->name);
         if (m.base) {
                 m.child = m.base - 1;
                 m.is_of_top = m.child == d->layers.stored.items;
         }
-        r = change_call(j, c, d, VOLUME_PREPARE_MERGE,
-                        with_number(with_number(TEXTS("snapshot", c->name), "commits", 1), "bwlimit",
-                                    limit_get_rate(limit) / 1024),
-                        NULL, err);
-        if (!m.base) /* it is on another branch */
-                return r ?: change_step(j, c, d, "drop", c->name, err);
-        r = r ?: change_fault("merge.extended", err);
-        return r ?: commit(&m);
+        args = JSON_OBJECT(J_STRING("snapshot", c->name), J_UINT("commits", 1),
+                           J_UINT("bwlimit", limit_get_rate(limit) / 1024));
+        TRY(change_call_volume(j, c, d, VOLUME_PREPARE_MERGE, args, NULL, err));
+        if (!m.base) /* the snapshot is on another branch, which the guest does not have open */
+                return change_step(j, c, d, "drop", c->name, err);
+        TRY(change_fault("merge.extended", err));
+        return commit_child(&m);
 }

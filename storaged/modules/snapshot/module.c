@@ -6,7 +6,7 @@
 #include "modules/snapshot/snapshot-api.h"
 #include "modules/snapshot/snapshot.h"
 
-extern const Route snapshot_routes[]; /* snapshot-api.c */
+extern const Route snapshot_routes[]; /* defined in snapshot-api.c */
 
 const Module snapshot_module = {
         .name = "snapshot",

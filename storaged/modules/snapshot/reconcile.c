@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Ends a change, however far it has come. What the guest has open decides: it is never switched back. */
+/*
+ * Ends a change of snapshots from any point. The images that the guest has open decide the outcome: the guest is never
+ * switched back.
+ */
 #include "modules/snapshot/change.h"
 
 #include <inttypes.h>
@@ -7,73 +10,86 @@
 
 #include <storaged/plugin.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/job/record.h"
 #include "core/volume/removal.h"
 #include "host/guest-process.h"
 #include "modules/snapshot/record-kinds.h"
+#include "wire/json-literal.h"
 
-/* The snapshot's image takes the name of its child, so the header above must keep that name. libvirt has changed it. */
+/*
+ * Replaces the merged child with the snapshot's image, which takes the child's name. The header of the image above must
+ * therefore still name the child. libvirt has changed that header, so it is restored first.
+ */
 static int replace_child(Job *j, Change *c, ChangeDisk *d, const char *above, struct storaged_error *err)
 {
-        int r = 0;
-
         if (c->guest.owner == GUEST_LIBVIRT)
-                r = change_reopen(j, c, d, LAYERS_PINNED, TEXTS("above", above, "backing", c->child_file), err);
-        return r ?: change_step(j, c, d, "replace", c->name, err);
+                TRY(change_reopen(j, c, d, LAYERS_PINNED,
+                                  JSON_OBJECT(J_STRING("above", above), J_STRING("backing", c->child_file)), err));
+        return change_step(j, c, d, "replace", c->name, err);
 }
 
 /*
- * Through an empty top the volume shows what the guest writes below it, so the guest need not wait for the renames.
- * QEMU does not flush what a merge has copied last.
+ * Replaces a top layer that the guest does not use with the image below. After a merge, the top is emptied first: the
+ * volume then shows what the guest writes below, so the guest can resume before the renames. The disk is flushed
+ * beforehand, because QEMU does not flush what a merge has copied last.
  */
 static int replace_top(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        /* Only the merge itself has the lock. After an interruption, the guest may be running. */
+        /* c->lock shows that the merge was not interrupted. After an interruption, the guest may be running. */
         bool shortens = c->lock && d->layers.is_thin && d->layers.written > 0;
         char written[24];
-        int r = 0;
 
         (void) snprintf(written, sizeof(written), "%" PRIu64, d->layers.written);
-        if (c->action == SNAPSHOT_REMOVE && change_tell(j, c, d, "flush-all", &why) >= 0 &&
-            change_act(j, d, "bypass-top", "paused-at", shortens ? written : NULL, NULL, &why) >= 0) {
+        if (c->action == SNAPSHOT_REMOVE && change_run_in_guest(j, c, d, "flush-all", &why) >= 0 &&
+            change_run_action(j, d, "bypass-top", "paused-at", shortens ? written : NULL, NULL, &why) >= 0) {
                 c->lock = cluster_lock_release(c->lock);
-                r = change_resume(j, c, err) ?: change_fault("merge.bypassed", err);
+                TRY(change_resume(j, c, err));
+                TRY(change_fault("merge.bypassed", err));
         } else if (why.code < 0) {
                 job_log(j, "the guest waits until its layers are renamed: %s", why.text);
         }
-        return r ?: change_step(j, c, d, "replace", c->name, err);
+        return change_step(j, c, d, "replace", c->name, err);
 }
 
-/* `are_known`: the storage has not changed since its layers were read. That keeps the guest's pause short. */
-static int settle_disk(Job *j, Change *c, ChangeDisk *d, bool are_known, struct storaged_error *err)
+/*
+ * Makes one volume agree with the images that the guest has open. If `are_layers_known` is set, the storage has not
+ * changed since d->layers was read, and is not asked again. That keeps the guest's pause short.
+ */
+static int reconcile_disk(Job *j, Change *c, ChangeDisk *d, bool are_layers_known, struct storaged_error *err)
 {
         const char *above;
-        int r = change_tell(j, c, d, "tidy", err) ?: change_fault("merge.dismissed", err);
 
-        if (r >= 0 && !are_known)
-                r = change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, err) ?: change_read_layers(j, c, d, err);
-        r = r ?: change_read_open(j, c, d, err);
-        if (r < 0)
-                return r;
+        TRY(change_run_in_guest(j, c, d, "tidy", err));
+        TRY(change_fault("merge.dismissed", err));
+        if (!are_layers_known) {
+                TRY(change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, err));
+                TRY(change_read_layers(j, c, d, err));
+        }
+        TRY(change_read_open(j, c, d, err));
         if (layers_match(&d->layers) == LAYERS_BYPASSED)
                 return replace_top(j, c, d, err);
         above = layers_find_above_merged(&d->layers, c->name, c->child_link);
         return above ? replace_child(j, c, d, above, err) : 0;
 }
 
-/* None of this is essential: the next activation finishes the storage's steps, too. */
-static void settle_closed(Job *j, Change *c, const ChangeDisk *d)
+/*
+ * Cleans up a disk that the guest no longer has open. Errors are ignored, because the next activation also finishes the
+ * storage's steps.
+ */
+static void reconcile_closed_disk(Job *j, Change *c, const ChangeDisk *d)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         (void) change_step(j, c, d, "settle", STORAGED_CHAIN_TOP, &ignored);
         if (c->guest.owner != GUEST_LIBVIRT)
                 return;
-        (void) change_tell(j, c, d, "tidy", &ignored);
-        /* We have refused that to libvirt's hook. */
-        (void) change_call(j, c, d, VOLUME_DEACTIVATE, json_object_new_object(), NULL, &ignored);
+        (void) change_run_in_guest(j, c, d, "tidy", &ignored);
+        /* Deactivate the volume now, because libvirt's hook was not allowed to during the change. */
+        (void) change_call_volume(j, c, d, VOLUME_DEACTIVATE, json_empty_object(), NULL, &ignored);
 }
 
 void reconcile_space(Job *j, Change *c, const char *image)
@@ -88,15 +104,19 @@ void reconcile_space(Job *j, Change *c, const char *image)
 
 static int unpin_disk(Job *j, Change *c, ChangeDisk *d, struct storaged_error *err)
 {
-        int r = change_tell(j, c, d, "tidy", err) ?: change_read_layers(j, c, d, err);
-
-        if (r >= 0 && layers_match(&d->layers) == LAYERS_PINNED)
-                r = change_fault("snap.unpinning", err)
-                            ?: change_reopen(j, c, d, LAYERS_BY_PATH, json_object_new_object(), err);
-        return r;
+        TRY(change_run_in_guest(j, c, d, "tidy", err));
+        TRY(change_read_layers(j, c, d, err));
+        if (layers_match(&d->layers) != LAYERS_PINNED)
+                return 0;
+        TRY(change_fault("snap.unpinning", err));
+        return change_reopen(j, c, d, LAYERS_BY_PATH, json_empty_object(), err);
 }
 
-/* No storage is asked here: one that is down would keep all disks held. An older removal keeps its record. */
+/*
+ * Hands a snapshot that only some disks may have over to the background removal of snapshots, and ends the change. No
+ * storage is asked here, because a storage that is down would keep all disks locked. An older interrupted removal keeps
+ * its record.
+ */
 static int leave_to_removals(Job *j, Change *c, struct storaged_error *err)
 {
         uint64_t since = MIN(c->partial_until, clock_usec(CLOCK_REALTIME) / USEC_PER_SEC);
@@ -104,18 +124,17 @@ static int leave_to_removals(Job *j, Change *c, struct storaged_error *err)
         int r;
 
         CHANGE_EACH_DISK (d, c) {
-                AUTO(freep) char *volid = NULL;
+                AUTO(freep) char *volid = xasprintf("%s:%s", d->storage, d->volname);
 
-                if (str_printf(&volid, "%s:%s", d->storage, d->volname) < 0 || strlist_adds(&group, volid) < 0)
-                        return error_oom(err);
+                strlist_append(&group, volid);
         }
         VEC_EACH (volid, &group)
                 if (!removal_is_interrupted(job_get_core(j), *volid))
                         job_removal_note(j,
                                          &(Removal) { *volid, c->name, c->user, LIMIT_UNSET, since, .group = group });
-        r = change_forget(j, c, err);
+        r = change_remove_journal(j, c, err);
         CHANGE_EACH_DISK (d, c)
-                d->hold = op_lock_free(d->hold);
+                d->op_lock = op_lock_free(d->op_lock);
         VEC_EACH (volid, &group)
                 job_removal_end(j, *volid, -ESRCH);
         return r;
@@ -126,80 +145,101 @@ static bool is_guest_gone(const Change *c)
         return !c->guest.is_running || guest_process_has_ended(c->process, 0);
 }
 
+/* Makes the guest reopen all disks by their paths, and cleans up the disks that the guest no longer has. */
+static int unpin_disks(Job *j, Change *c, struct storaged_error *err)
+{
+        CHANGE_EACH_DISK (d, c) {
+                int r = guest_process_has_ended(c->process, 0) ? 0 : unpin_disk(j, c, d, err);
+
+                if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
+                        if (!c->is_cut_short)
+                                reconcile_closed_disk(j, c, d);
+                        r = job_check_stop(j, err);
+                }
+                TRY(r);
+        }
+        return 0;
+}
+
 int reconcile_finish(Job *j, Change *c, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
+
+        if (c->guest.owner == GUEST_LIBVIRT && !c->is_in_place)
+                TRY(unpin_disks(j, c, err));
+        if (!guest_process_has_ended(c->process, 0)) {
+                TRY(change_resume(j, c, err));
+                TRY(change_thaw(j, c, err));
+        }
+        /* If protecting the layers fails, the guest's next start protects them. */
+        if (!c->is_cut_short && !c->is_in_place)
+                CHANGE_EACH_DISK (d, c)
+                        (void) change_run_action(j, d, "protect-layers", NULL, NULL, NULL, &ignored);
+        if (c->partial_until > 0 && (c->is_cut_short || is_guest_gone(c)))
+                return leave_to_removals(j, c, err);
+        return change_remove_journal(j, c, err);
+}
+
+/*
+ * Reconciles the disks up to the first failure. The loop still continues after a failure: if the guest has ended, the
+ * remaining disks are cleaned up, and the failure no longer counts.
+ */
+static int reconcile_disks(Job *j, Change *c, struct storaged_error *err)
+{
         int r = 0;
 
         CHANGE_EACH_DISK (d, c) {
-                if (r < 0 || c->guest.owner != GUEST_LIBVIRT || c->is_in_place)
-                        break;
-                r = guest_process_has_ended(c->process, 0) ? 0 : unpin_disk(j, c, d, err);
-                if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
-                        if (!c->is_cut_short)
-                                settle_closed(j, c, d);
-                        r = job_check_stop(j, err);
-                }
-        }
-        if (r >= 0 && !guest_process_has_ended(c->process, 0))
-                r = change_resume(j, c, err) ?: change_thaw(j, c, err);
-        CHANGE_EACH_DISK (d, c)
-                if (r >= 0 && !c->is_cut_short && !c->is_in_place)
-                        (void) change_act(j, d, "protect-layers", NULL, NULL, NULL,
-                                          &ignored); /* or its next start does */
-        if (r >= 0 && c->partial_until > 0 && (c->is_cut_short || is_guest_gone(c)))
-                return leave_to_removals(j, c, err);
-        return r ?: change_forget(j, c, err);
-}
-
-int reconcile_change(Job *j, Change *c, struct storaged_error *err)
-{
-        int r = c->has_paused ? job_guest_await_turn(j, &c->control, err) : 0;
-
-        if (r < 0)
-                return r;
-        if (c->is_in_place)
-                return reconcile_finish(j, c, err);
-        if (!c->has_paused) /* it need not wait for the storage; reconcile_finish() tries again */
-                (void) change_thaw(j, c, &(struct storaged_error) STORAGED_ERROR_INIT);
-        CHANGE_EACH_DISK (d, c) {
                 if (r >= 0 && !guest_process_has_ended(c->process, 0))
-                        r = settle_disk(j, c, d, c->lock, err);
+                        r = reconcile_disk(j, c, d, c->lock, err);
                 c->lock = cluster_lock_release(c->lock);
                 if (r == -ENODEV || guest_process_has_ended(c->process, 0)) {
-                        settle_closed(j, c, d);
+                        reconcile_closed_disk(j, c, d);
                         c->is_cut_short = true;
                         r = job_check_stop(j, err);
                 }
         }
-        if (r >= 0 && !guest_process_has_ended(c->process, 0))
-                r = change_resume(j, c, err);
-        if (r >= 0 && !c->is_cut_short)
-                reconcile_space(j, c, c->child_name ?: STORAGED_CHAIN_TOP);
-        return r ?: change_fault("merge.removed", err) ?: reconcile_finish(j, c, err);
-}
-
-/* --- in the background */
-
-static int retry(Job *j, void *change, struct storaged_error *err)
-{
-        Change *c = change;
-        int r = reconcile_change(j, c, err);
-
-        if (r >= 0 && c->is_in_place && c->partial_until > 0 && !is_guest_gone(c))
-                in_place_drop_partial(j, c);
         return r;
 }
 
-static void release(void *change)
+int reconcile_change(Job *j, Change *c, struct storaged_error *err)
+{
+        if (c->has_paused)
+                TRY(job_guest_await_turn(j, &c->control, err));
+        if (c->is_in_place)
+                return reconcile_finish(j, c, err);
+        /* Thaw early, so that the guest does not wait for the storage. reconcile_finish() retries after a failure. */
+        if (!c->has_paused)
+                (void) change_thaw(j, c, &(struct storaged_error) STORAGED_ERROR_INIT);
+        TRY(reconcile_disks(j, c, err));
+        if (!guest_process_has_ended(c->process, 0))
+                TRY(change_resume(j, c, err));
+        if (!c->is_cut_short)
+                reconcile_space(j, c, c->child_name ?: STORAGED_CHAIN_TOP);
+        TRY(change_fault("merge.removed", err));
+        return reconcile_finish(j, c, err);
+}
+
+/* --- recovery in the background */
+
+static int recover_change(Job *j, void *change, struct storaged_error *err)
+{
+        Change *c = change;
+
+        TRY(reconcile_change(j, c, err));
+        if (c->is_in_place && c->partial_until > 0 && !is_guest_gone(c))
+                in_place_drop_partial(j, c);
+        return 0;
+}
+
+static void free_change(void *change)
 {
         (void) change_free(change);
 }
 
 static const BackgroundTask retry_background_task = {
         .name = "settle-snapshot",
-        .run = retry,
-        .free_data = release,
+        .run = recover_change,
+        .free_data = free_change,
         .failure = "guest %s: can't finish the change of its snapshots",
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = 10 * USEC_PER_SEC,
@@ -210,7 +250,7 @@ int reconcile_later(Core *core, Change *c)
         return background_task_add(core, &retry_background_task, c->id, c);
 }
 
-/* The volumes are held before the first request is served. */
+/* Loads the journals of interrupted changes, and takes their operation locks before the first request is served. */
 static void on_start(Core *core, const BackgroundEvent *event)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -222,7 +262,7 @@ static void on_start(Core *core, const BackgroundEvent *event)
         for (size_t i = 0; i < journals.n; i++) {
                 AUTO(change_freep) Change *c = NULL;
 
-                if (change_from_json(journals.items[i].data, &c, &err) < 0 || change_hold(core, c, &err) < 0)
+                if (change_from_json(journals.items[i].data, &c, &err) < 0 || change_lock_volumes(core, c, &err) < 0)
                         log_warning("can't use the journal %s: %s", journals.items[i].path, err.text);
                 else
                         (void) reconcile_later(core, TAKE(c));

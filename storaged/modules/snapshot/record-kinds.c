@@ -3,7 +3,7 @@
 
 #include "core/job/record-table.h"
 
-static int work_of_migration(json_object *record, Work w, WorkList *list)
+static int work_of_snapshot(json_object *record, Work w, WorkList *list)
 {
         w.object = WORK_TEXT(record, "guest");
         w.step = WORK_TEXT(record, "state");
@@ -19,7 +19,7 @@ const RecordKind snapshot_record_kind = {
         .version = 1,
         .required = KEYS("guest", "state", "snapshot"),
         .remedy = "stop its guest without resuming it, then remove it",
-        WORK("snapshot", work_of_migration, 30),
+        WORK("snapshot", work_of_snapshot, 30),
 };
 
 const RecordKind *const snapshot_record_kinds[] = {

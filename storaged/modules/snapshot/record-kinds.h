@@ -5,5 +5,5 @@
 
 extern const RecordKind snapshot_record_kind;
 
-/* Lists all of these kinds, and ends with NULL. */
+/* Lists the module's record kinds, and ends with NULL. */
 extern const RecordKind *const snapshot_record_kinds[];

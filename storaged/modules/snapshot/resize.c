@@ -5,22 +5,29 @@
 #include <storaged/plugin.h>
 
 #include "access/access.h"
+#include "base/try.h"
 #include "modules/guest/switch.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-static json_object *with_size(json_object *args, uint64_t size)
+static int resize_in_guest(Job *j, const Change *c, uint64_t size, struct storaged_error *err)
 {
-        return json_with(args, "size", json_object_new_uint64(size));
+        return change_call_guest(j, c, c->disks.items, "resize", JSON_OBJECT(J_UINT("size", size)), NULL, err);
 }
 
-/* The storage refuses less than the image has. */
+/* Makes the storage allow the top layer to have `size` bytes. The storage refuses less than the image's size. */
 static int allow_size(Job *j, Change *c, uint64_t size, struct storaged_error *err)
 {
-        return change_call(j, c, c->disks.items, VOLUME_STEP_CHAIN,
-                           with_size(TEXTS("step", "resize", "snapshot", STORAGED_CHAIN_TOP), size), NULL, err);
+        json_object *args =
+                JSON_OBJECT(J_STRING("step", "resize"), J_STRING("snapshot", STORAGED_CHAIN_TOP), J_UINT("size", size));
+
+        return change_call_volume(j, c, c->disks.items, VOLUME_STEP_CHAIN, args, NULL, err);
 }
 
-/* No failure, or the caller would enlarge the disk once more. */
+/*
+ * Writes the new size into the guest's configuration. A failure is only logged, because a client that got an error
+ * would enlarge the disk once more.
+ */
 static void update_config(Job *j, const Change *c, const char *volid, uint64_t size)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -33,28 +40,32 @@ static void update_config(Job *j, const Change *c, const char *volid, uint64_t s
 static int read_size(Job *j, Change *c, uint64_t *ret, struct storaged_error *err)
 {
         AUTO_JSON *stat = NULL;
-        int r = change_call(j, c, c->disks.items, VOLUME_STAT, json_object_new_object(), &stat, err);
 
+        TRY(change_call_volume(j, c, c->disks.items, VOLUME_STAT, json_empty_object(), &stat, err));
         *ret = json_get_uint(stat, "size", 0);
-        return r;
+        return 0;
 }
 
-/* QEMU enlarges a file itself. Any other volume grows beneath it, perhaps by more than was asked for. */
+/*
+ * Enlarges a disk that has no chain. QEMU enlarges a file itself. The storage enlarges any other volume, perhaps by
+ * more than was asked for, and the guest then gets the real size.
+ */
 static int resize_in_place(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const ChangeDisk *d = c->disks.items;
         uint64_t size = 0;
-        int r = change_hold(job_get_core(j), c, err) ?: in_place_check(j, d, err) ?: read_size(j, c, &size, err);
 
+        TRY(change_lock_volumes(job_get_core(j), c, err));
+        TRY(in_place_check(j, d, err));
+        TRY(read_size(j, c, &size, err));
         size = request->size + (request->is_relative ? size : 0);
-        if (r < 0 || in_place_is_file(job_get_core(j), d))
-                return r ?: change_ask(j, c, d, "resize", with_size(json_object_new_object(), size), NULL, err);
-        r = change_call(j, c, d, VOLUME_RESIZE, with_size(json_object_new_object(), size), NULL, err);
-        if (r >= 0 && (read_size(j, c, &size, &why) < 0 ||
-                       change_ask(j, c, d, "resize", with_size(json_object_new_object(), size), NULL, &why) < 0))
+        if (in_place_is_file(job_get_core(j), d))
+                return resize_in_guest(j, c, size, err);
+        TRY(change_call_volume(j, c, d, VOLUME_RESIZE, JSON_OBJECT(J_UINT("size", size)), NULL, err));
+        if (read_size(j, c, &size, &why) < 0 || resize_in_guest(j, c, size, &why) < 0)
                 job_log(j, "WARN: the guest sees the new size at its next start: %s", why.text);
-        return r;
+        return 0;
 }
 
 static int resize_chain(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
@@ -62,18 +73,15 @@ static int resize_chain(Job *j, Change *c, const SnapshotRequest *request, struc
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO_JSON *chain = NULL;
         uint64_t old, size;
-        int r = change_hold(job_get_core(j), c, err)
-                        ?: change_call(j, c, c->disks.items, VOLUME_LIST_CHAIN, json_object_new_object(), &chain, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(change_lock_volumes(job_get_core(j), c, err));
+        TRY(change_call_volume(j, c, c->disks.items, VOLUME_LIST_CHAIN, json_empty_object(), &chain, err));
         old = json_get_uint(json_get_row(chain, 0), "size", 0);
         size = request->size + (request->is_relative ? old : 0);
         job_undo(j);
-        r = allow_size(j, c, size, err);
-        if (r < 0)
-                return r;
-        r = change_ask(j, c, c->disks.items, "resize", with_size(json_object_new_object(), size), NULL, err);
+        TRY(allow_size(j, c, size, err));
+        r = resize_in_guest(j, c, size, err);
         if (r < 0)
                 (void) allow_size(j, c, old, &ignored);
         else if (request->updates_guest && c->guest.vmid > 0 && c->guest.owner != GUEST_LIBVIRT)
@@ -83,6 +91,7 @@ static int resize_chain(Job *j, Change *c, const SnapshotRequest *request, struc
 
 int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err)
 {
-        return (change_can_be_live(job_get_core(j), request->volid) ? resize_chain : resize_in_place)(j, c, request,
-                                                                                                      err);
+        if (change_can_be_live(job_get_core(j), request->volid))
+                return resize_chain(j, c, request, err);
+        return resize_in_place(j, c, request, err);
 }

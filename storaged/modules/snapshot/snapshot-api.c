@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Snapshots of guests, with the routes and privileges of Proxmox VE, and of the volumes of running guests. */
+/*
+ * The routes for snapshots of guests, with the paths and privileges of Proxmox VE, and the handler for snapshots of a
+ * running guest's volume.
+ */
 #include "api/route.h"
 #include "api/routes/volume-api.h"
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "core/storage/limit.h"
 #include "modules/guest/guest-permission.h"
 #include "modules/snapshot/snapshot-api.h"
 #include "modules/snapshot/snapshot.h"
 
-/* 0: none, or one that the volume's own operation refuses. */
+/*
+ * Returns the parameter "size" in bytes, or 0 if it is missing or invalid. The core's resize reports an invalid size.
+ */
 static uint64_t get_size(Request *r)
 {
         const char *text = request_get(r, "size");
@@ -33,19 +39,21 @@ static void start(Request *r, enum snapshot_action action, const char *guest, co
         snapshot_start(r->core, &request, request_on_reply, r);
 }
 
-/* --- of a volume */
+/* --- snapshots of one volume */
 
-/* NULL if it is invalid, which volume_handle() reports. */
+/* Returns the request's volume id, which the caller frees. Returns NULL for an invalid name, which the core reports. */
 static char *make_volid(Request *r)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const char *volname = request_get_volname(r, &ignored);
-        char *volid = NULL;
 
-        return volname && str_printf(&volid, "%s:%s", request_get(r, "storage"), volname) >= 0 ? volid : NULL;
+        return volname ? xasprintf("%s:%s", request_get(r, "storage"), volname) : NULL;
 }
 
-/* In doubt, the volume's own operation asks the in-use check. */
+/*
+ * Passes the request to this module if a guest runs on the volume, and otherwise to the core. After an error the core
+ * gets the request too, because it checks by itself whether the volume is in use.
+ */
 static void on_known_if_live(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Request *r = userdata;
@@ -65,13 +73,14 @@ void volume_handle_live(Request *r)
 {
         AUTO(freep) char *volid = make_volid(r);
 
-        if (volid && !params_get_bool(&r->params, "reclaim", false)) /* Proxmox VE talks to its guests itself */
+        /* A request with "reclaim" comes from Proxmox VE, which talks to its guests itself. */
+        if (volid && !params_get_bool(&r->params, "reclaim", false))
                 snapshot_ask_if_live(r->core, volid, r->route->op == VOLUME_RESIZE, on_known_if_live, r);
         else
                 volume_handle_without_guest(r);
 }
 
-/* --- of a guest */
+/* --- snapshots of a whole guest */
 
 static Privileges get_privilege(const Request *r)
 {

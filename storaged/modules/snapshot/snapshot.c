@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands: they find the guest and its disks, and choose between the guest's way and the storage's own. */
+/* The snapshot commands find the guest and its disks, and decide whether the guest or the storage makes the change. */
+#include <assert.h>
+
+#include "base/try.h"
 #include "modules/snapshot/change.h"
 
+#include "base/alloc.h"
 #include "core/volume/removal.h"
 #include "host/guest-process.h"
 #include "modules/guest/domain/definitions.h"
@@ -9,25 +13,24 @@
 #include "modules/guest/guest.h"
 #include "modules/guest/inventory.h"
 #include "modules/guest/name-conflict.h"
+#include "wire/json-literal.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
 
 typedef struct Command {
-        SnapshotRequest request; /* its texts are the following */
+        SnapshotRequest request; /* the request's strings point to the copies in the next line */
         char *guest, *volid, *name, *user;
         Inventory inventory;
         const Guest *found;
         VEC(const DiskRef *) disk_refs;
-        Change *change;    /* has a disk for each of them */
-        json_object *rows; /* the snapshots */
+        Change *change;    /* has a disk for each item of `disk_refs` */
+        json_object *rows; /* the snapshots of all disks, with one row for each name */
 } Command;
 
 static void command_free(void *data)
 {
         Command *c = data;
 
-        if (!c)
-                return;
         json_object_put(c->rows);
         (void) change_free(c->change);
         VEC_DEINIT(&c->disk_refs);
@@ -41,22 +44,16 @@ static void command_free(void *data)
 
 static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, reply_fn fn, void *userdata)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        Command *c = calloc(1, sizeof(*c));
+        Command *c = xcalloc(1, sizeof(*c));
+        const char *subject = r->volid ?: r->guest;
 
-        if (!c || str_set(&c->guest, r->guest) < 0 || str_set(&c->volid, r->volid) < 0 ||
-            str_set(&c->name, r->name) < 0 || str_set(&c->user, r->user) < 0 || !(c->rows = json_object_new_array())) {
-                command_free(c);
-                (void) error_oom(&err);
-                fn(userdata, NULL, &err);
-                return;
-        }
+        c->rows = json_array();
         c->request = *r;
-        c->request.guest = c->guest;
-        c->request.volid = c->volid;
-        c->request.name = c->name;
-        c->request.user = c->user;
-        spec.id = spec.volname ?: r->volid ?: r->guest;
+        c->request.guest = c->guest = xstrdup(r->guest);
+        c->request.volid = c->volid = xstrdup(r->volid);
+        c->request.name = c->name = xstrdup(r->name);
+        c->request.user = c->user = xstrdup(r->user);
+        spec.id = spec.volname ?: subject;
         spec.data = c;
         spec.free_data = command_free;
         job_begin(core, &spec, fn, userdata);
@@ -66,18 +63,22 @@ static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, re
 
 static int find_guest(Job *j, Command *c, struct storaged_error *err)
 {
-        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = c->volid }, &c->inventory, err);
-
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE, .volid = c->volid }, &c->inventory, err));
         c->found = c->volid ? inventory_find_user(&c->inventory, c->volid, NULL)
                             : inventory_find_named(&c->inventory, c->guest);
-        return r;
+        return 0;
 }
 
-/* libvirt's snapshots stand in the way only of new paths and layers. */
+/*
+ * Returns true if the reason in the guest's `pinned` blocks this command. libvirt's own snapshots block only new paths
+ * and layers, so they allow resizing a disk that has no chain.
+ */
 static bool is_pinned(const Job *j, const Command *c)
 {
-        return c->found->pinned && (c->request.action != SNAPSHOT_RESIZE || str_eq(c->found->pinned, GUEST_IN_BACKUP) ||
-                                    change_can_be_live(job_get_core(j), c->volid));
+        if (!c->found->pinned)
+                return false;
+        return c->request.action != SNAPSHOT_RESIZE || str_eq(c->found->pinned, GUEST_IN_BACKUP) ||
+               change_can_be_live(job_get_core(j), c->volid);
 }
 
 static int check_guest(const Job *j, const Command *c, struct storaged_error *err)
@@ -96,8 +97,13 @@ static int check_guest(const Job *j, const Command *c, struct storaged_error *er
                                  g->is_container ? "pct" : "qm", verbs[action], g->id);
         if (g->is_running && action == SNAPSHOT_ROLLBACK)
                 return error_set(err, -EBUSY, "guest %s is running: stop it before a rollback", g->id);
-        if (g->problem || (g->is_running && action != SNAPSHOT_LIST && (is_pinned(j, c) || g->pid == 0)))
-                return error_set(err, -EBUSY, "guest %s: %s", g->id, g->problem ?: g->pinned ?: "its process was not found: try again");
+        if (g->problem)
+                return error_set(err, -EBUSY, "guest %s: %s", g->id, g->problem);
+        if (!g->is_running || action == SNAPSHOT_LIST)
+                return 0;
+        if (is_pinned(j, c) || g->pid == 0)
+                return error_set(err, -EBUSY, "guest %s: %s", g->id,
+                                 g->pinned ?: "its process was not found: try again");
         return 0;
 }
 
@@ -106,10 +112,11 @@ static bool is_live(const Job *j, const DiskRef *n)
         return n->is_attached && change_can_be_live(job_get_core(j), n->volid);
 }
 
-/* Why it can't take part; or NULL. */
-static const char *judge_disk(const Job *j, const Command *c, const DiskRef *n)
+/* Returns why the disk can't take part in the command, or NULL if it can. */
+static const char *find_disk_problem(const Job *j, const Command *c, const DiskRef *n)
 {
         bool is_new = c->request.action == SNAPSHOT_ADD;
+        bool is_new_while_running = is_new && c->found->is_running;
 
         if (!n->volid && c->request.action == SNAPSHOT_ROLLBACK)
                 return "is on none of the storages, and would keep its newer data: detach it first";
@@ -117,9 +124,9 @@ static const char *judge_disk(const Job *j, const Command *c, const DiskRef *n)
                 return is_new ? "is on none of the storages: take snapshots of the other volumes one by one" : NULL;
         if (volid_is_overlay(n->volid) && !strstr(n->volid, ":" VOLNAME_LOOSE))
                 return "is an overlay: wait for the end of the backup, or merge it";
-        if (is_new && c->found->is_running && !n->is_attached)
+        if (is_new_while_running && !n->is_attached)
                 return "is attached only at the next start: plug it in, or stop the guest";
-        if (is_new && c->found->is_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), c->found, n))
+        if (is_new_while_running && !is_live(j, n) && !in_place_is_possible(job_get_core(j), c->found, n))
                 return str_eq(n->format, "raw")
                                ? "is raw, which has no snapshots on its storage: move the disk"
                                : "can't have a snapshot while the guest runs: stop the guest, or move the disk";
@@ -135,15 +142,19 @@ static const char *judge_disk(const Job *j, const Command *c, const DiskRef *n)
                          : NULL;
 }
 
-/* Rights on one guest don't extend to another one that has the same disk, nor may its name show. */
+/*
+ * Returns true if the command would affect another guest that has the same disk. Rights on one guest don't extend to
+ * the other guest, and the error must not reveal its name.
+ */
 static bool concerns_another_guest(const Command *c, const Inventory *all, const DiskRef *n)
 {
         INVENTORY_EACH (other, all) {
                 const DiskRef *theirs = guest_find_disk_ref(other, n->volid);
                 bool is_same = c->found->uuid ? str_eq(other->uuid, c->found->uuid) : str_eq(other->id, c->found->id);
 
-                if (!is_same && theirs && disk_ref_is_current(theirs) &&
-                    (other->is_running || c->request.action != SNAPSHOT_ADD))
+                if (is_same || !theirs || !disk_ref_is_current(theirs))
+                        continue;
+                if (other->is_running || c->request.action != SNAPSHOT_ADD)
                         return true;
         }
         return false;
@@ -152,76 +163,78 @@ static bool concerns_another_guest(const Command *c, const Inventory *all, const
 static int check_other_guests(Job *j, const Command *c, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory recorded = { 0 };
-        int r;
 
         if (c->request.action == SNAPSHOT_LIST || str_eq(c->request.user ?: "root@pam", "root@pam") || c->volid)
                 return 0;
-        r = job_guests_recorded(j, &recorded, err);
+        TRY(job_guests_recorded(j, &recorded, err));
         VEC_EACH (n, &c->disk_refs)
-                if (r >= 0 &&
-                    (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n)))
+                if (concerns_another_guest(c, &recorded, *n) || concerns_another_guest(c, &c->inventory, *n))
                         return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, (*n)->slot,
                                          (*n)->volid,
                                          "is also a disk of another guest: use the snapshots of its volumes instead");
-        return r;
+        return 0;
+}
+
+static int add_disk(Job *j, Command *c, const DiskRef *n, struct storaged_error *err)
+{
+        const char *why = find_disk_problem(j, c, n), *name = n->volid ?: n->path;
+
+        if (why)
+                return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, n->slot, name ?: "?", why);
+        if (!n->volid)
+                return 0;
+        VEC_APPEND(&c->disk_refs, n);
+        return change_add_disk(c->change, n, err);
 }
 
 static int choose_disks(Job *j, Command *c, struct storaged_error *err)
 {
-        int r = change_new(&c->request, c->found, &c->change, err);
-
+        TRY(change_new(&c->request, c->found, &c->change, err));
         GUEST_EACH_DISK_REF (n, c->found) {
-                const char *why;
-
-                if (r < 0 || !disk_ref_is_drive(n) || !disk_ref_is_unshared(n) ||
-                    (c->volid && !disk_ref_is_on(n, c->volid)))
+                if (!disk_ref_is_drive(n) || !disk_ref_is_unshared(n))
                         continue;
-                why = judge_disk(j, c, n);
-                if (why)
-                        return error_set(err, -EBUSY, "guest %s: its disk %s (%s) %s", c->found->id, n->slot,
-                                         n->volid ?: n->path ?: "?", why);
-                if (n->volid)
-                        r = VEC_PUSH(&c->disk_refs, n) < 0 ? error_oom(err) : change_add_disk(c->change, n, err);
+                if (!c->volid || disk_ref_is_on(n, c->volid))
+                        TRY(add_disk(j, c, n, err));
         }
-        if (r >= 0 && c->disk_refs.n == 0 && c->volid)
+        assert(c->change->disks.n == c->disk_refs.n);
+        if (c->disk_refs.n == 0 && c->volid)
                 return error_set(
                         err, -EBUSY,
                         "guest %s uses volume '%s', but not as a writable disk of its own: stop the guest first",
                         c->found->id, c->volid);
-        if (r >= 0 && c->disk_refs.n == 0 && c->request.action != SNAPSHOT_LIST)
+        if (c->disk_refs.n == 0 && c->request.action != SNAPSHOT_LIST)
                 return error_set(err, -ENOENT, "guest %s has no writable disk on any storage", c->found->id);
-        return r ?: check_other_guests(j, c, err);
+        return check_other_guests(j, c, err);
 }
 
-/* --- its snapshots */
+/* --- the guest's existing snapshots */
 
-static int add_row(Command *c, const char *volid, json_object *snapshot)
+static void add_row(Command *c, const char *volid, json_object *snapshot)
 {
         json_object *row = json_find_row(c->rows, "name", json_get_string(snapshot, "name")), *volumes;
-        int r = row ? 0
-                    : json_copy_members(row = json_push_object(c->rows), snapshot,
-                                        (const char *const[]) { "name", "parent", "ctime", "current", NULL });
 
-        volumes = json_ensure(row, "volumes", json_object_new_array);
-        r = r ?: json_copy_members(row, snapshot, (const char *const[]) { "deleting", NULL });
-        r = r ?: json_push_unique(volumes, volid);
-        return r
-                       ?: json_add_bool01(row, "complete",
-                                          json_count_rows(volumes) == c->disk_refs.n && !json_get(row, "deleting"));
+        if (!row) {
+                row = JSON_OBJECT(J_COPY("name", snapshot), J_COPY("parent", snapshot), J_COPY("ctime", snapshot),
+                                  J_COPY("current", snapshot), J_VALUE("volumes", json_array()));
+                json_array_append(c->rows, row);
+        }
+        volumes = json_get(row, "volumes");
+        alloc_check(json_push_unique(volumes, volid) >= 0);
+        JSON_SET(row, J_COPY("deleting", snapshot));
+        JSON_SET(row, J_BOOL01("complete", json_count_rows(volumes) == c->disk_refs.n && !json_get(row, "deleting")));
 }
 
 static int read_snapshots(Job *j, Command *c, struct storaged_error *err)
 {
         for (size_t i = 0; i < c->disk_refs.n; i++) {
                 AUTO_JSON *snapshots = NULL;
-                int r = change_call(j, c->change, &c->change->disks.items[i], VOLUME_LIST_SNAPSHOTS,
-                                    json_object_new_object(), &snapshots, err);
+                int r = change_call_volume(j, c->change, &c->change->disks.items[i], VOLUME_LIST_SNAPSHOTS,
+                                           json_empty_object(), &snapshots, err);
 
                 if (r < 0 && r != -EOPNOTSUPP)
                         return r;
                 JSON_EACH (snapshot, snapshots)
-                        if (add_row(c, c->disk_refs.items[i]->volid, snapshot) < 0)
-                                return error_oom(err);
+                        add_row(c, c->disk_refs.items[i]->volid, snapshot);
         }
         return 0;
 }
@@ -239,11 +252,10 @@ static int check_name(const Command *c, struct storaged_error *err)
         json_object *row = json_find_row(c->rows, "name", c->name);
         const char *kind = c->volid ? "volume" : "guest", *id = c->volid ?: c->found->id;
 
-        if (c->request.action == SNAPSHOT_ADD)
-                return row ? error_set_param(err, -EEXIST, "snapname", "%s %s already has a snapshot '%s'", kind, id,
-                                             c->name)
-                           : 0;
-        if (!row)
+        if (c->request.action == SNAPSHOT_ADD && row)
+                return error_set_param(err, -EEXIST, "snapname", "%s %s already has a snapshot '%s'", kind, id,
+                                       c->name);
+        if (c->request.action != SNAPSHOT_ADD && !row)
                 return error_set_param(err, -ENOENT, "snapname", "%s %s has no snapshot '%s'", kind, id, c->name);
         if (c->request.action == SNAPSHOT_ROLLBACK && !json_get_bool(row, "complete", false))
                 return error_set(err, -EBUSY,
@@ -257,24 +269,25 @@ static int check_name(const Command *c, struct storaged_error *err)
 
 static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct storaged_error *err)
 {
-        return change_call(j, c->change, &c->change->disks.items[i], op, TEXTS("snapshot", c->name), NULL, err);
+        return change_call_volume(j, c->change, &c->change->disks.items[i], op,
+                                  JSON_OBJECT(J_STRING("snapshot", c->name)), NULL, err);
 }
 
-/* Whether its snapshots are inside a file that QEMU has open. */
-static bool is_inside(const Job *j, const Command *c, size_t i)
+/* Returns true if the snapshots of disk `i` are inside a qcow2 file that QEMU has open. */
+static bool has_internal_snapshots(const Job *j, const Command *c, size_t i)
 {
         return in_place_is_possible(job_get_core(j), c->found, c->disk_refs.items[i]) &&
                in_place_is_file(job_get_core(j), &c->change->disks.items[i]);
 }
 
-/* Neither a rollback nor a removal can be undone, so every disk has to accept it before the first one changes. */
+/* Checks that every disk accepts a rollback or removal before any disk changes, because neither can be undone. */
 static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_error *err)
 {
         for (size_t i = 0; i < c->disk_refs.n; i++) {
                 const DiskRef *n = c->disk_refs.items[i];
                 int r = 0;
 
-                if (is_on_disk(c, n) && !is_inside(j, c, i))
+                if (is_on_disk(c, n) && !has_internal_snapshots(j, c, i))
                         r = is_live(j, n) ? live_check_removal(j, c->change, &c->change->disks.items[i], err)
                                           : call_disk(j, c, i, op, err);
                 if (r < 0) {
@@ -287,37 +300,46 @@ static int check_disks(Job *j, Command *c, enum volume_op op, struct storaged_er
 
 static int roll_back(Job *j, Command *c, struct storaged_error *err)
 {
-        int r = change_hold(job_get_core(j), c->change, err) ?: check_disks(j, c, VOLUME_CHECK_ROLLBACK, err);
-
-        if (r < 0)
-                return r;
+        TRY(change_lock_volumes(job_get_core(j), c->change, err));
+        TRY(check_disks(j, c, VOLUME_CHECK_ROLLBACK, err));
         job_undo(j);
         return c->disk_refs.n > 1 ? rollback_run(j, c->change, err) : call_disk(j, c, 0, VOLUME_ROLLBACK, err);
 }
 
-/* The hold keeps the guest from starting between two disks. */
+/* Takes the snapshot of one disk after another. *n_taken counts the disks that have got the snapshot. */
+static int take_snapshots(Job *j, Command *c, size_t *n_taken, struct storaged_error *err)
+{
+        for (size_t i = 0; i < c->disk_refs.n; i++) {
+                TRY(change_announce_disk(j, c->change, err));
+                TRY(call_disk(j, c, i, VOLUME_SNAPSHOT, err));
+                ++*n_taken;
+        }
+        return 0;
+}
+
+/* Takes a snapshot of a stopped guest. The operation locks keep the guest from starting between two disks. */
 static int add_to_stopped(Job *j, Command *c, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
         bool may_be_partial;
-        size_t n = 0;
+        size_t n_taken = 0;
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(change_check_no_journal(j, c->change, err));
+        TRY(change_lock_volumes(job_get_core(j), c->change, err));
+
         job_undo(j);
         c->change->is_in_place = true;
-        while (r >= 0 && n < c->disk_refs.n) {
-                r = change_announce_disk(j, c->change, err) ?: call_disk(j, c, n, VOLUME_SNAPSHOT, err);
-                n += r >= 0;
-        }
+        r = take_snapshots(j, c, &n_taken, err);
         may_be_partial = r == -ECONNRESET || r == -ETIMEDOUT;
-        for (size_t i = 0; r < 0 && i < n; i++)
-                may_be_partial |= call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0;
+        if (r < 0)
+                for (size_t i = 0; i < n_taken; i++)
+                        may_be_partial |= call_disk(j, c, i, VOLUME_DELETE_SNAPSHOT, &why) < 0;
         if (!may_be_partial)
                 c->change->partial_until = 0;
+        /* If reconcile_later() fails too, the next start of storaged finishes the change. */
         if (reconcile_finish(j, c->change, &why) < 0)
-                (void) reconcile_later(job_get_core(j), TAKE(c->change)); /* or the next storaged does */
+                (void) reconcile_later(job_get_core(j), TAKE(c->change));
         return r;
 }
 
@@ -327,53 +349,60 @@ static int remove_from_disk(Job *j, Command *c, size_t i, struct storaged_error 
         const DiskRef *n = c->disk_refs.items[i];
         AUTO(change_freep) Change *one = NULL;
         AUTO(limit_freep) Limit *limit = NULL;
-        int r = job_limit(j, &(LimitSpec) { "move", { d->storage }, c->user, c->request.bwlimit }, &limit, err);
 
-        if (r < 0)
-                return r;
+        TRY(job_limit(j, &(LimitSpec) { "move", { d->storage }, c->user, c->request.bwlimit }, &limit, err));
         if (c->guest)
                 job_log(j, "removing it from '%s'", n->volid);
-        if (is_inside(j, c, i))
+        if (has_internal_snapshots(j, c, i))
                 return in_place_remove(j, c->change, d, err);
         if (!is_live(j, n))
-                return change_call(j, c->change, d, VOLUME_DELETE_SNAPSHOT,
-                                   json_with(TEXTS("snapshot", c->name), "bwlimit",
-                                             json_object_new_uint64(limit_get_rate(limit) / 1024)),
-                                   NULL, err);
-        r = change_new(&c->request, c->found, &one, err) ?: change_add_disk(one, n, err);
-        return r ?: live_run(j, TAKE(one), limit, err);
+                return change_call_volume(
+                        j, c->change, d, VOLUME_DELETE_SNAPSHOT,
+                        JSON_OBJECT(J_STRING("snapshot", c->name), J_UINT("bwlimit", limit_get_rate(limit) / 1024)),
+                        NULL, err);
+        TRY(change_new(&c->request, c->found, &one, err));
+        TRY(change_add_disk(one, n, err));
+        return live_run(j, TAKE(one), limit, err);
 }
 
-/* A second command is refused first: it would overwrite the notes of the one that is at work. */
+/*
+ * Removes the snapshot from all disks. A concurrent command is refused first, because it would overwrite the removal
+ * records of the running command.
+ */
 static int remove_from_all(Job *j, Command *c, struct storaged_error *err)
 {
-        int r = change_check_first(j, c->change, err) ?: change_hold(job_get_core(j), c->change, err);
+        int r = 0;
 
-        if (r >= 0 && c->disk_refs.n > 1)
-                r = check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err);
-        if (r < 0)
-                return r;
+        TRY(change_check_no_journal(j, c->change, err));
+        TRY(change_lock_volumes(job_get_core(j), c->change, err));
+        if (c->disk_refs.n > 1)
+                TRY(check_disks(j, c, VOLUME_CHECK_DELETE_SNAPSHOT, err));
         VEC_EACH (n, &c->disk_refs)
                 if (is_on_disk(c, *n))
                         job_removal_note(j, &(Removal) { (*n)->volid, c->name, c->user, c->request.bwlimit,
                                                          .is_live = is_live(j, *n) });
         CHANGE_EACH_DISK (d, c->change)
-                d->hold = op_lock_free(d->hold);
+                d->op_lock = op_lock_free(d->op_lock);
+
+        /* After a failure, the remaining disks keep the snapshot, but their recorded removals must still be ended. */
         for (size_t i = 0; i < c->disk_refs.n; i++) {
+                bool has_guest_ended = false;
+
                 if (!is_on_disk(c, c->disk_refs.items[i]))
                         continue;
-                r = r ?: remove_from_disk(j, c, i, err);
-                if (r < 0)
+                if (r >= 0)
+                        r = remove_from_disk(j, c, i, err);
+                if (r < 0) {
                         job_undo(j);
-                job_removal_end(j, c->disk_refs.items[i]->volid,
-                                r < 0 && c->found->is_running && guest_process_has_ended(c->change->process, 0) ? -ESRCH
-                                                                                                                : r);
+                        has_guest_ended = c->found->is_running && guest_process_has_ended(c->change->process, 0);
+                }
+                job_removal_end(j, c->disk_refs.items[i]->volid, has_guest_ended ? -ESRCH : r);
         }
         return r;
 }
 
-/* libvirt keeps these outside the guest's disks. */
-static void mention_firmware(Job *j, const Command *c)
+/* Warns that a snapshot lacks the UEFI variables and the TPM state, which libvirt keeps outside the guest's disks. */
+static void warn_of_firmware(Job *j, const Command *c)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(domain_deinit) Domain d = { 0 };
@@ -389,7 +418,7 @@ static void mention_firmware(Job *j, const Command *c)
 static int run_change(Job *j, Command *c, struct storaged_error *err)
 {
         if (c->guest && c->request.action != SNAPSHOT_REMOVE)
-                mention_firmware(j, c);
+                warn_of_firmware(j, c);
         if (c->request.action == SNAPSHOT_ROLLBACK)
                 return roll_back(j, c, err);
         if (c->request.action == SNAPSHOT_ADD && c->found->is_running && !is_live(j, c->disk_refs.items[0]))
@@ -402,16 +431,19 @@ static int run_change(Job *j, Command *c, struct storaged_error *err)
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Command *c = data;
-        int r = find_guest(j, c, err) ?: check_guest(j, c, err);
 
-        r = r ?: choose_disks(j, c, err);
+        TRY(find_guest(j, c, err));
+        TRY(check_guest(j, c, err));
+        TRY(choose_disks(j, c, err));
         if (c->request.action == SNAPSHOT_RESIZE)
-                return r ?: resize_run(j, c->change, &c->request, err);
-        r = r ?: read_snapshots(j, c, err);
-        if (r < 0 || c->request.action != SNAPSHOT_LIST)
-                return r ?: check_name(c, err) ?: run_change(j, c, err);
-        *ret = TAKE(c->rows);
-        return 0;
+                return resize_run(j, c->change, &c->request, err);
+        TRY(read_snapshots(j, c, err));
+        if (c->request.action == SNAPSHOT_LIST) {
+                *ret = TAKE(c->rows);
+                return 0;
+        }
+        TRY(check_name(c, err));
+        return run_change(j, c, err);
 }
 
 void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata)
@@ -439,29 +471,34 @@ void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *
                 command_begin(c, request, spec, fn, userdata);
 }
 
-/* --- questions */
+/* --- queries that change nothing */
 
-/* Whether libvirt can give the guest a new size of the volume. */
-static bool can_be_told(const Guest *g, const char *volid)
+/* Returns true if libvirt can give the running guest a new size of the volume. */
+static bool can_resize_in_libvirt(const Guest *g, const char *volid)
 {
         const DiskRef *n = guest_find_drive(g, volid);
+        const bool is_running_domain = g->owner == GUEST_LIBVIRT && !g->problem && g->pid > 0;
 
-        /* During a backup, only a file has to wait: other volumes can grow beneath the guest. */
-        if (n && str_eq(g->pinned, GUEST_IN_BACKUP) && (!path_is_local(n->path) || path_is_device(n->path)))
+        if (!is_running_domain || !n)
                 return false;
-        return g->owner == GUEST_LIBVIRT && !g->problem && g->pid > 0 && n && n->is_attached &&
-               disk_ref_is_unshared(n) && !n->pinned &&
-               str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
+        /* During a backup, only a file has to wait: the storage can enlarge other volumes without the guest. */
+        if (str_eq(g->pinned, GUEST_IN_BACKUP) && (!path_is_local(n->path) || path_is_device(n->path)))
+                return false;
+        if (!n->is_attached || !disk_ref_is_unshared(n) || n->pinned)
+                return false;
+        return str_eq(n->format, str_ends_with(volid, ".qcow2") ? "qcow2" : "raw");
 }
 
 static int run_if_live(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Command *c = data;
-        int r = find_guest(j, c, err);
+        bool needs_guest;
 
-        *ret = json_object_new_boolean(
-                c->found && (change_can_be_live(job_get_core(j), c->volid) || can_be_told(c->found, c->volid)));
-        return r;
+        TRY(find_guest(j, c, err));
+        needs_guest = c->found &&
+                      (change_can_be_live(job_get_core(j), c->volid) || can_resize_in_libvirt(c->found, c->volid));
+        *ret = json_checked(json_object_new_boolean(needs_guest));
+        return 0;
 }
 
 void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata)
@@ -478,21 +515,18 @@ void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn f
 static int run_locate(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Command *c = data;
-        int r = job_inventory_of_online_nodes(j, c->guest, &c->inventory, err);
-        const Guest *g = inventory_find_named(&c->inventory, c->guest);
+        const Guest *g;
 
-        if (r < 0)
-                return r;
+        TRY(job_inventory_of_online_nodes(j, c->guest, &c->inventory, err));
+        g = inventory_find_named(&c->inventory, c->guest);
         if (!g)
                 return error_set(err, -ENOENT,
                                  "no node that answers has a guest '%s': see `pvesm guest list`; for stopped plain "
                                  "QEMU without a VMID.conf, use `pvesm snapshot` on its volumes",
                                  c->guest);
-        r = name_conflict_check(&c->inventory, g, c->guest, err);
-        if (r < 0)
-                return r;
-        *ret = TEXTS("node", g->node);
-        return *ret ? 0 : error_oom(err);
+        TRY(name_conflict_check(&c->inventory, g, c->guest, err));
+        *ret = JSON_OBJECT(J_STRING("node", g->node));
+        return 0;
 }
 
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata)

@@ -7,21 +7,24 @@ enum snapshot_action { SNAPSHOT_ADD, SNAPSHOT_REMOVE, SNAPSHOT_ROLLBACK, SNAPSHO
 
 typedef struct SnapshotRequest {
         enum snapshot_action action;
-        const char *guest, *volid; /* one of them is NULL */
+        const char *guest, *volid; /* either `guest` or `volid` is set */
         const char *name, *user;
-        int64_t bwlimit; /* as in LimitSpec */
+        int64_t bwlimit; /* the bandwidth limit in KiB/s, or LIMIT_UNSET */
         bool is_sync;
-        /* For SNAPSHOT_RESIZE, which enlarges the top layer under a running guest: */
+        /* The following members are for SNAPSHOT_RESIZE, which enlarges the top layer under a running guest. */
         uint64_t size;
         bool is_relative, updates_guest;
 } SnapshotRequest;
 
-/* Copies the request. Replies with a UPID, or with the list. The guest must be on this node. */
+/*
+ * Starts a job with a copy of the request. Replies with a UPID, or with the snapshots for SNAPSHOT_LIST. The guest must
+ * be on this node.
+ */
 void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *userdata);
-/* Replies with true if the volume's snapshots are for snapshot_start(), because a guest of this node runs on it. */
+/* Replies with true if a guest of this node runs on the volume, so that snapshot_start() must make the change. */
 void snapshot_ask_if_live(Core *c, const char *volid, bool is_resize, reply_fn fn, void *userdata);
-/* Replies with {"node"} of the guest. */
+/* Finds the node that has the guest, and replies with {"node"}. */
 void snapshot_locate_guest(Core *c, const char *guest, reply_fn fn, void *userdata);
 
-/* These finish or undo what an earlier storaged has left. */
+/* These background tasks finish or undo the snapshots and rollbacks that a restart of storaged has interrupted. */
 extern const BackgroundTask snapshot_background_task, rollback_background_task;
