@@ -2,6 +2,7 @@
 /* Each call gets a process of its own, so a guest that hangs delays no other. */
 #include "modules/guest/agent.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/macro.h"
@@ -49,7 +50,7 @@ void guest_agents_end(Core *c)
         free(TAKE(guest_module_state(c)->agents));
 }
 
-/* Its needs are left out: they may be many, and the agents know them best. */
+/* Adds the guest to a call, without its disk references: they may be many, and the helpers know them best. */
 static int add_guest(json_object *call, const Guest *guest)
 {
         Guest bare = *guest;
@@ -58,7 +59,7 @@ static int add_guest(json_object *call, const Guest *guest)
         return json_add_new(call, "guest", guest_to_json(&bare));
 }
 
-/* A job that is stopped need not wait for these, as it would for a libvirtd that hangs. */
+/* Tells whether an operation only reads. A stopped job does not wait for such a call, as libvirtd may hang. */
 static bool only_reads(enum guest_agent agent, const char *op)
 {
         return agent == AGENT_LIBVIRT && (str_eq(op, "domain-get") || str_skip(op, "domain-read") ||
@@ -76,9 +77,12 @@ static int call_agent(Job *j, enum guest_agent agent, const Guest *guest, Helper
 
         TRY(open_agent(c, agent, err));
         JSON_SET(all, J_STRING("root", c->paths.root));
-        if ((guest && add_guest(all, guest) < 0) || json_add(all, "args", json_object_get(call.args)) < 0 ||
-            (id && (str_printf(&subject, "guest %s", id) < 0 || str_printf(&step, "asking %s", subject) < 0)))
+        if ((guest && add_guest(all, guest) < 0) || json_add(all, "args", json_object_get(call.args)) < 0)
                 return error_oom(err);
+        if (id) {
+                subject = xasprintf("guest %s", id);
+                step = xasprintf("asking %s", subject);
+        }
         if (agent == AGENT_LIBVIRT)
                 JSON_SET(all, J_BOOL01("has-older-nodes", releases_find_older(c) != NULL));
         call.label = programs[agent];
@@ -121,10 +125,13 @@ int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, j
                 .op = op, .args = args, .timeout_usec = TIMEOUT_USEC, .hold = hold ? &hold->worker : NULL
         };
         AUTO_JSON *owned = args;
-        int r = !owned || (hold && json_add_bool01(owned, "hold", true) < 0) ? error_oom(err) : 0;
+        int r;
 
-        r = r ?: pass_fault_point(guest, "before", op, err);
-        r = r ?: call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, call, ret, err);
+        if (!owned || (hold && json_add_bool01(owned, "hold", true) < 0))
+                return error_oom(err);
+        r = pass_fault_point(guest, "before", op, err);
+        if (r >= 0)
+                r = call_agent(j, guest->owner == GUEST_LIBVIRT ? AGENT_LIBVIRT : AGENT_QEMU, guest, call, ret, err);
         (void) pass_fault_point(guest, "done", op, NULL);
         return r;
 }

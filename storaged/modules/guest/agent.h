@@ -25,21 +25,21 @@ void qmp_hold_deinit(QmpHold *h);
 int job_qmp(Job *j, QmpHold *hold, const Guest *guest, const char *command, json_object *args, json_object **ret,
             struct storaged_error *err);
 
-/* Any operation of an agent. `guest`, `args` and `ret` may be NULL. */
+/* Runs an operation in one of the two helper programs. `guest`, `args` and `ret` may be NULL. */
 int job_agent(Job *j, enum guest_agent agent, const char *op, const Guest *guest, json_object *args, json_object **ret,
               struct storaged_error *err);
-/* The same in a process that `hold` keeps for the next call. */
+/* Like job_agent(), in a process that `hold` keeps for the next call. */
 int job_agent_held(Job *j, QmpHold *hold, enum guest_agent agent, const char *op, const Guest *guest, json_object *args,
                    json_object **ret, struct storaged_error *err);
-/* An operation that both agents have, in the one for the guest's owner. Takes `args`. `hold` and `ret` may be NULL. */
+/* Runs an operation in the helper that suits the guest's owner. Takes `args`. `hold` and `ret` may be NULL. */
 int job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args, json_object **ret,
                     struct storaged_error *err);
-/* An operation of storaged-guest that touches a storage, and may hang with it. -ETIMEDOUT: it did. */
+/* Runs an operation of storaged-guest that may hang with a storage. Returns -ETIMEDOUT after the timeout. */
 int job_agent_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                      struct storaged_error *err);
-/* The same for storaged-libvirt, which may hang with libvirtd. */
+/* Runs an operation of storaged-libvirt, which may hang with libvirtd, within a timeout. */
 int job_libvirt_within(Job *j, uint64_t timeout_usec, const char *op, json_object *args, json_object **ret,
                        struct storaged_error *err);
 
-/* Ends their processes, after the jobs have ended. */
+/* Ends the helper processes. Call this after the jobs have ended. */
 void guest_agents_end(Core *c);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each owner has one driver: block-job.c of helpers/guest and of its folder libvirt. They never wait. */
+/* The calls go to block-job.c in helpers/guest, or in helpers/guest/libvirt. Those drivers never wait. */
 #include "modules/guest/block-job.h"
 
 #include "base/clock.h"
 #include "base/try.h"
 #include "modules/guest/places.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/json.h"
 
@@ -37,10 +38,10 @@ static int call(Job *j, const BlockJob *b, const char *op, uint64_t speed, Block
                   *answer = NULL;
         int r;
 
-        if (json_add_string(args, "id", b->id) < 0 || json_add_string(args, "disk", b->disk) < 0 ||
-            json_add_string(args, "target", b->target_volid ?: b->target_path) < 0 ||
-            json_add_uint(args, "speed", speed) < 0)
+        if (!args)
                 return error_oom(err);
+        JSON_SET(args, J_STRING("id", b->id), J_STRING("disk", b->disk),
+                 J_STRING("target", b->target_volid ?: b->target_path), J_UINT("speed", speed));
         r = job_guest_agent(j, b->guest, b->monitor, op, TAKE(args), &answer, err);
         block_job_status_deinit(ret);
         if (r < 0)
@@ -73,12 +74,17 @@ int job_block_job_linger(Job *j, const BlockJob *b, uint64_t begun_usec, struct 
         return job_sleep(j, USEC_PER_MSEC + usec / 32, err);
 }
 
-/* QEMU must not accept this twice, or it aborts. */
+static bool may_become_ready(const BlockJobStatus *s)
+{
+        return !s->is_full && s->state != BLOCK_JOB_PENDING && !block_job_has_ended(s);
+}
+
+/* The pivot is repeated only after a refusal, because QEMU aborts if it accepts a pivot twice. */
 int job_block_job_pivot(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err)
 {
         for (uint64_t begun = now_usec();;) {
                 TRY(call(j, b, "pivot", 0, ret, err));
-                if (!ret->is_refused || ret->is_full || ret->state == BLOCK_JOB_PENDING || block_job_has_ended(ret))
+                if (!ret->is_refused || !may_become_ready(ret))
                         return 0;
                 TRY(job_block_job_linger(j, b, begun, err));
         }

@@ -5,11 +5,11 @@
 
 typedef struct BlockJob {
         const Guest *guest;
-        QmpHold *monitor; /* or NULL */
-        const char *id;   /* QEMU's */
-        /* libvirt names a job only by its disk, so the target tells ours from one that has replaced it. */
+        QmpHold *monitor; /* optional: a connection to the monitor that stays open */
+        const char *id;   /* the job's id in QEMU */
+        /* libvirt names a job only by its disk. The target tells this job from another that has replaced it. */
         const char *disk;
-        const char *target_path, *target_volid; /* one of them */
+        const char *target_path, *target_volid; /* the job's target, by either of these */
 } BlockJob;
 
 enum block_job_state {
@@ -27,9 +27,9 @@ typedef struct BlockJobStatus {
         uint64_t done, total, speed;
         uint64_t target_end; /* libvirt: the highest byte written to a thin target */
         bool is_mirror;
-        bool is_full;    /* it has paused, because its target has no room */
-        bool is_refused; /* the last request */
-        char *error;     /* why it has failed, or has refused; or NULL */
+        bool is_full;    /* the job has paused, because its target has no free space */
+        bool is_refused; /* the job has refused the last request */
+        char *error;     /* why the job has failed or refused, or NULL */
 } BlockJobStatus;
 
 void block_job_status_deinit(BlockJobStatus *s);
@@ -38,19 +38,21 @@ static inline bool block_job_has_ended(const BlockJobStatus *s)
         return s->state == BLOCK_JOB_NONE || s->state == BLOCK_JOB_CONCLUDED;
 }
 
-/* All of these replace *ret with the status afterwards. -ESRCH: the guest no longer runs. */
+/* Reads the job's status. The next functions also set *ret to the new status. -ESRCH means that the guest has ended. */
 
 int job_block_job_read(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err);
-/* Bytes a second; 0: unlimited. A job that is ending refuses. */
+/* Limits the job to `speed` bytes a second; 0 removes the limit. A job that is ending refuses. */
 int job_block_job_set_speed(Job *j, const BlockJob *b, uint64_t speed, BlockJobStatus *ret, struct storaged_error *err);
-/* Tells a job that is ready, or about to be, to switch to its target. Still refused if it has ended or is full. */
+/* Tells a ready or almost ready job to switch to its target. `is_refused` stays set if the job has ended or is full. */
 int job_block_job_pivot(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err);
-/* One step towards its end: cancels it, or dismisses it if it is concluded. */
+/* Takes one step towards the job's end: cancels the job, or dismisses it if it has concluded. */
 int job_block_job_abort(Job *j, const BlockJob *b, BlockJobStatus *ret, struct storaged_error *err);
-/* Waits until it is in that state, or has ended. */
+/* Waits until the block job is in that state, or has ended. */
 int job_block_job_await(Job *j, const BlockJob *b, enum block_job_state state, BlockJobStatus *ret,
                         struct storaged_error *err);
-/* Aborts it until it is gone. */
+/* Aborts the block job, and waits until it is gone. */
 int job_block_job_end(Job *j, const BlockJob *b, struct storaged_error *err);
-/* The pause of a loop that began at `begun_usec`; it grows. -ETIMEDOUT after a minute. */
+/*
+ * Sleeps between two polls of a loop that began at `begun_usec`, longer each time. Returns -ETIMEDOUT after a minute.
+ */
 int job_block_job_linger(Job *j, const BlockJob *b, uint64_t begun_usec, struct storaged_error *err);

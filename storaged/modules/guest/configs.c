@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The texts are kept in memory. pmxcfs and clusterfs count changes in .version, and give each guest a version in
- * .vmlist, so only what has changed is read. That happens in small batches, because leases wait for the same thread. A
- * text is at least as new as its version, since the list is read first.
+ * Caches the guests' configuration files in memory. pmxcfs and clusterfs count changes in .version, and give each guest
+ * a version in .vmlist, so only changed files are read. That happens in small batches, because leases wait for the same
+ * thread. A text is at least as new as its version, since the list is read first.
  */
 #include "modules/guest/configs.h"
 
@@ -23,7 +23,7 @@
 #define KEY_SIZE (GUEST_NODE_MAX + 16)
 
 typedef struct Text {
-        char *data; /* NULL: there is none */
+        char *data; /* NULL if the file does not exist */
         size_t len;
 } Text;
 
@@ -31,13 +31,13 @@ typedef struct Cached {
         StrMapEntry entry;
         LIST_ENTRY(Cached) others;
         char *key;
-        char *node; /* it may have migrated since it was listed */
+        char *node; /* the guest's node, which may have changed since the guest was listed */
         Text text;
         GuestStamp stamp;
         uint64_t version, used_usec;
 } Cached;
 
-/* Jobs share it, and may go on with one that is no longer the latest. */
+/* A list of guests' files that jobs share. A job may keep using a list that is no longer the latest. */
 typedef struct SharedList {
         unsigned n_users;
         GuestStamp stamp;
@@ -47,7 +47,7 @@ typedef struct SharedList {
 struct GuestCache {
         StrMap by_key;
         LIST_HEAD(, Cached) all;
-        SharedList *list; /* or NULL */
+        SharedList *list; /* the latest list, or NULL */
 };
 
 typedef struct Item {
@@ -63,9 +63,9 @@ typedef struct Batch {
 } Batch;
 
 typedef struct Reading {
-        const char *node;  /* only its guests; or NULL */
-        SharedList *list;  /* at first the latest one, or NULL */
-        SharedList *newer; /* from the thread */
+        const char *node;  /* limits the reading to this node's guests; NULL for all */
+        SharedList *list;  /* the list in use, which at first is the cached one or NULL */
+        SharedList *newer; /* a newer list that the I/O thread has read */
         Text mappings;
 } Reading;
 
@@ -128,18 +128,15 @@ static bool is_current(struct GuestCache *cache, const SharedList *l, const Gues
                e->stamp.tree == l->stamp.tree;
 }
 
-/* Takes the item's text. */
+/* Stores a file in the cache, and takes the item's text. */
 static int remember(struct GuestCache *cache, const SharedList *l, Item *item)
 {
         char key[KEY_SIZE];
         Cached *e = find(cache, &item->file, key);
 
         if (!e) {
-                e = calloc(1, sizeof(*e));
-                if (!e || str_set(&e->key, key) < 0) {
-                        free(e);
-                        return -ENOMEM;
-                }
+                e = xcalloc(1, sizeof(*e));
+                e->key = xstrdup(key);
                 strmap_add(&cache->by_key, &e->entry, e->key, e);
                 LIST_INSERT_HEAD(&cache->all, e, others);
         }
@@ -296,7 +293,7 @@ static int add_guest(const Text *mappings, const GuestFile *file, const Cached *
         return inventory_add(v, &g);
 }
 
-/* A directory that is mapped for virtiofs has its path in another file. */
+/* Tells whether a configuration may refer to the volume. A virtiofs mapping may, since its path is in another file. */
 static bool may_name(const Text *t, const char *volid)
 {
         const char *name = volid_get_file_name(volid);
@@ -316,9 +313,13 @@ static int add_guests(Core *c, const Reading *g, const char *volid, Inventory *r
                 if (!is_wanted(g, file->node))
                         continue;
                 e = find(guest_module_state(c)->guests, file, key);
-                if (e && (!e->text.data || !is_wanted(g, e->node) || (volid && !may_name(&e->text, volid))))
+                if (!e) /* the cache has dropped the entry while this job waited */
+                        return report(file, -ETIMEDOUT, err);
+                if (!e->text.data || !is_wanted(g, e->node))
                         continue;
-                r = e ? add_guest(&g->mappings, file, e, is_pve, ret) : -ETIMEDOUT; /* unused for too long */
+                if (volid && !may_name(&e->text, volid))
+                        continue;
+                r = add_guest(&g->mappings, file, e, is_pve, ret);
                 if (r < 0)
                         return report(file, r, err);
         }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The guests as their <vmid>.conf files describe them. For this room only; others include inventory.h. */
+/* Reads the guests' <vmid>.conf files. Other modules include inventory.h instead. */
 #include "modules/guest/inventory.h"
 
 /* As job_read_configs(). With a `volid`, guests whose configuration can't name that volume are left out. */

@@ -5,16 +5,18 @@
 #include <assert.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "cluster/lock.h"
 #include "wire/json-build.h"
 #include "wire/json.h"
 
 #define RELEASE_POLL_USEC (250 * USEC_PER_MSEC)
-#define RELEASE_WAIT_USEC (10 * USEC_PER_SEC) /* other guests are waiting, and the next look continues it */
+/* The wait for one guest's memory is short, because other guests are waiting. The next attempt continues it. */
+#define RELEASE_WAIT_USEC (10 * USEC_PER_SEC)
 
 static const struct {
-        const char *state; /* of QEMU, from which it is resumed */
-        unsigned wait_s;   /* for the turn */
+        const char *state; /* QEMU's state from which the guest is resumed */
+        unsigned wait_s;   /* how long to wait for the turn */
 } reasons[] = {
         [PAUSE_IO_ERROR] = { "io-error", 30 }, [PAUSE_MOVE] = { "paused", 600 },
         [PAUSE_SNAPSHOT] = { "paused", 60 },   [PAUSE_TEMP_EXTENSION] = { "paused", 1 },
@@ -56,17 +58,12 @@ int job_guest_get_state(Job *j, const GuestControl *c, struct storaged_error *er
 
 int job_guest_pause(Job *j, GuestControl *c, job_part note, void *data, struct storaged_error *err)
 {
-        int r = job_guest_await_turn(j, c, err) ?: job_guest_get_state(j, c, err);
-
         assert(c->reason != PAUSE_IO_ERROR);
-        if (r != RUN_RUNNING) {
-                if (r < 0)
-                        return r;
+        TRY(job_guest_await_turn(j, c, err));
+        if (TRY(job_guest_get_state(j, c, err)) != RUN_RUNNING)
                 return 0;
-        }
-        r = note ? note(j, data, err) : 0;
-        if (r < 0)
-                return r;
+        if (note)
+                TRY(note(j, data, err));
         return job_guest_agent(j, c->guest, c->monitor, "suspend", json_object_new_object(), NULL, err);
 }
 
@@ -81,17 +78,28 @@ static int ask_to_resume(Job *j, const GuestControl *c, json_object **ret, struc
         return job_guest_agent(j, c->guest, c->monitor, "resume", args, ret, err);
 }
 
+/* Asks the guest's helper to resume it, and repeats that while QEMU is still releasing the guest's memory. */
+static int resume_in_turn(Job *j, GuestControl *c, json_object **answer, struct storaged_error *err)
+{
+        uint64_t end_usec;
+
+        TRY(job_guest_await_turn(j, c, err));
+        TRY(ask_to_resume(j, c, answer, err));
+        end_usec = now_usec() + RELEASE_WAIT_USEC;
+        while (str_eq(json_get_string(*answer, "status"), "releasing") && now_usec() < end_usec) {
+                json_object_put(TAKE(*answer));
+                TRY(job_sleep(j, RELEASE_POLL_USEC, err));
+                TRY(ask_to_resume(j, c, answer, err));
+        }
+        return 0;
+}
+
 int job_guest_resume(Job *j, GuestControl *c, struct storaged_error *err)
 {
         const char *from = reasons[c->reason].state, *found;
         AUTO_JSON *answer = NULL;
-        int r = job_guest_await_turn(j, c, err) ?: ask_to_resume(j, c, &answer, err);
-        uint64_t end_usec = now_usec() + RELEASE_WAIT_USEC;
+        int r = resume_in_turn(j, c, &answer, err);
 
-        while (r >= 0 && str_eq(json_get_string(answer, "status"), "releasing") && now_usec() < end_usec) {
-                json_object_put(TAKE(answer));
-                r = job_sleep(j, RELEASE_POLL_USEC, err) ?: ask_to_resume(j, c, &answer, err);
-        }
         guest_control_deinit(c);
         found = json_get_string(answer, "status");
         if (r < 0 || str_eq(found, from))

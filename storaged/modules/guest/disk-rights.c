@@ -53,11 +53,13 @@ static int find(Job *j, void *request, json_object **ret, struct storaged_error 
 
 static bool do_owners_matter(const Request *r)
 {
+        const bool is_about_volumes = str_skip(r->route->path, "/nodes/{node}/storage/{storage}/") &&
+                                      !str_ends_with(r->route->path, "/status");
         const UserConfig *u;
 
-        if (!r->user || r->is_internal || !str_skip(r->route->path, "/nodes/{node}/storage/{storage}/") ||
-            str_ends_with(r->route->path, "/status") ||
-            access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", request_get(r, "storage")))
+        if (!r->user || r->is_internal || !is_about_volumes)
+                return false;
+        if (access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", request_get(r, "storage")))
                 return false;
         u = access_get_users(r->core);
         return u && users_name_guest(u, NULL);

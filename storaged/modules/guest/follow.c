@@ -27,6 +27,7 @@
 #include "modules/guest/publish-running.h"
 #include "modules/guest/volumes.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -36,17 +37,17 @@
 typedef struct Followed {
         char *name;
         pid_t pid;
-        FsSeen seen;     /* its status file, when its leases were last right */
-        FsSeen compared; /* the same, when it was last compared with the definition */
+        FsSeen seen;     /* the guest's status file when the leases were last correct */
+        FsSeen compared; /* the status file when it was last compared with the definition */
         SeenRun run;
         GuestVolumes volumes;
-        char *conflict; /* says which of its disks another node holds; or NULL */
+        char *conflict; /* describes a disk of the guest that another node holds; or NULL */
 } Followed;
 
 typedef struct Follower {
         sd_event_source *watch;
-        VEC(Followed) guests; /* only the background task's job changes them */
-        bool doubts_all;      /* leases may be gone, or paths may have become volumes */
+        VEC(Followed) guests;  /* only the background task's job changes this list */
+        bool needs_full_check; /* leases may be gone, or paths may have become volumes */
 } Follower;
 
 static void drop(Follower *all, size_t i)
@@ -76,17 +77,18 @@ int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_e
         return job_lock(j, name, true, LEASES_WAIT_USEC, ret, err);
 }
 
-/* Changes only the lease. With a `pid`, it is tied to that process or untied from it; with 0, taken or released. */
+/*
+ * Changes only the lease. With a `pid`, ties the lease to that process or unties it. With 0, takes or releases the
+ * lease.
+ */
 static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("follow", "1");
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { op, storage, .args = args, .is_part = true };
 
-        if (json_add_int(args, "pid", pid) >= 0)
-                TRY(volid_split(volid, storage, &call.volname, err));
-        else
-                return error_oom(err);
+        JSON_SET(args, J_INT("pid", pid));
+        TRY(volid_split(volid, storage, &call.volname, err));
         if (op == VOLUME_DEACTIVATE && !core_find_usable(job_get_core(j), storage, NULL))
                 return job_lapse_drop(j, volid, err);
         return job_volume(j, &call, NULL, err);
@@ -95,15 +97,14 @@ static int follow_volume(Job *j, enum volume_op op, const char *volid, pid_t pid
 /* --- one guest */
 
 /* Activates or deactivates the volume, unless that is done or a move is in charge of it. */
-static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, enum volume_op op,
-                  struct storaged_error *err)
+static int reconcile_volume(Job *j, const Followed *f, const Guest *g, const char *volid, enum volume_op op,
+                            struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         char storage[STORAGE_ID_MAX];
         VolumeCall call = { op, storage, .is_part = true };
         GuestVolumeState state;
         pid_t pid = 0;
-        int r;
 
         TRY(job_guest_volume_state(j, volid, &state, err));
         if (!state.is_contested || state.is_moving || state.is_held == (op == VOLUME_ACTIVATE))
@@ -112,18 +113,17 @@ static int settle(Job *j, const Followed *f, const Guest *g, const char *volid, 
         TRY(domain_read_pid(job_get_core(j), f->name, &pid, err));
         if (pid != f->pid)
                 return 0;
-        r = op == VOLUME_ACTIVATE ? job_lapse_ask(j, volid, err) : 0;
-        if (r >= 0)
-                r = volid_split(volid, storage, &call.volname, err) ?: job_volume(j, &call, NULL, err);
-        if (r >= 0)
-                log_info("guest %s: %s volume '%s'", f->name, op == VOLUME_ACTIVATE ? "activated" : "deactivated",
-                         volid);
-        return r;
+        if (op == VOLUME_ACTIVATE)
+                TRY(job_lapse_ask(j, volid, err));
+        TRY(volid_split(volid, storage, &call.volname, err));
+        TRY(job_volume(j, &call, NULL, err));
+        log_info("guest %s: %s volume '%s'", f->name, op == VOLUME_ACTIVATE ? "activated" : "deactivated", volid);
+        return 0;
 }
 
 /*
- * The guest may end while storaged is down or has no quorum. With its process in the lease, another node can then have
- * the volume by asking. False: try again.
+ * Writes the guest's process into the lease. If the guest ends while storaged is down or has no quorum, another node
+ * can then get the volume by asking. Returns false if the caller has to try again.
  */
 static bool tie_to_process(Job *j, const Followed *f, const char *volid)
 {
@@ -146,12 +146,15 @@ static bool is_unplugged(const GuestVolume *old, const Guest *g, const GuestVolu
         return old->lease == DISK_REF_LEASE_TAKE && !guest_volumes_find(now, old->volid);
 }
 
-/* Whoever plugs a device in again expects it to exist. So it stays active, until another node asks for it. */
+/*
+ * Releases an unplugged volume. A device stays active until another node asks for it, since a user who plugs the device
+ * in again expects it to exist.
+ */
 static int release(Job *j, const Followed *f, const Guest *g, const GuestVolume *v, struct storaged_error *err)
 {
         if (path_is_device(v->path ?: ""))
                 return follow_volume(j, VOLUME_DEACTIVATE, v->volid, f->pid, err);
-        return settle(j, f, g, v->volid, VOLUME_DEACTIVATE, err);
+        return reconcile_volume(j, f, g, v->volid, VOLUME_DEACTIVATE, err);
 }
 
 static int read_status(Job *j, const char *name, Guest *ret, struct storaged_error *err)
@@ -166,7 +169,10 @@ static int read_status(Job *j, const char *name, Guest *ret, struct storaged_err
         return job_guest_choose_volumes(j, ret, err);
 }
 
-/* A migration decides its own leases. After an I/O error, a new lease would hide that another node has written. */
+/*
+ * Whether the guest's state allows new leases. A migration decides its own leases. After an I/O error, a new lease
+ * would hide that another node has written.
+ */
 static bool may_take_leases(const Guest *g)
 {
         return g->is_container || str_eq(g->state, "running") || str_eq(g->state, "paused") ||
@@ -189,8 +195,9 @@ static char *describe_conflict(Job *j, const char *name, const GuestVolumes *vol
                 AUTO(freep) VolumeRecords *records = NULL;
                 char *text = NULL;
 
-                if (v->lease != DISK_REF_LEASE_TAKE || job_read_records(j, v->volid, &records, &ignored) < 0 ||
-                    records->is_shared_disk || volume_get_place(records, job_get_core(j)->node) != HELD_ELSEWHERE)
+                if (v->lease != DISK_REF_LEASE_TAKE || job_read_records(j, v->volid, &records, &ignored) < 0)
+                        continue;
+                if (records->is_shared_disk || volume_get_place(records, job_get_core(j)->node) != HELD_ELSEWHERE)
                         continue;
                 (void) str_printf(&text, "guest %s writes to volume '%s', which node '%s' holds", name, v->volid,
                                   volume_get_holder(records));
@@ -210,16 +217,18 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(guest_volumes_deinit) GuestVolumes now = { 0 };
         AUTO(guest_deinit) Guest g = { 0 };
-        int r = read_status(j, f->name, &g, err) ?: job_guest_volumes(j, &g, &now, err);
+        int r = read_status(j, f->name, &g, err);
 
+        if (r == 0)
+                r = job_guest_volumes(j, &g, &now, err);
         if (r < 0)
                 return r == -ESRCH ? 0 : r;
         if (!may_take_leases(&g))
                 return 0;
         VEC_EACH (v, &now)
                 if (v->lease == DISK_REF_LEASE_TAKE &&
-                    (saved_note_change(job_get_core(j), v->volid, g.uuid, &why)
-                             ?: settle(j, f, &g, v->volid, VOLUME_ACTIVATE, &why)) < 0)
+                    (saved_note_change(job_get_core(j), v->volid, g.uuid, &why) < 0 ||
+                     reconcile_volume(j, f, &g, v->volid, VOLUME_ACTIVATE, &why) < 0))
                         r = error_set(err, why.code, "guest %s: %s", f->name, why.text);
         set_conflict(f, r < 0 ? describe_conflict(j, f->name, &now) : NULL);
         VEC_EACH (v, &now)
@@ -228,7 +237,7 @@ static int follow_guest(Job *j, Followed *f, struct storaged_error *err)
         GUEST_EACH_DISK_REF (n, &g)
                 if (r == 0 && n->is_drive && n->is_unresolved)
                         r = BACKGROUND_E_AGAIN;
-        /* Not repeated: by then the lease may be that of another guest. */
+        /* A failed release is not repeated: by then the lease may belong to another guest. */
         VEC_EACH (v, &f->volumes)
                 if (is_unplugged(v, &g, &now) && release(j, f, &g, v, &why) < 0)
                         log_info("guest %s: volume '%s' stays active: %s", f->name, v->volid, why.text);
@@ -269,7 +278,7 @@ static int on_status(sd_event_source *source, const struct inotify_event *event,
         return 0;
 }
 
-/* The directory may have been replaced, so the watch is renewed. */
+/* Lists the running domains, and renews the watch on their directory, which may have been replaced. */
 static int list_names(Core *c, StrList *ret)
 {
         AUTO(freep) char *dir = NULL;
@@ -294,7 +303,7 @@ static int update_guests(Core *c)
         for (size_t i = all->guests.n; r >= 0 && i-- > 0;) {
                 Followed *f = &all->guests.items[i];
 
-                if (all->doubts_all)
+                if (all->needs_full_check)
                         f->seen = (FsSeen) { 0 };
                 if (strlist_has(&names, f->name)) {
                         r = strlist_adds(&known, f->name);
@@ -303,7 +312,7 @@ static int update_guests(Core *c)
                 unsaved_note_end(c, &f->run);
                 drop(all, i);
         }
-        all->doubts_all &= r < 0;
+        all->needs_full_check &= r < 0;
         VEC_EACH (name, &names)
                 if (r >= 0 && !strlist_has(&known, *name) && (r = VEC_PUSH(&all->guests, (Followed) { *name })) >= 0)
                         *name = NULL;
@@ -326,7 +335,10 @@ static int follow_all(Job *j, void *data, struct storaged_error *err)
         VEC_EACH (f, &guest_module_state(c)->follower->guests) {
                 int n = r == -ECANCELED ? 0 : follow_if_changed(j, f, &why);
 
-                r = n < 0 ? error_set(err, why.code, "%s", why.text) : r ?: n;
+                if (n < 0)
+                        r = error_set(err, why.code, "%s", why.text);
+                else if (r == 0)
+                        r = n;
         }
         return r;
 }
@@ -335,7 +347,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
 {
         (void) e;
         if (guest_module_state(c)->follower)
-                guest_module_state(c)->follower->doubts_all = true;
+                guest_module_state(c)->follower->needs_full_check = true;
         if (!c->is_stopping && domain_has_hook(c))
                 background_task_schedule(c, &follow_background_task, 0);
 }
@@ -370,7 +382,10 @@ void follow_report_conflicts(Problems *list)
 
 /* --- guests without a hook */
 
-/* 1 or 0. On a storage that is not managed, Proxmox VE would migrate the guest without its lease. */
+/*
+ * Returns 1 if the guest should have a lease on the volume and has none, else 0. A guest of Proxmox VE gets no lease on
+ * a storage that is not managed, since Proxmox VE would migrate the guest without the lease.
+ */
 static int lacks_lease(Job *j, const Guest *g, const GuestVolume *v, struct storaged_error *err)
 {
         AUTO(freep) char *storage = strndup(v->volid, strcspn(v->volid, ":"));
@@ -391,27 +406,26 @@ int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error 
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         const bool may_take = followed && may_take_leases(g);
         Guest view = *g;
-        int r, n_lacking = 0;
+        int n_lacking = 0;
 
         if (g->owner == GUEST_NONE || (g->owner == GUEST_LIBVIRT && domain_has_hook(job_get_core(j))))
                 return 0;
         view.is_running = !g->is_container; /* only its configuration says what a container has open */
-        r = job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, &view, &volumes, err);
-        for (size_t i = 0; r >= 0 && i < volumes.n; i++) {
+        TRY(job_guest_choose_volumes(j, g, err));
+        TRY(job_guest_volumes(j, &view, &volumes, err));
+        VEC_EACH (v, &volumes) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
-                const char *volid = volumes.items[i].volid;
 
-                r = lacks_lease(j, g, &volumes.items[i], err);
-                n_lacking += r > 0;
-                if (r <= 0 || !may_take)
+                if (TRY(lacks_lease(j, g, v, err)) == 0)
                         continue;
-                if (follow_volume(j, VOLUME_ACTIVATE, volid, 0, &why) < 0)
+                n_lacking++;
+                if (!may_take)
+                        continue;
+                if (follow_volume(j, VOLUME_ACTIVATE, v->volid, 0, &why) < 0)
                         log_info("guest %s: can't take its lease yet: %s", g->id, why.text);
-                else if (!strlist_has(followed, volid) && strlist_adds(followed, volid) < 0)
-                        r = error_oom(err);
+                else if (!strlist_has(followed, v->volid))
+                        strlist_append(followed, v->volid);
         }
-        if (r < 0)
-                return r;
         return n_lacking > 0;
 }
 
@@ -426,7 +440,10 @@ static bool is_needed(const Inventory *running, const char *volid)
         return false;
 }
 
-/* Without its storage on this node, no open file is known as that volume. So it takes a closer look, or the storage. */
+/*
+ * Whether a guest may use a volume whose storage is not usable on this node. The general inventory does not recognize
+ * the open files of such a storage, so this asks for the volume itself.
+ */
 static bool may_be_needed_unseen(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

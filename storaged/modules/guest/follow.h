@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Leases follow what guests have open. */
+/* Takes and releases leases as running guests open and close volumes. */
 #include "core/job/background-task.h"
 #include "core/problem/problem.h"
 #include "modules/guest/inventory.h"
 
-/* For libvirt's guests: the hook covers their start and end, and this background task the time between. */
+/* Follows libvirt's guests while they run. The hook covers their start and end. */
 extern const BackgroundTask follow_background_task;
 
 void follow_end(Core *c);
 /* Reports the guests that have a disk which another node holds. libvirt asks nobody before a hot plug. */
 void follow_report_conflicts(Problems *list);
-/* Whoever changes the guest's leases holds this. Otherwise one could be taken just after the guest has ended. */
+/*
+ * Takes the lock for changing the guest's leases. Without the lock, a lease could be taken just after the guest has
+ * ended.
+ */
 int job_lock_leases(Job *j, const Guest *g, ClusterLock **ret, struct storaged_error *err);
 
 /*
- * For any other running guest: 1 if it has lacked a lease, else 0. Unless `followed` is NULL, it gets those that are
- * free, and their volumes are added there.
+ * Checks a running guest that has no hook. Returns 1 if the guest lacked a lease, else 0. Unless `followed` is NULL,
+ * takes the free leases, and appends their volumes to that list.
  */
 int job_follow_guest(Job *j, Guest *g, StrList *followed, struct storaged_error *err);
-/* Releases those of such `volids` that no guest uses any more, and appends the others to *ret_kept. */
+/* Releases the leases of the `volids` that no guest uses any more, and appends the others to *ret_kept. */
 int job_follow_ends(Job *j, const Inventory *running, json_object *volids, StrList *ret_kept,
                     struct storaged_error *err);
 

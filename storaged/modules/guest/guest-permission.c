@@ -4,6 +4,7 @@
 #include "access/access.h"
 #include "api/hidden.h"
 #include "api/request.h"
+#include "base/alloc.h"
 #include "modules/guest/inventory.h"
 
 typedef struct Search {
@@ -26,7 +27,7 @@ static int require(const Request *r, Privileges any, const char *id, const char 
         return access_require(r->core, r->user, any, "/vms", hidden_name_guest(r->core, r->user, id, uuid), err);
 }
 
-/* A number is an id, unless it is a libvirt guest's name. Any other word may stand for a guest with another id. */
+/* Whether the word is certainly a guest's id. A number is an id, unless a libvirt guest has that number as its name. */
 static bool is_id(const Request *r, const char *word)
 {
         const UserConfig *u = access_get_users(r->core);
@@ -59,7 +60,10 @@ static void on_guests(void *userdata, const Reply *reply, const struct storaged_
 
         (void) reply;
         if (!err && g && require(s->request, s->any, g->id, access_get_uuid(g), &why) >= 0) {
-                /* The name may soon mean another guest. But the cluster's routes only read, and report namesakes. */
+                /*
+                 * Pass the id, since the name may soon mean another guest. The cluster's routes keep the name: they
+                 * only read, and report name conflicts.
+                 */
                 s->handler(s->request, s->is_local && g->vmid > 0 ? g->id : name);
                 return;
         }
@@ -82,11 +86,7 @@ void guest_handle_if_permitted(Request *r, Privileges any, guest_handler_fn hand
                 handler(r, name);
                 return;
         }
-        s = malloc(sizeof(*s));
-        if (!s) {
-                request_fail(r, -ENOMEM, NULL);
-                return;
-        }
+        s = xcalloc(1, sizeof(*s));
         *s = (Search) { r, any, handler, .is_local = request_get(r, "node") };
         job_begin(r->core, &(JobSpec) { .name = "find-guest", .id = name, .run = read_guests, .data = s }, on_guests,
                   s);

@@ -1,24 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/guest/guest.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/domain/definitions.h"
 #include "modules/guest/in-use.h"
 #include "modules/guest/overlays.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 #include "wire/volname.h"
 
 json_object *guest_to_summary(const Guest *g)
 {
-        AUTO_JSON *o = json_object_new_object();
-
-        if (json_add_uint(o, "vmid", g->vmid) < 0 || json_add_string(o, "node", g->node) < 0 ||
-            json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
-            json_add_string(o, "name", g->name) < 0 || json_add_string(o, "guest", g->vmid > 0 ? NULL : g->id) < 0 ||
-            json_add_string(o, "uuid", g->vmid > 0 ? NULL : g->uuid) < 0)
-                return NULL;
-        return TAKE(o);
+        return JSON_OBJECT(J_UINT("vmid", g->vmid), J_STRING("node", g->node),
+                           J_STRING("type", g->is_container ? "lxc" : "qemu"), J_STRING("name", g->name),
+                           J_IF(g->vmid == 0, J_STRING("guest", g->id)), J_IF(g->vmid == 0, J_STRING("uuid", g->uuid)));
 }
 
 static bool needs_storage(const Guest *g, const char *storage)
@@ -95,13 +92,13 @@ static int list_run(Job *j, void *query, json_object **ret, struct storaged_erro
 
 void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userdata)
 {
-        InventoryQuery *copy = malloc(sizeof(*copy) + strlen(q->volid ?: q->name ?: "") + 1);
+        const char *subject = q->volid ?: q->name;
+        InventoryQuery *copy = xcalloc(1, sizeof(*copy) + strlen(subject ?: "") + 1);
 
-        if (copy)
-                *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part, .with_others = q->with_others };
-        if (copy && q->volid)
+        *copy = (InventoryQuery) { q->depth, q->with_layers, .part = q->part, .with_others = q->with_others };
+        if (q->volid)
                 copy->volid = memcpy(copy + 1, q->volid, strlen(q->volid) + 1);
-        else if (copy && q->name)
+        else if (q->name)
                 copy->name = memcpy(copy + 1, q->name, strlen(q->name) + 1);
         job_begin(c, &(JobSpec) { .name = "list", .id = "guests", .run = list_run, .data = copy, .free_data = free },
                   fn, userdata);
@@ -109,7 +106,10 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
 
 /* --- the guest of a volume */
 
-/* Those that each of its references accepts: a disk may be the TPM state of a snapshot. */
+/*
+ * Adds the formats that all of the guest's references to the volume accept. A disk may also be the TPM state of a
+ * snapshot.
+ */
 static int add_formats(const Guest *g, const char *volid, json_object *use)
 {
         json_object *names = json_ensure(use, "formats", json_object_new_array);
@@ -140,10 +140,10 @@ static json_object *make_use(const Guest *g, const char *volid)
 
         GUEST_EACH_DISK_REF (other, g)
                 is_in_snapshot |= g->vmid > 0 && other->is_in_snapshot && disk_ref_is_on(other, volid);
-        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 || add_formats(g, volid, use) < 0 ||
-            (is_in_snapshot && json_add_bool01(use, "is_in_snapshot", true) < 0) ||
-            (is_disk && json_add(use, "disk", TAKE(row)) < 0))
+        if (!row || json_add_bool01(use, "running", is_disk && n->is_attached) < 0 || add_formats(g, volid, use) < 0)
                 return NULL;
+        JSON_SET(use, J_IF(is_in_snapshot, J_BOOL01("is_in_snapshot", true)),
+                 J_IF(is_disk, J_VALUE("disk", TAKE(row))));
         for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
                 json_object_object_del(use, lists[i]);
         return TAKE(use);
@@ -159,14 +159,19 @@ static json_object *make_no_use(void)
                        : TAKE(use);
 }
 
-/* Guests share such files, and none of them writes to it. */
+/*
+ * Whether the guest has the volume only as a snippet or an unattached medium. Guests share such files, and don't write
+ * to them.
+ */
 static bool only_reads(const Guest *g, const char *volid)
 {
-        GUEST_EACH_DISK_REF (n, g)
-                if (disk_ref_is_on(n, volid) &&
-                    (n->is_attached ||
-                     (n->role != DISK_REF_HOOK && n->role != DISK_REF_SNIPPET && n->role != DISK_REF_MEDIUM)))
+        GUEST_EACH_DISK_REF (n, g) {
+                bool is_shareable_file =
+                        n->role == DISK_REF_HOOK || n->role == DISK_REF_SNIPPET || n->role == DISK_REF_MEDIUM;
+
+                if (disk_ref_is_on(n, volid) && (n->is_attached || !is_shareable_file))
                         return false;
+        }
         return true;
 }
 
@@ -224,7 +229,8 @@ int job_guests_for_moves(Job *j, const char *storage, const char *volid, Invento
         char id[STORAGE_ID_MAX];
 
         (void) snprintf(id, sizeof(id), "%.*s", (int) strcspn(storage ?: volid, ":"), storage ?: volid);
-        return list_for_moves(j, storage, volid, ret, err) ?: job_find_overlays(j, id, ret, err);
+        TRY(list_for_moves(j, storage, volid, ret, err));
+        return job_find_overlays(j, id, ret, err);
 }
 
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err)

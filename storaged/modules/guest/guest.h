@@ -17,7 +17,9 @@ void guests_list_here(Core *c, const InventoryQuery *q, reply_fn fn, void *userd
  * snapshots have no "disk". -EBUSY: several guests use it, or the in-use check refuses to move it.
  */
 int job_guest_find(Job *j, const char *volid, json_object **ret, struct storaged_error *err);
-/* The guests and overlays that a plan needs: for all volumes of a storage, or for one volume. The other one is NULL. */
+/*
+ * Reads the guests and overlays that a plan of moves needs. Pass either `storage` or `volid`, and NULL for the other.
+ */
 int job_guests_for_moves(Job *j, const char *storage, const char *volid, Inventory *ret, struct storaged_error *err);
 
 /*
@@ -28,13 +30,12 @@ int job_guests_recorded(Job *j, Inventory *ret, struct storaged_error *err);
 
 /* --- pure */
 
-/* job_guest_find() in an inventory that was read before. */
+/* Like job_guest_find(), but searches an inventory that was read before. */
 int guest_find_use(const Inventory *v, const char *volid, json_object **ret, struct storaged_error *err);
 
-/* {"vmid", "name"?, "node", "type"}. Without a VMID, that is 0, and "guest" is its id. New reference, NULL: out of
- * memory. */
+/* Returns a new {"vmid", "name"?, "node", "type"}. For a guest without a VMID, "vmid" is 0 and "guest" has its id. */
 json_object *guest_to_summary(const Guest *g);
 /* Appends the summaries of the guests on `node` (NULL: on all) that need the storage, unless `rows` has them. */
 int guests_add_users(const Inventory *v, const char *storage, const char *node, json_object *rows);
-/* Borrowed, or NULL. `v` comes from job_guests_recorded(), which sorts it. */
+/* Returns the guest with this VMID, or NULL. `v` must come from job_guests_recorded(), which sorts the guests. */
 const Guest *guests_find_vmid(const Inventory *v, uint64_t vmid);

@@ -59,8 +59,9 @@ int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct sto
         AUTO(ha_store_deinit) HaStore store = { 0 };
         Search s = { q, &store, v };
 
-        if (!ha_is_used(job_get_core(j)) || !(q->volid ?: q->storage) || q->depth == INVENTORY_PROCESSES ||
-            q->part == INVENTORY_UNDER_LOCK)
+        if (!ha_is_used(job_get_core(j)) || !(q->volid ?: q->storage))
+                return 0;
+        if (q->depth == INVENTORY_PROCESSES || q->part == INVENTORY_UNDER_LOCK)
                 return 0;
         TRY(job_ha_store_load(j, &store, err));
         return job_in_io_thread(j, search, &s, err);
@@ -83,7 +84,10 @@ int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err)
         return r;
 }
 
-/* Only then is the definition changed with the volume, and copied to the cluster. */
+/*
+ * Whether the resource's node defines the guest. Only then does the definition follow the volume, and reach the
+ * cluster.
+ */
 static bool is_defined_on_owner(const Inventory *v, const HaVolume *ha)
 {
         INVENTORY_EACH (g, v)

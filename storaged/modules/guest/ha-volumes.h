@@ -5,7 +5,7 @@
 
 /* Appends the volumes that the query selects to v->ha_volumes. Without HA it reads nothing. */
 int job_add_ha_volumes(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
-/* Pure. -EBUSY if an HA resource could not start afterwards. */
+/* Fails with -EBUSY if an HA resource could not start after the intended operation. Does no I/O. */
 int ha_volumes_check(const Inventory *v, const char *volid, enum in_use_intent intent, struct storaged_error *err);
 /* Appends the UUIDs of the libvirt guests that HA manages. */
 int job_list_ha_domains(Job *j, StrList *uuids, struct storaged_error *err);

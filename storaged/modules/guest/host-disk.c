@@ -40,7 +40,7 @@ int host_disk_find(const char *root, const char *path, char **name)
         return str_set(name, last_part(glob(slaves, 0, NULL, &below) == 0 ? below.gl_pathv[0] : device));
 }
 
-/* Its first line, or NULL. */
+/* Returns the first line of a disk's sysfs attribute, or NULL. */
 static char *read_attribute(const char *root, const char *disk, const char *name)
 {
         AUTO(freep) char *path = NULL;
@@ -64,7 +64,9 @@ int host_disk_identify(const char *root, const char *path, char **id)
         if (uuid && !str_skip(uuid, "mpath-"))
                 return uuid[0] ? str_set(id, uuid) : 0;
         part = read_attribute(root, last_part(device), "partition");
-        wwid = read_attribute(root, disk, "device/wwid") ?: read_attribute(root, disk, "wwid");
-        /* A vendor's own text may be the same for the local disks of all nodes. */
+        wwid = read_attribute(root, disk, "device/wwid");
+        if (!wwid)
+                wwid = read_attribute(root, disk, "wwid");
+        /* A t10 id is the vendor's own text, and may be the same for the local disks of all nodes. */
         return wwid && !str_skip(wwid, "t10.") ? str_printf(id, "%s/%s", wwid, part ?: "0") : 0;
 }

@@ -7,5 +7,8 @@
  * it is if there is no such device. 0 or -ENOMEM.
  */
 int host_disk_find(const char *root, const char *path, char **name);
-/* Likewise sets *id, which must be NULL, to a text that this device has on every node, and no other device has. */
+/*
+ * Sets *id, which must be NULL, to a text that identifies the device on every node. Leaves *id alone if there is no
+ * such text.
+ */
 int host_disk_identify(const char *root, const char *path, char **id);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The in-use check for changes that concern all volumes of a storage. */
+#include "base/try.h"
 #include "modules/guest/in-use.h"
 
 #include <errno.h>
@@ -20,10 +21,9 @@ static bool is_left_behind(const Core *c, const StorageConfig *next, const char 
 {
         if (str_skip(volname, VOLNAME_LOOSE) && storage_config_get(next, "path"))
                 return false;
-        return moves(c, next,
-                     str_skip(volname, "iso/")        ? "iso"
-                     : str_skip(volname, "snippets/") ? "snippets"
-                                                      : "images");
+        if (str_skip(volname, "iso/"))
+                return moves(c, next, "iso");
+        return moves(c, next, str_skip(volname, "snippets/") ? "snippets" : "images");
 }
 
 /* Whether the guest can't open the volume as it is, so that the change may be the correction of a mistake. */
@@ -70,7 +70,7 @@ int job_check_place_in_use(Job *j, const StorageConfig *next, struct storaged_er
 
 #define AS_DISK "attach the volume as an ordinary disk"
 
-/* LVs that were named by hand keep their autoactivation. */
+/* Whether the volume would lose its activation at boot. LVs that were named by hand keep their autoactivation. */
 static bool is_activated_on_demand(const DiskRef *n, const char *storage)
 {
         struct storaged_volname name;
@@ -90,19 +90,18 @@ static int refuse_boot(const Guest *g, const char *volid, const char *remedy, st
 static int check_configured_paths(Job *j, const char *storage, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory confs = { 0 };
-        int r = job_read_configs(j, NULL, &confs, err);
-
+        TRY(job_read_configs(j, NULL, &confs, err));
         INVENTORY_EACH (g, &confs)
                 GUEST_EACH_DISK_REF (n, g) {
                         AUTO(disk_ref_deinit) DiskRef place = { 0 };
 
-                        if (r < 0 || n->volid || !path_is_device(n->path ?: "") || !disk_ref_is_current(n))
+                        if (n->volid || !path_is_device(n->path ?: "") || !disk_ref_is_current(n))
                                 continue;
-                        r = job_guest_locate(j, n->path, &place, err);
-                        if (r >= 0 && is_activated_on_demand(&place, storage) && !guest_find_drive(g, place.volid))
-                                r = refuse_boot(g, place.volid, n->is_drive ? GUEST_HAS_PATH : AS_DISK, err);
+                        TRY(job_guest_locate(j, n->path, &place, err));
+                        if (is_activated_on_demand(&place, storage) && !guest_find_drive(g, place.volid))
+                                return refuse_boot(g, place.volid, n->is_drive ? GUEST_HAS_PATH : AS_DISK, err);
                 }
-        return r;
+        return 0;
 }
 
 static int check_activator(Job *j, const Guest *g, const DiskRef *n, struct storaged_error *err)
@@ -128,7 +127,10 @@ static int check_activator(Job *j, const Guest *g, const DiskRef *n, struct stor
                            err);
 }
 
-/* A node does not boot if a volume in its fstab stays inactive. Proxmox VE activates those of containers itself. */
+/*
+ * Refuses if a mount or process needs the volume at boot: a node does not boot while a volume in its fstab is inactive.
+ * Proxmox VE activates the volumes of containers itself.
+ */
 static int check_other_user(Job *j, const Inventory *all, const Guest *user, const char *volid,
                             struct storaged_error *err)
 {
@@ -151,14 +153,18 @@ static int check_activators(Job *j, const char *storage, bool with_others, struc
         const InventoryQuery query = { INVENTORY_VISIBLE, .with_layers = true, .storage = storage,
                                        .with_others = with_others, .trusts_configs = true };
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        int r = check_configured_paths(j, storage, err) ?: job_inventory(j, &query, &guests, err);
-
+        TRY(check_configured_paths(j, storage, err));
+        TRY(job_inventory(j, &query, &guests, err));
         INVENTORY_EACH (g, &guests)
-                GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && disk_ref_is_current(n) && is_activated_on_demand(n, storage))
-                                r = g->owner == GUEST_NONE ? check_other_user(j, &guests, g, n->volid, err)
-                                                           : check_activator(j, g, n, err);
-        return r;
+                GUEST_EACH_DISK_REF (n, g) {
+                        if (!disk_ref_is_current(n) || !is_activated_on_demand(n, storage))
+                                continue;
+                        if (g->owner == GUEST_NONE)
+                                TRY(check_other_user(j, &guests, g, n->volid, err));
+                        else
+                                TRY(check_activator(j, g, n, err));
+                }
+        return 0;
 }
 
 int job_check_boot_in_use(Job *j, const char *storage, struct storaged_error *err)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The in-use check before the operations of core/volume, under their lock. For a rename, the configurations of the
- * stopped guests are locked before it and changed after it, so that Proxmox VE starts no guest in between. The same
- * goes for the size in a <vmid>.conf, if the argument "follow-size" is "try" or "must".
+ * Runs the in-use check before the operations of core/volume, under their lock. For a rename, the configurations of the
+ * stopped guests are locked beforehand and changed afterwards, so that Proxmox VE starts no guest in between. The size
+ * in a <vmid>.conf is updated in the same way, if the argument "follow-size" is "try" or "must".
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -24,6 +24,7 @@
 #include "modules/guest/renamed.h"
 #include "modules/guest/switch.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TURN_WAIT_USEC (120 * USEC_PER_SEC)
@@ -33,11 +34,11 @@ typedef struct Checked {
         char *volid;
         InventoryQuery query;
         Inventory guests;
-        VEC(size_t) followers; /* those of `guests` whose configurations follow the volume */
+        VEC(size_t) followers; /* the indexes of the guests whose configurations follow the volume */
         VEC(int) locks;
-        json_object *result; /* of the operation; after a rename, the volume's new id */
-        bool is_harmless;    /* only the size in the configurations matters */
-        bool is_noted;       /* renamed.h */
+        json_object *result; /* the operation's result; after a rename, the volume's new id */
+        bool is_harmless;    /* guests can't be harmed, so only the size in their configurations matters */
+        bool is_noted;       /* the rename has a record (renamed.h) */
 } Checked;
 
 static void checked_free(void *data)
@@ -116,7 +117,10 @@ static void warn_of_stale_size(const Checked *g, const struct storaged_error *wh
                 report(g->request, line);
 }
 
-/* Scripts resize from any node, and with the storage's privileges alone. They only get a warning. */
+/*
+ * Fails or warns if a configuration can't get the new size. Scripts resize from any node, and with the storage's
+ * privileges alone, so they only get a warning.
+ */
 static int judge_stale_size(const Checked *g, const struct storaged_error *why, struct storaged_error *err)
 {
         if (why->code == -ECANCELED || str_eq(get_size_rule(g->request), "must")) {
@@ -130,7 +134,6 @@ static int judge_stale_size(const Checked *g, const struct storaged_error *why, 
 static int prepare_size_followers(Job *j, Checked *g, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = 0;
 
         if (g->is_harmless && job_inventory_of_configs(j, g->volid, &g->guests, &why) < 0)
                 return judge_stale_size(g, &why, err);
@@ -139,18 +142,19 @@ static int prepare_size_followers(Job *j, Checked *g, struct storaged_error *err
                 const StorageConfig *s = config_find(job_get_core(j)->config, g->request->storage);
                 bool is_ours = s && (s->is_shared || str_eq(guest->node, job_get_core(j)->node));
 
-                if (r >= 0 && n && n->is_configured && !n->pinned && guest->vmid > 0 && is_ours &&
-                    prepare_follower(j, g, guest, n, &why) < 0)
-                        r = judge_stale_size(g, &why, err);
+                bool has_size = n && n->is_configured && !n->pinned && guest->vmid > 0;
+
+                if (has_size && is_ours && prepare_follower(j, g, guest, n, &why) < 0)
+                        TRY(judge_stale_size(g, &why, err));
         }
-        return r;
+        return 0;
 }
 
 static bool may_have_chain(const VolumeJob *request)
 {
         const StorageConfig *s = config_find(request->core->config, request->storage);
 
-        /* Its volumes keep their chains when the property is switched off. */
+        /* Volumes keep their chains when the storage's property is switched off. */
         return s && (storage_has_chains(s) || storage_has_trait(s, STORAGED_TRAIT_CHAIN_ONLY)) &&
                str_ends_with(request->volname, ".qcow2");
 }
@@ -247,13 +251,12 @@ static enum in_use_intent intent_of(const VolumeJob *request)
                 return IN_USE_FREE;
         if (volume_op_has(request->op, OP_ENDS_VOLUME))
                 return IN_USE_RENAME;
-        if (is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
-            is_op(request, VOLUME_RESIZE) || is_op(request, VOLUME_RECLAIM))
-                return IN_USE_CHANGE;
-        return IN_USE_REWRITE;
+        const bool keeps_content = is_op(request, VOLUME_SNAPSHOT) || is_op(request, VOLUME_DELETE_SNAPSHOT) ||
+                                   is_op(request, VOLUME_RESIZE) || is_op(request, VOLUME_RECLAIM);
+        return keeps_content ? IN_USE_CHANGE : IN_USE_REWRITE;
 }
 
-/* An upload replaces a file of its name, which may be in a guest's drive. It takes no lock. */
+/* Checks the file that an upload would replace, which may be in a guest's drive. An upload takes no lock. */
 static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -263,7 +266,10 @@ static int check_upload(Job *j, const Checked *g, struct storaged_error *err)
                                                         : job_check_in_use(j, g->volid, NULL, IN_USE_REWRITE, err);
 }
 
-/* One at a time for each storage, as under its lock, or a script that frees hundreds would start a process for each. */
+/*
+ * Reads the first part of the inventory, for one request of a storage at a time. Otherwise a script that frees hundreds
+ * of volumes would start a process for each.
+ */
 static int preview_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *turn = NULL;
@@ -274,7 +280,9 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
                         : job_lock(j, name, true, TURN_WAIT_USEC, &turn, err);
 
         (void) ret;
-        /* Proxmox VE can't undo what it has done before it calls. On a managed storage, each of its guests has a lease.
+        /*
+         * Trust the configurations of silent nodes when Proxmox VE calls, since it can't undo its earlier steps. On a
+         * managed storage, each of its guests has a lease.
          */
         if (r >= 0 && json_get_bool(g->request->args, "reclaim", false))
                 r = job_managed_get(j, g->request->storage, err);
@@ -284,7 +292,10 @@ static int preview_run(Job *j, void *data, json_object **ret, struct storaged_er
         return job_inventory(j, &g->query, &g->guests, err);
 }
 
-/* A guest that writes to a snapshot's file has newer data than the volume. A silent node must not prevent a backup. */
+/*
+ * Refuses to read a volume while a guest writes to one of its snapshot files, which then has newer data. Silent nodes
+ * are ignored, since they must not prevent a backup.
+ */
 static int check_source_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -297,34 +308,42 @@ static int check_source_run(Job *j, void *data, json_object **ret, struct storag
         if (job_volume(j, &list, &snapshots, &ignored) >= 0 && json_count_rows(snapshots) > 0)
                 (void) job_inventory(j, &q, &g->guests, &ignored);
         INVENTORY_EACH (guest, &g->guests)
-                GUEST_EACH_DISK_REF (n, guest)
-                        if (n->is_drive && !n->is_readonly && disk_ref_is_on_snapshot_of(n, g->volid) &&
+                GUEST_EACH_DISK_REF (n, guest) {
+                        bool writes_to_snapshot =
+                                n->is_drive && !n->is_readonly && disk_ref_is_on_snapshot_of(n, g->volid);
+
+                        if (writes_to_snapshot &&
                             in_use_judge(guest, g->volid, IN_USE_CHANGE, NULL, err) == IN_USE_REFUSE)
                                 return -EBUSY;
+                }
         return job_check_stop(j, err);
 }
 
-/* The repair of a volume group ends its autoactivation. */
+/* Checks that no guest depends on activation at boot, which the repair of a volume group switches off. */
 static int check_repair(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const VolumeJob *request = data;
         const StorageConfig *s = config_find(request->core->config, request->storage);
         AUTO_JSON *args = TEXTS("code", json_get_string(request->args, "code"), "unchecked", "1"), *repairs = NULL;
-        int r;
+        const bool is_shared_group = s && s->is_shared && storage_get_volume_group(s);
 
         (void) ret;
-        if (!s || !s->is_shared || !storage_get_volume_group(s) || json_get(request->args, "unchecked"))
+        if (!is_shared_group || json_get(request->args, "unchecked"))
                 return 0;
-        if (json_add_bool01(args, "dry_run", true) < 0)
-                return error_oom(err);
-        r = job_volume(j, &(VolumeCall) { VOLUME_REPAIR, request->storage, .args = args, .is_part = true }, &repairs,
-                       err);
-        return r < 0 || json_count_rows(repairs) == 0 ? r : job_check_boot_in_use(j, request->storage, err);
+        JSON_SET(args, J_BOOL01("dry_run", true));
+        TRY(job_volume(j, &(VolumeCall) { VOLUME_REPAIR, request->storage, .args = args, .is_part = true }, &repairs,
+                       err));
+        if (json_count_rows(repairs) == 0)
+                return 0;
+        return job_check_boot_in_use(j, request->storage, err);
 }
 
 /* --- leases */
 
-/* A disk is activated only to be written to. What an open file is to a guest of libvirt, only its definition says. */
+/*
+ * Refuses to activate a volume as a disk, and so for writing, while a guest runs on an overlay of it. Only the
+ * definition of a libvirt guest says whether an open file is a backing file.
+ */
 static int check_backing(Job *j, const Checked *g, const Inventory *there, const StrList *nodes,
                          struct storaged_error *err)
 {
@@ -336,7 +355,9 @@ static int check_backing(Job *j, const Checked *g, const Inventory *there, const
                 const DiskRef *open = guest_find_disk_ref(guest, g->volid),
                               *n = definition ? guest_find_disk_ref(definition, g->volid) : open;
 
-                if (r >= 0 && g->request->is_disk && open && open->is_attached && n && n->role == DISK_REF_BACKING)
+                bool is_open_backing = open && open->is_attached && n && n->role == DISK_REF_BACKING;
+
+                if (r >= 0 && g->request->is_disk && is_open_backing)
                         return error_set(
                                 err, -EBUSY,
                                 "guest %s on node '%s' runs on an overlay of volume '%s': stop that guest first",
@@ -345,7 +366,9 @@ static int check_backing(Job *j, const Checked *g, const Inventory *there, const
         return r;
 }
 
-/* A guest that was started without storaged has no lease. Its <vmid>.conf or its node's record says which node to ask.
+/*
+ * Refuses an activation if a guest that was started without storaged, and so has no lease, uses the volume. The
+ * <vmid>.conf files and the nodes' records say which nodes to ask.
  */
 static int check_activation(Job *j, const Checked *g, struct storaged_error *err)
 {
@@ -354,30 +377,24 @@ static int check_activation(Job *j, const Checked *g, struct storaged_error *err
         const VolumeRecords *records = g->request->records;
         InventoryQuery q = { INVENTORY_PROCESSES, .volid = g->volid };
         const Core *c = job_get_core(j);
-        int r;
 
         if (!volume_is_free(records) || records->is_shared_disk)
                 return 0;
         /* On a managed storage, each running guest with a <vmid>.conf has its leases. */
-        r = job_managed_get(j, g->request->storage, err);
-        if (r == 0)
-                r = job_inventory_of_configs(j, g->volid, &confs, err);
-        if (r >= 0)
-                r = job_running_find_nodes(j, g->volid, &nodes, err);
+        if (TRY(job_managed_get(j, g->request->storage, err)) == 0)
+                TRY(job_inventory_of_configs(j, g->volid, &confs, err));
+        TRY(job_running_find_nodes(j, g->volid, &nodes, err));
         INVENTORY_EACH (guest, &confs) {
                 const DiskRef *n = guest_find_disk_ref(guest, g->volid);
+                bool may_write = n && disk_ref_is_current(n) && disk_ref_is_exclusive(n);
 
-                if (r >= 0 && n && disk_ref_is_current(n) && disk_ref_is_exclusive(n) &&
-                    !str_eq(guest->node, c->node) && !strlist_has(&nodes, guest->node) &&
-                    strlist_adds(&nodes, guest->node) < 0)
-                        r = error_oom(err);
+                if (may_write && !str_eq(guest->node, c->node) && !strlist_has(&nodes, guest->node))
+                        strlist_append(&nodes, guest->node);
         }
-        for (size_t i = 0; r >= 0 && i < nodes.n; i++) {
-                q.node = nodes.items[i];
-                r = job_inventory(j, &q, &there, err);
+        VEC_EACH (node, &nodes) {
+                q.node = *node;
+                TRY(job_inventory(j, &q, &there, err));
         }
-        if (r < 0)
-                return r;
         TRY(in_use_check(&there, g->volid, IN_USE_RELEASE, err));
         return check_backing(j, g, &there, &nodes, err);
 }
@@ -392,19 +409,19 @@ static int check_handover(Job *j, const Checked *g, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
         const char *step = json_get_string(g->request->args, "step");
-        enum ticket_state decision = str_eq(step, "commit")  ? TICKET_COMMITTING
-                                     : str_eq(step, "abort") ? TICKET_ABORTING
-                                                             : TICKET_NONE;
-        int r;
+        enum ticket_state decision = TICKET_NONE;
 
+        if (str_eq(step, "commit"))
+                decision = TICKET_COMMITTING;
+        else if (str_eq(step, "abort"))
+                decision = TICKET_ABORTING;
         if (!str_eq(volume_get_leaver(g->request->records, decision), job_get_core(j)->node))
                 return 0;
-        r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err);
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = g->volid }, &v, err));
         INVENTORY_EACH (guest, &v)
-                if (r >= 0 && !is_idle(guest) &&
-                    in_use_judge(guest, g->volid, IN_USE_RELEASE, NULL, err) == IN_USE_REFUSE)
-                        r = -EBUSY;
-        return r;
+                if (!is_idle(guest) && in_use_judge(guest, g->volid, IN_USE_RELEASE, NULL, err) == IN_USE_REFUSE)
+                        return -EBUSY;
+        return 0;
 }
 
 static int check_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -445,7 +462,7 @@ static int follow_size_run(Job *j, void *data, json_object **ret, struct storage
 
                 r = job_guest_switch_locked(j, guest, &pair, 1, &why);
         }
-        if (r < 0) /* no failure, or the caller would grow the volume once more */
+        if (r < 0) /* only warn: after a failure, the caller would grow the volume once more */
                 warn_of_stale_size(g, &why);
         return 0;
 }
@@ -461,7 +478,9 @@ static int follow_run(Job *j, void *data, json_object **ret, struct storaged_err
 
         (void) ret;
         job_undo(j);
-        r = fault_point("rename.following") ?: job_volume(j, &call, &path, &why);
+        r = fault_point("rename.following");
+        if (r == 0)
+                r = job_volume(j, &call, &path, &why);
         pair.to_path = json_get_string(path, "path");
         for (size_t i = 0; i < g->followers.n; i++) {
                 const Guest *guest = &g->guests.guests.items[g->followers.items[i]];
@@ -499,7 +518,7 @@ static void on_changed(void *userdata, const Reply *reply, const struct storaged
         Checked *g = userdata;
         bool is_rename = !get_size_rule(g->request);
 
-        g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for it */
+        g->request->lock = cluster_lock_release(g->request->lock); /* libvirt's hook may be waiting for the lock */
         g->result = json_object_get(reply->data);
         if (err || (is_rename && !g->result))
                 on_followed(g, NULL, err);
@@ -526,16 +545,20 @@ static void on_checked(void *userdata, const Reply *reply, const struct storaged
         volume_job_proceed(g->request);
 }
 
-/* --- which operations it concerns */
+/* --- which operations need the check */
 
-/* The storage grows a raw device, and takes its snapshots, beneath the guest: nobody else writes to the image. */
+/*
+ * Whether the operation can't harm a running guest. The storage grows a raw device, and takes its snapshots, without
+ * writing to the image.
+ */
 static bool is_harmless(const VolumeJob *request, const StorageConfig *s)
 {
         struct storaged_volname name;
 
         if (volname_parse(s->type->naming, request->volname, &name, NULL) < 0)
                 return false;
-        if (name.content == STORAGED_CONTENT_BACKUP) /* no guest runs on one, and they are pruned by the thousand */
+        /* no guest runs on a backup, and backups are pruned by the thousand */
+        if (name.content == STORAGED_CONTENT_BACKUP)
                 return true;
         return intent_of(request) == IN_USE_CHANGE && s->type->naming != STORAGED_NAMING_FILE &&
                str_eq(name.format, "raw");
@@ -546,10 +569,15 @@ static bool is_concerned(const VolumeJob *request)
         const StorageConfig *s = config_find(request->core->config, request->storage);
         json_object *args = request->args;
 
-        /* A move has asked the in-use check for its source, and its target is its own. */
-        if (!s || !s->type || request->access.is_move || volume_op_has(request->op, OP_LIVE))
+        if (!s || !s->type)
                 return false;
-        /* libvirt does not answer while its hook waits for this. The kernel knows who has a logical volume open. */
+        /* A move has already checked its source, and nobody else uses its target. */
+        if (request->access.is_move || volume_op_has(request->op, OP_LIVE))
+                return false;
+        /*
+         * Skip the check: libvirt does not answer while its hook waits for this operation. The kernel still refuses if
+         * a logical volume is open.
+         */
         if (request->is_repeated && storage_get_volume_group(s))
                 return false;
         if (volume_op_has(request->op, OP_READS))

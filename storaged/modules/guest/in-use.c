@@ -2,6 +2,7 @@
 /* Image locks prove nothing: the QEMU of Proxmox VE takes none, and neither does a container. */
 #include "modules/guest/in-use.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/nodes/fenced.h"
 #include "modules/guest/ha-volumes.h"
@@ -16,8 +17,10 @@ static const char *describe_slot(const DiskRef *n, char buf[static SLOT_MAX])
                 [DISK_REF_BACKING] = "backing file of ", [DISK_REF_DATA_FILE] = "data file of "
         };
 
+        const char *snapshot = n->section ?: "";
+
         (void) snprintf(buf, SLOT_MAX, "%s%.60s%s%.60s", prefixes[n->role] ?: "", n->slot,
-                        n->is_in_snapshot ? " in snapshot " : "", n->is_in_snapshot ? n->section ?: "" : "");
+                        n->is_in_snapshot ? " in snapshot " : "", n->is_in_snapshot ? snapshot : "");
         return buf;
 }
 
@@ -55,7 +58,10 @@ static enum in_use_verdict refuse(const Guest *g, const DiskRef *n, const char *
         return IN_USE_REFUSE;
 }
 
-/* Proxmox VE looks it up in the configuration each time, also while the guest runs. */
+/*
+ * Whether the reference is a snippet, which Proxmox VE looks up in the configuration at each use, also while the guest
+ * runs.
+ */
 static bool is_snippet(const DiskRef *n)
 {
         return n->role == DISK_REF_HOOK || n->role == DISK_REF_SNIPPET;
@@ -108,23 +114,30 @@ static enum in_use_verdict judge_move(const Guest *g, const DiskRef *n, const ch
                 return judge_switch(g, n, volid, err);
         if (n->is_drive && g->problem)
                 return refuse(g, n, volid, g->problem, err);
-        if ((disk_ref_is_in_use(g, n) || is_expected) && !(n->is_drive && n->is_attached))
+        const bool can_mirror = n->is_drive && n->is_attached;
+        if ((disk_ref_is_in_use(g, n) || is_expected) && !can_mirror)
                 return refuse_in_use(g, n, volid, err);
         return judge_switch(g, n, volid, err);
 }
 
-/* A reader does not mind a copy. */
+/* Judges a process or mount that is not a guest. A move may copy a volume that such a user only reads. */
 static enum in_use_verdict judge_other(const Guest *g, const DiskRef *n, const char *volid, enum in_use_intent intent,
                                        struct storaged_error *err)
 {
-        if (intent != IN_USE_FREE && intent != IN_USE_DISCARD && !(intent == IN_USE_MOVE && n->is_written))
+        const bool is_harmful =
+                intent == IN_USE_FREE || intent == IN_USE_DISCARD || (intent == IN_USE_MOVE && n->is_written);
+
+        if (!is_harmful)
                 return IN_USE_PASS;
         (void) error_set(err, -EBUSY, "volume '%s' is held open%s by %s on node %s: close or unmount it first", volid,
                          n->is_written ? " for writing" : "", g->id, g->node);
         return IN_USE_REFUSE;
 }
 
-/* Once a snapshot is written to, the layers above it are outdated: a copy or a merge would mix old and new data. */
+/*
+ * Judges a guest whose drive is a snapshot's file. Once that file is written to, the layers above it are outdated: a
+ * copy or a merge would mix old and new data.
+ */
 static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const DiskRef *n, const char *volid,
                                                    enum in_use_intent intent, struct storaged_error *err)
 {
@@ -137,35 +150,42 @@ static enum in_use_verdict judge_snapshot_as_drive(const Guest *g, const DiskRef
         return refuse(g, n, volid, why ?: "its disk is a snapshot", err);
 }
 
-static enum in_use_verdict judge_need(const Guest *g, const DiskRef *n, const char *volid, enum in_use_intent intent,
-                                      struct storaged_error *err)
+static enum in_use_verdict judge_disk_ref(const Guest *g, const DiskRef *n, const char *volid,
+                                          enum in_use_intent intent, struct storaged_error *err)
 {
+        const bool is_on_snapshot =
+                disk_ref_is_snapshot_as_drive(n) || (n->is_drive && disk_ref_is_on_snapshot_of(n, volid));
+        const bool may_run_unseen = g->is_unasked && g->owner == GUEST_LIBVIRT;
+        const bool has_unknown_state = g->owner == GUEST_LIBVIRT && !g->is_running && g->problem;
         const char *why = NULL;
         char slot[SLOT_MAX];
 
         if (g->owner == GUEST_NONE)
                 return judge_other(g, n, volid, intent, err);
-        if ((disk_ref_is_snapshot_as_drive(n) || (n->is_drive && disk_ref_is_on_snapshot_of(n, volid))) &&
-            intent != IN_USE_RELEASE)
+        if (is_on_snapshot && intent != IN_USE_RELEASE)
                 return judge_snapshot_as_drive(g, n, volid, intent, err);
         if (intent == IN_USE_MOVE)
                 return judge_move(g, n, volid, err);
         /* Guests that only read a volume need no lease, and share it. */
-        if (intent == IN_USE_RELEASE && ((n->is_readonly && !disk_ref_is_below_overlay(g, n)) || is_snippet(n)))
+        const bool only_reads = (n->is_readonly && !disk_ref_is_below_overlay(g, n)) || is_snippet(n);
+        if (intent == IN_USE_RELEASE && only_reads)
                 return IN_USE_PASS;
-        if (disk_ref_is_in_use(g, n) || (g->is_unasked && g->owner == GUEST_LIBVIRT && intent >= IN_USE_FREE))
+        if (disk_ref_is_in_use(g, n) || (may_run_unseen && intent >= IN_USE_FREE))
                 return refuse_in_use(g, n, volid, err);
         /* Only libvirt knows whether it has saved the guest's memory, or is about to start it. */
-        if (g->owner == GUEST_LIBVIRT && !g->is_running && g->problem && intent > IN_USE_CHANGE)
+        if (has_unknown_state && intent > IN_USE_CHANGE)
                 return refuse(g, n, volid, g->problem, err);
         switch (intent) {
         case IN_USE_REWRITE:
                 why = is_layer(n) ? why_it_must_stay(n) : NULL;
-                if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED)) /* that memory has caches of the disk */
+                if (!n->is_readonly && str_eq(g->pinned, GUEST_SAVED)) /* saved memory has caches of the disk */
                         why = "its saved memory would no longer match the disk: run `virsh managedsave-remove` first";
                 return why ? refuse(g, n, volid, why, err) : IN_USE_PASS;
         case IN_USE_FREE:
-                /* The id of a linked clone outlives it in its line. While it exists, its storage keeps the template. */
+                /*
+                 * A configuration may still name a linked clone that is gone. While the clone exists, the storage
+                 * itself protects the template.
+                 */
                 why = n->role == DISK_REF_BACKING && n->is_configured && g->vmid > 0 ? NULL : why_it_must_stay(n);
                 return why ? refuse(g, n, volid, why, err) : IN_USE_WARN;
         case IN_USE_RENAME:
@@ -187,12 +207,12 @@ enum in_use_verdict in_use_judge(const Guest *g, const char *volid, enum in_use_
                                  const DiskRef **ret_disk_ref, struct storaged_error *err)
 {
         const DiskRef *first = guest_find_disk_ref(g, volid), *gravest = first;
-        enum in_use_verdict verdict = first ? judge_need(g, first, volid, intent, err) : IN_USE_PASS;
+        enum in_use_verdict verdict = first ? judge_disk_ref(g, first, volid, intent, err) : IN_USE_PASS;
 
         GUEST_EACH_DISK_REF (n, g) {
                 bool is_on = disk_ref_is_on(n, volid) || (n->is_drive && disk_ref_is_on_snapshot_of(n, volid));
                 enum in_use_verdict other = verdict < IN_USE_REFUSE && n != first && is_on
-                                                    ? judge_need(g, n, volid, intent, err)
+                                                    ? judge_disk_ref(g, n, volid, intent, err)
                                                     : IN_USE_PASS;
 
                 if (other > verdict) {
@@ -223,8 +243,8 @@ static bool is_sibling(const char *a, const char *b)
 }
 
 /*
- * libvirt attaches a disk without asking storaged, so what a node has published may lack the newest disks of its
- * guests. A volume that no guest is known to have may be one of those, if it was made for such a guest.
+ * Refuses a volume that no guest is known to have, if its name suggests a guest on a silent node. libvirt attaches a
+ * disk without asking storaged, so what that node has published may lack the newest disks.
  */
 static int check_unpublished(const Inventory *v, const char *volid, struct storaged_error *err)
 {
@@ -245,7 +265,7 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
         const DiskRef *overlay = intent > IN_USE_CHANGE && intent != IN_USE_MOVE ? overlays_get(v, volid) : NULL;
         bool is_mirrored = false;
 
-        /* The guests first: they explain what their swtpm or loop device has open. */
+        /* Check the guests first: their messages explain what their swtpm or loop device has open. */
         INVENTORY_EACH (g, v) {
                 const DiskRef *n = NULL;
 
@@ -263,7 +283,10 @@ int in_use_check(const Inventory *v, const char *volid, enum in_use_intent inten
         return overlay ? refuse_overlay(overlay, volid, err) : ha_volumes_check(v, volid, intent, err);
 }
 
-/* The storage relinks the files of its own chain, but not the image through which a disk enters that chain. */
+/*
+ * Whether `n` is the backing file through which a foreign overlay enters the volume's chain. The storage relinks the
+ * files of its own chain, but not that overlay.
+ */
 static bool enters_chain(const Guest *g, const DiskRef *n, const char *volid)
 {
         for (const DiskRef *above = g->disk_refs.items; above < n; above++)
@@ -300,30 +323,35 @@ int in_use_check_chain(const Inventory *v, const char *volid, const char *delete
 int in_use_check_snapshot(const Inventory *v, const char *volid, const char *name, struct storaged_error *err)
 {
         INVENTORY_EACH (g, v)
-                GUEST_EACH_DISK_REF (n, g)
-                        if (g->owner == GUEST_LIBVIRT && n->is_in_snapshot && str_eq(n->section, name) &&
-                            disk_ref_is_on(n, volid)) {
-                                (void) refuse(g, n, volid,
-                                              "that snapshot is libvirt's; remove it with `virsh snapshot-delete`",
-                                              err);
-                                return -EBUSY;
-                        }
+                GUEST_EACH_DISK_REF (n, g) {
+                        bool is_in_that_snapshot =
+                                g->owner == GUEST_LIBVIRT && n->is_in_snapshot && str_eq(n->section, name);
+
+                        if (!is_in_that_snapshot || !disk_ref_is_on(n, volid))
+                                continue;
+                        (void) refuse(g, n, volid, "that snapshot is libvirt's; remove it with `virsh snapshot-delete`",
+                                      err);
+                        return -EBUSY;
+                }
         return 0;
 }
 
 int in_use_check_paths(const Inventory *v, const char *volid, const char *path, struct storaged_error *err)
 {
         INVENTORY_EACH (g, v)
-                GUEST_EACH_DISK_REF (n, g)
-                        if (disk_ref_is_drive(n) && disk_ref_is_on(n, volid) && n->path && !str_eq(n->path, path))
+                GUEST_EACH_DISK_REF (n, g) {
+                        bool has_other_path = n->path && !str_eq(n->path, path);
+
+                        if (disk_ref_is_drive(n) && disk_ref_is_on(n, volid) && has_other_path)
                                 return error_set(
                                         err, -EBUSY,
                                         "guest %s would not find a snapshot beside %s: change its disk to %s first",
                                         g->id, n->path, path);
+                }
         return 0;
 }
 
-/* Only a move pays for a look at all storages: a script may free thousands of volumes. */
+/* Adds the overlays of the volume. Only a move searches all storages, since a script may free thousands of volumes. */
 static int add_overlays(Job *j, const char *volid, enum in_use_intent intent, Inventory *v, struct storaged_error *err)
 {
         char storage[STORAGE_ID_MAX];
@@ -374,18 +402,24 @@ int job_check_in_use(Job *j, const char *volid, const char *node, enum in_use_in
         InventoryQuery q = in_use_get_query(volid, intent);
 
         q.node = intent == IN_USE_RELEASE ? job_get_core(j)->node : node;
-        TRY(job_inventory(j, &q, &v, err) ?: trust_fences(j, volid, &v, err) ?: add_overlays(j, volid, intent, &v, err));
+        TRY(job_inventory(j, &q, &v, err));
+        TRY(trust_fences(j, volid, &v, err));
+        TRY(add_overlays(j, volid, intent, &v, err));
         return in_use_check(&v, volid, intent, err);
 }
 
-/* A command line is outdated after a disk was unplugged or moved: it counts only if libvirt has not described the
- * guest. */
+/*
+ * Whether libvirt has described the guest of this process. If so, the command line does not count: it is outdated after
+ * a disk was unplugged or moved.
+ */
 static bool is_described(const Inventory *v, const Guest *process)
 {
-        INVENTORY_EACH (g, v)
-                if (g->owner == GUEST_LIBVIRT && g->is_running && str_eq(g->node, process->node) &&
-                    str_eq(g->uuid, process->uuid))
+        INVENTORY_EACH (g, v) {
+                if (g->owner != GUEST_LIBVIRT || !g->is_running)
+                        continue;
+                if (str_eq(g->node, process->node) && str_eq(g->uuid, process->uuid))
                         return true;
+        }
         return false;
 }
 
@@ -395,19 +429,16 @@ int job_check_in_use_locked(Job *j, const InventoryQuery *query, enum in_use_int
         AUTO(inventory_deinit) Inventory rest = { 0 };
         InventoryQuery q = *query;
         const char *volid = q.volid;
-        int r;
 
         q.part = INVENTORY_UNDER_LOCK;
-        r = job_inventory(j, &q, &rest, err);
+        TRY(job_inventory(j, &q, &rest, err));
         INVENTORY_EACH (g, &rest) {
                 const DiskRef *n = guest_find_disk_ref(g, volid);
 
-                if (r >= 0 && n && !(n->role == DISK_REF_ARGUMENT && is_described(v, g)) && inventory_add(v, g) < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
+                if (n && !(n->role == DISK_REF_ARGUMENT && is_described(v, g)))
+                        alloc_check(inventory_add(v, g) >= 0);
         }
-        if (r >= 0)
-                r = trust_fences(j, volid, v, err) ?: add_overlays(j, volid, intent, v, err);
-        if (r < 0)
-                return r;
+        TRY(trust_fences(j, volid, v, err));
+        TRY(add_overlays(j, volid, intent, v, err));
         return in_use_check(v, volid, intent, err);
 }

@@ -55,8 +55,10 @@ void incidents_check_takeover(Core *c, const char *guest, const char *recorded)
         AUTO(domain_disks_deinit) DomainDisks ours = { 0 }, theirs = { 0 };
         AUTO(freep) char *own = domain_read_file(c, "etc", guest);
 
-        if (!own || !recorded || domain_xml_read_disks(own, &ours) < 0 ||
-            domain_xml_read_disks(recorded, &theirs) < 0 || !str_eq(ours.uuid, theirs.uuid))
+        if (!own || !recorded)
+                return;
+        if (domain_xml_read_disks(own, &ours) < 0 || domain_xml_read_disks(recorded, &theirs) < 0 ||
+            !str_eq(ours.uuid, theirs.uuid))
                 return;
         VEC_EACH (disk, &ours.all) {
                 const DomainDisk *other = domain_disks_find(&theirs, disk->slot);

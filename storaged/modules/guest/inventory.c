@@ -83,7 +83,9 @@ const Guest *inventory_find_configured(const Inventory *v, const char *volid, co
 
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g) {
-                        if (!n->is_configured || (node && !str_eq(g->node, node)) || !disk_ref_is_on(n, volid))
+                        if (node && !str_eq(g->node, node))
+                                continue;
+                        if (!n->is_configured || !disk_ref_is_on(n, volid))
                                 continue;
                         if (n->is_drive && disk_ref_is_current(n))
                                 return g;
@@ -116,7 +118,10 @@ const Guest *inventory_find_named(const Inventory *v, const char *name)
         return by_id ?: by_name;
 }
 
-/* Only a guest's own node can tell which volume a path is. */
+/*
+ * Marks a guest whose node was not asked. Its paths get an unknown role, since only its own node can map a path to a
+ * volume.
+ */
 static void mark_unasked(Guest *g)
 {
         g->is_unasked = true;
@@ -139,10 +144,10 @@ int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct s
 
 typedef struct Asking {
         const InventoryQuery *query;
-        StrList nodes;     /* still to be asked */
-        StrList answered;  /* including this node */
-        StrList unsure;    /* their cluster file system hangs or is down, so they know only what runs there */
-        StrList absent;    /* members that don't have the storage */
+        StrList nodes;    /* still to be asked */
+        StrList answered; /* including this node */
+        StrList unsure; /* nodes whose cluster file system hangs or is down, and that know only their running guests */
+        StrList absent; /* members that don't have the storage */
         Inventory running; /* from the records of online nodes that are silent */
         bool is_shared;
 } Asking;
@@ -173,7 +178,8 @@ static int choose_nodes(const Core *c, Asking *a)
         for (const Member *m = members; r >= 0 && a->is_shared && m < members + n; m++) {
                 if (m->is_local || (q->node && !str_eq(m->name, q->node)))
                         continue;
-                if (!q->node && s && s->nodes.n > 0 && !strlist_has(&s->nodes, m->name))
+                const bool lacks_storage = s && s->nodes.n > 0 && !strlist_has(&s->nodes, m->name);
+                if (!q->node && lacks_storage)
                         r = strlist_adds(&a->absent, m->name);
                 else if (m->is_online)
                         r = strlist_adds(&a->nodes, m->name);
@@ -181,7 +187,10 @@ static int choose_nodes(const Core *c, Asking *a)
         return r;
 }
 
-/* A guest goes on running when its node is taken out of the storage's `nodes`. */
+/*
+ * Also asks the nodes without the storage whose configurations name the volume. A guest goes on running when its node
+ * is taken out of the storage's `nodes`.
+ */
 static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList absent = a->absent;
@@ -202,7 +211,7 @@ static int recall_absent_nodes(Job *j, Asking *a, struct storaged_error *err)
         return r;
 }
 
-/* 1: the node's record of its running guests stands in for its answer, and was added; 0: it doesn't. */
+/* Adds the node's record of running guests in place of its answer. Returns 1, or 0 if there is no usable record. */
 static int add_running(Job *j, Asking *a, const char *node, int error)
 {
         AUTO_JSON *rows = job_running_stand_in(j, node, error);
@@ -257,10 +266,11 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
         for (const NodeAnswer *answer = answers.items; answer < answers.items + answers.n; answer++) {
                 int code = answer->err.code;
 
-                if (code >= 0)
-                        r = strlist_adds(&a->answered, answer->node) ?: inventory_add_json(v, answer->data);
-                else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
-                         strstr(answer->err.text, fs_strerror(-ENOTCONN)))
+                if (code >= 0) {
+                        strlist_append(&a->answered, answer->node);
+                        r = inventory_add_json(v, answer->data);
+                } else if (strstr(answer->err.text, fs_strerror(-ETIMEDOUT)) ||
+                           strstr(answer->err.text, fs_strerror(-ENOTCONN)))
                         r = strlist_adds(&a->unsure, answer->node);
                 else if ((r = do_records_count(j, a, answer->node, code)) == 0)
                         return fail_to_list(j, answer, err);
@@ -270,7 +280,10 @@ static int ask_nodes(Job *j, Asking *a, const char *path, Inventory *v, struct s
         return 0;
 }
 
-/* For their stopped guests, they count as silent. */
+/*
+ * Asks the nodes without a working cluster file system for their processes. For stopped guests, these nodes count as
+ * silent.
+ */
 static int ask_unsure_nodes(Job *j, Asking *a, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
@@ -312,7 +325,10 @@ static bool is_silent(const Asking *a, const char *node)
                (!a->query->node || str_eq(a->query->node, node));
 }
 
-/* Only members count: unlike a <vmid>.conf, a definition leaves the cluster with its node. */
+/*
+ * Adds the published libvirt guests of silent members. Unlike a <vmid>.conf, a definition leaves the cluster with its
+ * node.
+ */
 static int add_silent_domains(Job *j, const Asking *a, Inventory *v, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
@@ -350,7 +366,6 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
         AUTO(inventory_deinit) Inventory others = { 0 };
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT;
         const Core *c = job_get_core(j);
-        int r = 0;
 
         strbuf_addf(&path, "/guests?depth=%s&part=%s&layers=%d", inventory_depths[q->depth], inventory_parts[q->part],
                     q->with_layers);
@@ -362,24 +377,21 @@ int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storag
                 everywhere_add_param(&path, "name", q->name);
         if (strbuf_error(&path) < 0 || choose_nodes(c, &a) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = job_add_ha_volumes(j, q, ret, err);
-        if (r >= 0 && (!q->node || str_eq(q->node, c->node)))
-                r = job_inventory_here(j, q, ret, err);
-        if (r < 0 || !a.is_shared || str_eq(q->node, c->node))
-                return r;
-        r = recall_absent_nodes(j, &a, err) ?: skip_late_nodes(j, &a, err);
-        if (r >= 0)
-                r = ask_nodes(j, &a, path.data, ret, err);
-        if (r >= 0)
-                r = ask_unsure_nodes(j, &a, err);
-        if (r >= 0)
-                r = add_silent_nodes(j, &a, &others, err);
-        if (r >= 0 && others.guests.n > 0) /* those nodes have not told what lies below their disks */
-                r = job_add_foreign_layers(j, q, &others, err);
+        TRY(job_add_ha_volumes(j, q, ret, err));
+        if (!q->node || str_eq(q->node, c->node))
+                TRY(job_inventory_here(j, q, ret, err));
+        if (!a.is_shared || str_eq(q->node, c->node))
+                return 0;
+        TRY(recall_absent_nodes(j, &a, err));
+        TRY(skip_late_nodes(j, &a, err));
+        TRY(ask_nodes(j, &a, path.data, ret, err));
+        TRY(ask_unsure_nodes(j, &a, err));
+        TRY(add_silent_nodes(j, &a, &others, err));
+        if (others.guests.n > 0) /* silent nodes have not reported the backing files of their disks */
+                TRY(job_add_foreign_layers(j, q, &others, err));
         INVENTORY_EACH (g, &others)
-                if (r >= 0 && inventory_add(ret, g) < 0)
-                        r = error_set(err, -ENOMEM, "out of memory");
-        return r;
+                alloc_check(inventory_add(ret, g) >= 0);
+        return 0;
 }
 
 int job_inventory_of_online_nodes(Job *j, const char *name, Inventory *ret, struct storaged_error *err)

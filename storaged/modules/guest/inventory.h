@@ -13,23 +13,23 @@
 /* A volume that an HA resource needs (ha-volumes.h). */
 typedef struct HaVolume {
         char *volid, *resource;
-        char *name;  /* of its domain or unit */
-        char *owner; /* "": none */
+        char *name;  /* the name of the resource's domain or unit */
+        char *owner; /* the node that owns the resource, or "" */
         bool is_of_unit, is_changing_nodes;
 } HaVolume;
 
-/* Zeroed is empty. */
+/* A list of guests with their disk references. A zeroed struct is an empty inventory. */
 typedef struct Inventory {
         VEC(Guest) guests;
-        VEC(DiskRef) overlays; /* only from overlays.h: what an image file needs; the slot is its path */
+        VEC(DiskRef) overlays; /* the backing files of images, filled by overlays.h; the slot is the image's path */
         VEC(HaVolume) ha_volumes;
-        bool lacks_layers; /* a storage of this node has not answered: see Need.is_unresolved */
+        bool lacks_layers; /* a storage of this node has not answered: see DiskRef.is_unresolved */
 } Inventory;
 
 #define INVENTORY_EACH(g, v) for (Guest *g = (v)->guests.items; g && g < (v)->guests.items + (v)->guests.n; g++)
 
 enum inventory_depth {
-        INVENTORY_PROCESSES, /* what runs. It never calls libvirt, so libvirt's hook may wait for it */
+        INVENTORY_PROCESSES, /* only running guests. libvirt is not called, so its hook may wait for the answer */
         INVENTORY_VISIBLE,   /* also the stopped guests that can be read; for a `volid`, even if libvirt is down */
         INVENTORY_ALL,       /* fails rather than overlook a guest */
 };
@@ -44,16 +44,18 @@ enum inventory_part {
         INVENTORY_UNDER_LOCK,  /* the processes, also those of libvirt, and the <vmid>.conf files */
 };
 
-extern const char *const inventory_depths[], *const inventory_parts[]; /* their names in the API; NULL ends */
+/* the names of the values in the API, ending with NULL */
+extern const char *const inventory_depths[], *const inventory_parts[];
 
-/* The texts are borrowed, and may be NULL. */
+/* Selects what an inventory covers. The texts are borrowed, and may be NULL. */
 typedef struct InventoryQuery {
         enum inventory_depth depth;
-        bool with_layers;    /* reads the headers of stopped guests' images */
-        const char *volid;   /* only this volume matters: other guests may be left out, other needs be incomplete */
-        const char *storage; /* the same for all its volumes. Only the nodes that share it, or `volid`, are asked */
-        const char *name;    /* only the guests with this name, id or UUID matter */
-        const char *node;    /* asks only this node */
+        bool with_layers;  /* reads the headers of stopped guests' images */
+        const char *volid; /* Only this volume matters: other guests and other disk references may be left out. */
+        /* Only the volumes of this storage matter. Only the nodes that share the storage are asked. */
+        const char *storage;
+        const char *name; /* only the guests with this name, id or UUID matter */
+        const char *node; /* asks only this node */
         enum inventory_part part;
         bool with_others;    /* also whoever has a volume open without being a guest: GUEST_NONE */
         bool trusts_configs; /* a node that is online and does not answer is treated like one that is offline */
@@ -67,18 +69,18 @@ int inventory_add_json(Inventory *v, json_object *guests);
 /* Whether a guest needs the volume. Mounts and other processes do not count. */
 bool inventory_has_guest_with(const Inventory *v, const char *volid);
 
-/* These append to *ret, which has what was read until then after an error. */
+/* The following functions append to *ret. After an error, *ret has what was read until then. */
 
 /*
- * The <vmid>.conf files of all nodes, without asking anybody: each guest is_unasked. With a `volid`, those that don't
- * name it may be left out.
+ * Reads the <vmid>.conf files of all nodes, without asking a node, so each guest has is_unasked set. With a `volid`,
+ * guests that don't name that volume may be left out.
  */
 int job_inventory_of_configs(Job *j, const char *volid, Inventory *ret, struct storaged_error *err);
 /* The guests of this node. */
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 /*
- * The guests of all nodes that the query selects. Of a node that is offline, silent or no member, it has the
- * <vmid>.conf files and what the node has published, as guests that are is_unasked. It fails if a node is online, does
+ * Reads the guests of all nodes that the query selects. For a node that is offline, silent or no member, the
+ * <vmid>.conf files and published records stand in, and the guests have is_unasked set. Fails if a node is online, does
  * not answer, and has no current record (core/nodes/running.h).
  */
 int job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
@@ -92,7 +94,7 @@ const Guest *inventory_find_user(const Inventory *v, const char *volid, const ch
 /* The guest with this id, else with this name or UUID; one that runs is preferred. Borrowed, or NULL. */
 const Guest *inventory_find_named(const Inventory *v, const char *name);
 
-/* Whether the file exists below the root. */
+/* Whether the file exists below the daemon's root directory. */
 bool inventory_has_file(const Core *c, const char *name);
 /* Reads the <vmid>.conf files ahead, so that the first migration or takeover does not have to. */
 extern const BackgroundTask configs_background_task;

@@ -4,6 +4,7 @@
  * files are then joined with their processes, or added as stopped guests.
  */
 #include "base/alloc.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "modules/guest/inventory.h"
 
@@ -35,7 +36,7 @@ typedef struct Local {
         json_object *scan;   /* the answer of storaged-guest */
         bool is_foreign;     /* the guests are those of another node */
         bool is_hasty;       /* libvirt's files may stand in for a libvirtd that does not answer at once */
-        bool lacks_libvirtd; /* they have */
+        bool lacks_libvirtd; /* libvirt's files have stood in for libvirtd */
         Inventory found;
 } Local;
 
@@ -54,7 +55,7 @@ static void move_text(char **to, char **from)
         *to = TAKE(*from);
 }
 
-/* For an agent that lists guests; NULL: out of memory. */
+/* Returns the arguments for an agent that lists guests, or NULL if memory is short. */
 static json_object *make_args(const Local *l)
 {
         AUTO_JSON *args = places_to_args(&l->places);
@@ -67,7 +68,10 @@ static json_object *make_args(const Local *l)
 
 /* --- libvirt */
 
-/* The command line is outdated after a disk was unplugged or moved, so only the open files add to what libvirt says. */
+/*
+ * Merges libvirt's view of a guest into its process. Of the process, only the open files count: its command line is
+ * outdated after a disk was unplugged or moved.
+ */
 static int join_domain(Guest *process, Guest *domain)
 {
         Guest old = *process;
@@ -90,7 +94,10 @@ static int join_domain(Guest *process, Guest *domain)
         return r;
 }
 
-/* A definition from libvirt's files does not say whether the guest runs. A list shows its process instead. */
+/*
+ * Adds a domain, or merges it with its process. A definition from libvirt's files does not say whether the guest runs,
+ * so a list shows only the process.
+ */
 static int add_domain(Inventory *v, Guest *domain, bool is_list)
 {
         INVENTORY_EACH (process, v) {
@@ -104,7 +111,10 @@ static int add_domain(Inventory *v, Guest *domain, bool is_list)
         return inventory_add(v, domain);
 }
 
-/* Whoever asks for the layers on a volume is about to destroy data. */
+/*
+ * Whether the inventory may go on without libvirt's guests. A caller that asks for the layers on a volume is about to
+ * destroy data, and needs them.
+ */
 static bool may_skip_domains(const InventoryQuery *q, bool has_definitions, int error)
 {
         if (q->depth == INVENTORY_VISIBLE)
@@ -121,7 +131,10 @@ static enum libvirtd_patience get_patience(const Local *l)
         return LIBVIRTD_PATIENT;
 }
 
-/* Without libvirt's answer, a running guest is still seen as a process, but a stopped one only in its files. */
+/*
+ * Adds libvirt's guests. If libvirtd does not answer, a running guest is still seen as a process, but a stopped guest
+ * only in libvirt's files.
+ */
 static int add_domains(Job *j, Local *l, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -138,8 +151,11 @@ static int add_domains(Job *j, Local *l, struct storaged_error *err)
             inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                 r = (args = make_args(l)) ? job_libvirtd_list(j, args, get_patience(l), &answer, err) : -ENOMEM;
         l->lacks_libvirtd = l->is_hasty && (r == -ETIMEDOUT || r == -ECONNREFUSED);
-        if (r < 0 && args && ((is_needed && l->query->depth == INVENTORY_VISIBLE) || l->lacks_libvirtd))
-                r = job_check_stop(j, err) ?: job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &answer, err);
+        const bool may_use_files = (is_needed && l->query->depth == INVENTORY_VISIBLE) || l->lacks_libvirtd;
+        if (r < 0 && args && may_use_files) {
+                TRY(job_check_stop(j, err));
+                r = job_agent(j, AGENT_LIBVIRT, "list-stored", NULL, args, &answer, err);
+        }
         if (r < 0 && may_skip_domains(l->query, is_needed, r))
                 return job_check_stop(j, err);
         if (r == -ENOPKG)
@@ -174,7 +190,10 @@ static int take_location(DiskRef *found, DiskRef *n)
         return 0;
 }
 
-/* A path may be that of a volume, and a volume may have other ids, on storages that contain it too. */
+/*
+ * Returns the path or id to look up for a reference, or NULL. A path may lead to a volume, and a volume may have
+ * further ids on other storages that contain it.
+ */
 static const char *name_to_locate(const Local *l, const DiskRef *n)
 {
         const char *only = l->query->volid;
@@ -184,7 +203,7 @@ static const char *name_to_locate(const Local *l, const DiskRef *n)
         return !only || str_eq(volid_get_file_name(n->volid), volid_get_file_name(only)) ? n->volid : NULL;
 }
 
-/* A socket in `args`, or a serial port. */
+/* Whether the reference can't be a volume, such as a socket in `args` or a serial port. */
 static bool is_irrelevant(const DiskRef *n)
 {
         return !n->volid && !n->is_drive && (n->role == DISK_REF_UNKNOWN || n->role == DISK_REF_ARGUMENT) &&
@@ -220,7 +239,7 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
         return r;
 }
 
-/* The VMID in the name of its monitor, as Proxmox VE names it; or 0. */
+/* Returns the VMID in the name that Proxmox VE gives the process's QMP socket, or 0. */
 static uint32_t vmid_of_process(const Local *l, const Guest *process)
 {
         json_object *processes = json_get(l->scan, "guests"), *monitors = NULL;
@@ -264,7 +283,10 @@ static size_t count_common_disks(const Guest *process, const Guest *conf)
         return count;
 }
 
-/* Guests may share a disk, so the configuration that fits best is taken; among equals, the one with fewer others. */
+/*
+ * Returns the VMID of the configuration that has the most disks in common with the process, since guests may share a
+ * disk. Among equals, the configuration with the fewest disks wins.
+ */
 static uint32_t vmid_by_disks(const Guest *process, const Inventory *confs)
 {
         const Guest *best = NULL;
@@ -273,7 +295,9 @@ static uint32_t vmid_by_disks(const Guest *process, const Inventory *confs)
         INVENTORY_EACH (conf, confs) {
                 size_t count = conf->owner == GUEST_PVE ? 0 : count_common_disks(process, conf);
 
-                if (count > most || (best && count == most && conf->disk_refs.n < best->disk_refs.n)) {
+                bool wins_tie = best && count == most && conf->disk_refs.n < best->disk_refs.n;
+
+                if (count > most || wins_tie) {
                         best = conf;
                         most = count;
                 }
@@ -293,34 +317,34 @@ static bool is_lun_in_slot(const DiskRef *live, const DiskRef *n)
                str_eq(str_skip(live->slot, "drive-") ?: live->slot, n->slot);
 }
 
-/* The same need as the running guest has it: as a drive, as a layer, or only as a file if QEMU was not asked. */
+/*
+ * Finds a configured disk among those of the running guest: as a drive, as a layer, or only as an open file if QEMU was
+ * not asked.
+ */
 static DiskRef *find_live(const Guest *process, const DiskRef *n)
 {
         GUEST_EACH_DISK_REF (live, process) {
                 bool is_like = live->role == DISK_REF_FILE || live->role == n->role || (live->is_drive && n->is_drive);
 
-                if (is_like && !live->is_configured && disk_ref_is_current(n) &&
-                    (n->volid ? disk_ref_is_on(live, n->volid) || is_lun_in_slot(live, n)
-                              : str_eq(live->path, n->path)))
+                if (!is_like || live->is_configured || !disk_ref_is_current(n))
+                        continue;
+                if (n->volid ? disk_ref_is_on(live, n->volid) || is_lun_in_slot(live, n) : str_eq(live->path, n->path))
                         return live;
         }
         return NULL;
 }
 
 /* The configuration's slot replaces QEMU's name of the drive, also in the layers below it. */
-static int join_need(Guest *process, DiskRef *live, DiskRef *n)
+static int join_disk_ref(Guest *process, DiskRef *live, DiskRef *n)
 {
         if (live->role == DISK_REF_FILE) {
-                live->is_attached &= !n->is_drive; /* QEMU has not listed it as a drive */
+                live->is_attached &= !n->is_drive; /* QEMU has not listed the file as a drive */
                 live->is_cdrom = n->is_cdrom;
         }
         GUEST_EACH_DISK_REF (layer, process) {
                 if (!live->is_drive || layer == live || !str_eq(layer->slot, live->slot))
                         continue;
-                free(layer->slot);
-                layer->slot = strdup(n->slot);
-                if (!layer->slot)
-                        return -ENOMEM;
+                str_assign(&layer->slot, n->slot);
         }
         live->role = n->role;
         live->never_pauses |= n->never_pauses;
@@ -351,7 +375,7 @@ static int join_conf(Guest *process, Guest *conf)
                 DiskRef *live = find_live(process, n);
 
                 if (r >= 0)
-                        r = live ? join_need(process, live, n) : guest_add_disk_ref(process, n);
+                        r = live ? join_disk_ref(process, live, n) : guest_add_disk_ref(process, n);
         }
         return r;
 }
@@ -379,7 +403,7 @@ static bool has_vmid(const Inventory *v, uint64_t vmid)
         return false;
 }
 
-/* A container goes on running here when somebody moves its configuration to another node. */
+/* Adds the containers that still run on this node although somebody has moved their configuration to another node. */
 static int add_strays(Job *j, const Local *l, Inventory *confs, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory all = { 0 };
@@ -406,28 +430,32 @@ static int add_confs(Job *j, Local *l, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory confs = { 0 };
         size_t n_processes = json_count_rows(json_get(l->scan, "guests"));
-        AUTO(freep) uint32_t *vmids = calloc(n_processes + 1, sizeof(*vmids));
+        AUTO(freep) uint32_t *vmids = xcalloc(n_processes + 1, sizeof(*vmids));
         bool has_containers = json_count_rows(json_get(l->scan, "containers")) > 0;
         int r;
 
-        if (l->query->part == INVENTORY_BEFORE_LOCK ||
-            (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers))
+        if (l->query->part == INVENTORY_BEFORE_LOCK)
                 return 0;
-        r = vmids ? job_read_configs(j, job_get_core(j)->node, &confs, err) : -ENOMEM;
+        if (l->query->depth == INVENTORY_PROCESSES && n_processes == 0 && !has_containers)
+                return 0;
+        r = job_read_configs(j, job_get_core(j)->node, &confs, err);
         if (r >= 0)
                 r = add_strays(j, l, &confs, err);
-        /* Only its configuration says what a container has. */
-        if (r < 0 && vmids && l->query->depth != INVENTORY_ALL && !(has_containers && l->query->volid))
-                r = job_check_stop(j, err);
-        if (r >= 0)
-                r = locate_paths(j, l, &confs, err);
-        for (size_t i = 0; r >= 0 && i < n_processes; i++)
-                vmids[i] = vmid_of_process(l, &l->found.guests.items[i])
-                                   ?: vmid_by_disks(&l->found.guests.items[i], &confs);
+        if (r < 0) {
+                /* Only its configuration says which volumes a container has. */
+                if (l->query->depth == INVENTORY_ALL || (has_containers && l->query->volid))
+                        return r;
+                TRY(job_check_stop(j, err));
+        }
+        TRY(locate_paths(j, l, &confs, err));
+        for (size_t i = 0; i < n_processes; i++) {
+                vmids[i] = vmid_of_process(l, &l->found.guests.items[i]);
+                if (vmids[i] == 0)
+                        vmids[i] = vmid_by_disks(&l->found.guests.items[i], &confs);
+        }
         INVENTORY_EACH (conf, &confs)
-                if (r >= 0)
-                        r = add_conf(l, vmids, n_processes, conf);
-        return r;
+                TRY(add_conf(l, vmids, n_processes, conf));
+        return 0;
 }
 
 /* --- the layers of disks that no process has open */
@@ -438,14 +466,19 @@ static bool may_have_layers(const Core *c, const Local *l, const DiskRef *n, con
         const char *name = n->volid ?: n->path;
         bool is_image = n->role == DISK_REF_DISK || n->role == DISK_REF_EFI || n->role == DISK_REF_UNUSED;
 
-        if (!is_image || !name || (l->is_foreign ? !s || !s->is_shared : n->is_attached))
+        if (!is_image || !name)
+                return false;
+        if (l->is_foreign ? !s || !s->is_shared : n->is_attached)
                 return false;
         if (n->format)
                 return str_eq(n->format, "qcow2") || str_eq(n->format, "vmdk");
         return str_ends_with(name, ".qcow2") || str_ends_with(name, ".vmdk");
 }
 
-/* Only a move looks for links. What a process has open is known by its real path. */
+/*
+ * Whether to check the disk for being a symbolic link, which only a move needs. Open files are known by their real
+ * paths.
+ */
 static bool may_be_link(const Core *c, const Local *l, const DiskRef *n, const char *storage)
 {
         const StorageConfig *s = config_find(c->config, storage);
@@ -454,7 +487,7 @@ static bool may_be_link(const Core *c, const Local *l, const DiskRef *n, const c
                (l->is_foreign ? s->is_shared : !n->is_attached || n->is_configured);
 }
 
-/* A disk, by index, because adding a layer moves the others. */
+/* A disk of a guest. It is kept as an index, because adding a layer moves the guest's references in memory. */
 typedef struct Image {
         Guest *guest;
         size_t index;
@@ -491,7 +524,7 @@ static int add_layer(const Image *image, json_object *row)
         free(layer.slot);
         layer.slot = strdup(disk->slot);
         layer.is_attached = disk->is_attached;
-        /* Like its disk, it is not current. */
+        /* The layer of a disk that is not current is not current either. */
         if (r >= 0 && !disk_ref_is_current(disk))
                 r = str_printf(&layer.section, "%s", disk->section ?: "unused");
         if (r < 0)
@@ -511,7 +544,7 @@ static int read_headers(Job *j, const Local *l, const Image *images, size_t n, s
                         disk_ref_to_json(images[i].guest, &images[i].guest->disk_refs.items[images[i].index]);
 
                 if (disk && l->is_foreign)
-                        json_object_object_del(disk, "path"); /* it may mean nothing here */
+                        json_object_object_del(disk, "path"); /* another node's path may mean nothing here */
                 if (!disk)
                         return -ENOMEM;
                 TRY(json_push(disks, disk));
@@ -532,14 +565,17 @@ static bool is_unresponsive(Core *c, const char *storage)
         return s && core_find_usable(c, storage, NULL) && storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE;
 }
 
-/* The guests of a silent node come from its record, with their layers. */
+/* Marks the disks whose headers could not be read. The guests of a silent node have their layers from its record. */
 static void mark_unresolved(const Local *l, const Image *images, size_t n)
 {
         for (size_t i = 0; !l->is_foreign && i < n; i++)
                 images[i].guest->disk_refs.items[images[i].index].is_unresolved |= images[i].has_header;
 }
 
-/* A storage that does not answer is left out, or it would stop the work on all others. */
+/*
+ * Adds the backing files from the images' headers. A storage that does not answer is left out, so that it does not
+ * block the others.
+ */
 static int add_layers(Job *j, Local *l, struct storaged_error *err)
 {
         AUTO(images_deinit) Images images = { 0 };
@@ -555,8 +591,8 @@ static int add_layers(Job *j, Local *l, struct storaged_error *err)
                                 (void) volid_split(n->volid, image.storage, &volname, NULL);
                         image.has_header = may_have_layers(job_get_core(j), l, n, image.storage);
                         image.may_be_link = may_be_link(job_get_core(j), l, n, image.storage);
-                        if (r >= 0 && l->query->with_layers && (image.has_header || image.may_be_link))
-                                r = VEC_PUSH(&images, image);
+                        if (l->query->with_layers && (image.has_header || image.may_be_link))
+                                VEC_APPEND(&images, image);
                 }
         if (images.n > 0)
                 qsort(images.items, images.n, sizeof(Image), by_storage);
@@ -599,7 +635,7 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const DiskRe
         const InventoryQuery *q = l->query;
         const char *name, *own;
 
-        if (l->is_foreign && !is_shared(c, n->volid)) /* it means something else here */
+        if (l->is_foreign && !is_shared(c, n->volid)) /* another node's local volume id means something else here */
                 return NULL;
         if (!n->volid)
                 return path_is_local(n->path) ? n->path : NULL;
@@ -612,12 +648,17 @@ static const char *name_if_elsewhere(const Core *c, const Local *l, const DiskRe
         return str_eq(name, own) || file_is_snapshot_of(name, own) ? n->volid : NULL;
 }
 
-/* A guest that is known to have the volume also has it open by the real path: that is no second way. */
+/*
+ * Records that the guest reaches the volume through another mount or a link, which a move can't switch. An open file of
+ * a guest that is known to have the volume is no such second way.
+ */
 static int pin_indirect(const Guest *g, DiskRef *n, const char *volid)
 {
         const DiskRef *known = volid ? guest_find_disk_ref(g, volid) : NULL;
 
-        if (!volid || disk_ref_is_on(n, volid) || (known && n->is_attached && !n->is_configured))
+        const bool is_its_open_file = known && n->is_attached && !n->is_configured;
+
+        if (!volid || disk_ref_is_on(n, volid) || is_its_open_file)
                 return 0;
         free(TAKE(n->pinned));
         n->pinned = xasprintf("it has it as '%s', through another mount or a link: %s", n->volid ?: n->path,
@@ -657,38 +698,42 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
 
 int job_add_foreign_layers(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err)
 {
-        Local l = { .query = q, .is_foreign = true, .found = *v }; /* no guest is added, so it is borrowed */
-        int r = places_collect(job_get_core(j), q->volid, &l.places) ?: add_layers(j, &l, err) ?: add_indirect(j, &l, err);
+        Local l = { .query = q, .is_foreign = true, .found = *v }; /* `v` can be borrowed, since no guest is added */
+        int r = places_collect(job_get_core(j), q->volid, &l.places);
 
+        if (r == 0)
+                r = add_layers(j, &l, err);
+        if (r == 0)
+                r = add_indirect(j, &l, err);
         places_deinit(&l.places);
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
 static int choose_volumes(Job *j, Local *l, struct storaged_error *err)
 {
-        int r = 0;
-
+        if (l->query->depth == INVENTORY_PROCESSES)
+                return 0;
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && l->query->depth != INVENTORY_PROCESSES &&
-                            (!l->query->volid || disk_ref_is_on(n, l->query->volid)))
-                                r = job_guest_choose_volume(j, n, err);
-        return r;
+                        if (!l->query->volid || disk_ref_is_on(n, l->query->volid))
+                                TRY(job_guest_choose_volume(j, n, err));
+        return 0;
 }
 
 static int add_host_disks(Job *j, Local *l, struct storaged_error *err)
 {
-        int r = 0;
+        const char *root = job_get_core(j)->paths.root;
 
         (void) err;
         if (l->query->depth != INVENTORY_ALL || l->query->volid)
                 return 0;
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && !n->volid && n->path)
-                                r = host_disk_find(job_get_core(j)->paths.root, n->path, &n->host_disk)
-                                            ?: host_disk_identify(job_get_core(j)->paths.root, n->path, &n->device_id);
-        return r;
+                        if (!n->volid && n->path) {
+                                TRY(host_disk_find(root, n->path, &n->host_disk));
+                                TRY(host_disk_identify(root, n->path, &n->device_id));
+                        }
+        return 0;
 }
 
 static int add_others(Job *j, Local *l, struct storaged_error *err)
@@ -698,7 +743,7 @@ static int add_others(Job *j, Local *l, struct storaged_error *err)
 }
 
 static int (*const stages[])(Job *j, Local *l, struct storaged_error *err) = {
-        add_domains, choose_volumes, /* before the configurations, whose word counts */
+        add_domains, choose_volumes, /* before the configurations, whose volume ids take precedence */
         add_confs,   add_layers,     add_indirect, add_host_disks, add_others,
 };
 
@@ -727,25 +772,33 @@ static bool is_needed_by_any(const Inventory *v, const char *volid)
         return false;
 }
 
-/* An SMB client may invent inode numbers, so a file that is open through another mount of the share is known by its id.
+/*
+ * Recognizes a file that is open through another mount of the same share by its volume name, since an SMB client may
+ * invent inode numbers.
  */
-static int add_twin_ids(Core *c, const char *volid, Inventory *v)
+static int add_alias_ids(Core *c, const char *volid, Inventory *v)
 {
         AUTO(strlist_deinit) StrList storage_aliases = STRLIST_INIT;
         char storage[STORAGE_ID_MAX];
         const char *volname;
         const StorageConfig *s =
                 volid_split(volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
-        int r = s && storage_get_server(s) ? storage_aliases_list(c, storage, &storage_aliases) : 0;
-
-        VEC_EACH (twin, &storage_aliases)
+        if (s && storage_get_server(s))
+                TRY(storage_aliases_list(c, storage, &storage_aliases));
+        VEC_EACH (alias, &storage_aliases)
                 INVENTORY_EACH (g, v)
-                        GUEST_EACH_DISK_REF (n, g)
-                                if (r >= 0 && n->is_attached && volid_is_on(n->volid, *twin) &&
-                                    !disk_ref_is_on(n, volid) &&
-                                    str_eq(volname_canonical(strchr(n->volid, ':') + 1), volname_canonical(volname)))
-                                        r = strlist_adds(&n->aliases, volid);
-        return r;
+                        GUEST_EACH_DISK_REF (n, g) {
+                                if (!n->is_attached || !volid_is_on(n->volid, *alias) || disk_ref_is_on(n, volid))
+                                        continue;
+                                if (str_eq(volname_canonical(strchr(n->volid, ':') + 1), volname_canonical(volname)))
+                                        strlist_append(&n->aliases, volid);
+                        }
+        return 0;
+}
+
+static bool has_subject(const Inventory *v, const InventoryQuery *q)
+{
+        return q->volid ? is_needed_by_any(v, q->volid) : inventory_find_named(v, q->name) != NULL;
 }
 
 int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
@@ -753,10 +806,9 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         AUTO(local_deinit) Local l = { .query = q, .is_hasty = q->volid || q->name };
         int r = collect(j, &l, err);
 
-        /* A slow libvirtd delays only the work on this node's guests and their volumes. */
-        if (l.lacks_libvirtd && r != -ECANCELED &&
-            (r < 0 ||
-             (q->volid ? is_needed_by_any(&l.found, q->volid) : inventory_find_named(&l.found, q->name) != NULL))) {
+        /* Wait for a slow libvirtd only if the query concerns one of this node's guests. */
+        const bool needs_libvirtd = l.lacks_libvirtd && (r < 0 || has_subject(&l.found, q));
+        if (needs_libvirtd && r != -ECANCELED) {
                 local_deinit(&l);
                 l = (Local) { .query = q };
                 r = collect(j, &l, err);
@@ -764,13 +816,15 @@ int job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct s
         if (r >= 0)
                 r = job_recall_unresolved(j, q, &l.found, err);
         if (r >= 0 && q->volid)
-                r = add_twin_ids(job_get_core(j), q->volid, &l.found);
+                r = add_alias_ids(job_get_core(j), q->volid, &l.found);
         ret->lacks_layers |= l.found.lacks_layers;
+        if (r < 0)
+                return r == -ENOMEM ? error_oom(err) : r;
         INVENTORY_EACH (g, &l.found) {
-                if (r >= 0 && !g->node)
-                        r = str_printf(&g->node, "%s", job_get_core(j)->node);
-                if (r >= 0 && (!q->volid || q->part == INVENTORY_BEFORE_LOCK || guest_find_disk_ref(g, q->volid)))
-                        r = inventory_add(ret, g);
+                if (!g->node)
+                        g->node = xstrdup(job_get_core(j)->node);
+                if (!q->volid || q->part == INVENTORY_BEFORE_LOCK || guest_find_disk_ref(g, q->volid))
+                        alloc_check(inventory_add(ret, g) >= 0);
         }
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        return 0;
 }

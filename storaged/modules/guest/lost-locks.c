@@ -16,7 +16,10 @@
 #define MOUNT_TABLE_MAX (16u << 20)
 #define AFTER_STALL_USEC (300 * USEC_PER_SEC) /* the kernel may take minutes to reconnect and notice the loss */
 
-/* A guest that gets its I/O errors is not paused, so a recent stall of its storage is the only sign. */
+/*
+ * Whether the guest may have lost a lock. A guest that is told of its I/O errors is not paused, so a recent stall of
+ * its storage is the only sign.
+ */
 static bool needs_test(Core *c, const Guest *g, const char *mounts, bool tests_all)
 {
         const uint64_t now = now_usec(), recently = now > AFTER_STALL_USEC ? now - AFTER_STALL_USEC : 0;
@@ -34,8 +37,9 @@ static bool needs_test(Core *c, const Guest *g, const char *mounts, bool tests_a
                 if (!tests_all && !str_eq(disk->io_status, "failed") && !storage_has_stalled_since(c, id, recently))
                         continue;
                 s = config_find(c->config, id);
-                if (s && storage_get_status(c, s)->state == STORAGE_ACTIVE &&
-                    mounts_text_find(mounts, disk->path, &mount) == 1 && str_eq(mount.type, "nfs4"))
+                if (!s || storage_get_status(c, s)->state != STORAGE_ACTIVE)
+                        continue;
+                if (mounts_text_find(mounts, disk->path, &mount) == 1 && str_eq(mount.type, "nfs4"))
                         return true;
         }
         return false;

@@ -6,7 +6,10 @@
  */
 #include "modules/guest/inventory.h"
 
-/* Tests the guests that may be affected, or all on NFSv4, and notes the result in Core.pauses. After pauses_keep(). */
+/*
+ * Tests the guests that may be affected, or all guests on NFSv4, and stores the result with the pauses. Call
+ * pauses_keep() first.
+ */
 int job_lost_locks_find(Job *j, const Inventory *guests, bool tests_all, struct storaged_error *err);
 /* -ENOLCK if the guest has lost a lock, so that resuming it is of no use. */
 int lost_locks_check(const Core *c, const Guest *g, struct storaged_error *err);

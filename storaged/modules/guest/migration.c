@@ -29,10 +29,10 @@ typedef struct Proof {
 } Proof;
 
 typedef struct Check {
-        char *name, *target; /* as asked */
+        char *name, *target; /* the guest and the target node, as the user gave them */
         const Guest *guest;
         const char *source;
-        bool compares_bases; /* the caller does */
+        bool compares_bases; /* the caller compares local backing files itself */
         VEC(Proof) proofs;
         /* The disk that is being checked. */
         const DiskRef *disk;
@@ -193,16 +193,18 @@ static int prove(Job *j, Check *c, Proof *ret, struct storaged_error *err)
         JSON_EACH (row, rows) {
                 const char *node = json_get_string(row, "node");
 
-                if (!ret->odd_node && str_eq(json_get_string(row, "state"), "differs"))
-                        ret->odd_node = str_eq(node, c->source)   ? c->source
-                                        : str_eq(node, c->target) ? c->target
-                                                                  : NULL;
+                if (ret->odd_node || !str_eq(json_get_string(row, "state"), "differs"))
+                        continue;
+                if (str_eq(node, c->source))
+                        ret->odd_node = c->source;
+                else if (str_eq(node, c->target))
+                        ret->odd_node = c->target;
         }
         VEC_APPEND(&c->proofs, *ret);
         return 0;
 }
 
-/* A volume of the same name proves nothing: it may be an old copy. */
+/* Checks that both nodes reach the same storage. A volume of the same name proves nothing: it may be an old copy. */
 static int check_identity(Job *j, Check *c, struct storaged_error *err)
 {
         Proof proof = { 0 };
@@ -254,9 +256,10 @@ static const char *check_disk(Job *j, Check *c, const DiskRef *disk, struct stor
                 return NULL; /* the migration itself compares that file on both nodes */
         c->disk = disk;
         c->volid = disk->volid;
-        GUEST_EACH_DISK_REF (n, c->guest) /* an overlay that lies beside its volume migrates with it */
-                if (disk_ref_may_be_overlay(disk) && !volid_is_loose(disk->volid) &&
-                    file_has_same_stem(disk->volid, n->volid) && disk_ref_get_lease(c->guest, n) == DISK_REF_LEASE_TAKE)
+        const bool may_be_overlay = disk_ref_may_be_overlay(disk) && !volid_is_loose(disk->volid);
+        GUEST_EACH_DISK_REF (n, c->guest) /* an overlay that lies beside its volume migrates with the volume */
+                if (may_be_overlay && file_has_same_stem(disk->volid, n->volid) &&
+                    disk_ref_get_lease(c->guest, n) == DISK_REF_LEASE_TAKE)
                         c->volid = n->volid;
         for (size_t i = 0; i < ELEMENTSOF(checks) && (disk->volid || !disk->is_everywhere); i++)
                 if (checks[i].run(j, c, why) < 0)
@@ -272,9 +275,11 @@ int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const St
         int r = 0;
 
         GUEST_EACH_DISK_REF (disk, g)
-                if (r >= 0 && disk_ref_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
-                    check_disk(j, &c, disk, &why))
+                if (disk_ref_is_drive(disk) && !strlist_has(copied_slots, disk->slot ?: "") &&
+                    check_disk(j, &c, disk, &why)) {
                         r = error_set(err, why.code, "disk %s: %s", disk->slot, why.text);
+                        break;
+                }
         VEC_DEINIT(&c.proofs);
         return r;
 }
@@ -302,10 +307,8 @@ static int check_all(Job *j, Check *c, json_object *result)
         json_object *rows = json_ensure(result, "disks", json_object_new_array);
         bool is_possible = check_guest(job_get_core(j), c, &why) >= 0;
 
-        if (!rows || json_add_string(result, "guest", c->guest->id) < 0 ||
-            json_add_string(result, "node", c->source) < 0 || json_add_string(result, "target", c->target) < 0 ||
-            json_add_text(result, "reason", why.text) < 0)
-                return -ENOMEM;
+        JSON_SET(result, J_STRING("guest", c->guest->id), J_STRING("node", c->source), J_STRING("target", c->target),
+                 J_TEXT("reason", why.text));
         GUEST_EACH_DISK_REF (disk, c->guest) {
                 const char *code;
                 json_object *row;
@@ -360,13 +363,12 @@ static int check_run(Job *j, void *data, json_object **ret, struct storaged_erro
 
 void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata)
 {
-        Check *check = calloc(1, sizeof(*check));
+        Check *check = xcalloc(1, sizeof(*check));
         JobSpec spec = {
                 .name = "migrate-check", .id = guest, .run = check_run, .data = check, .free_data = check_free
         };
 
-        if (check) /* check_run() reports a failure */
-                *check = (Check) { .name = strdup(guest), .target = strdup(target) };
+        *check = (Check) { .name = xstrdup(guest), .target = xstrdup(target) };
         job_begin(c, &spec, fn, userdata);
 }
 
@@ -391,8 +393,10 @@ static int add_ticket(const Core *c, const char *volume, Listing *l)
 {
         Listed one = { 0 };
         AUTO(freep) char *path = NULL;
-        int r = ticket_path(&c->paths, volume, &path) ?: ticket_load(path, volume, &one.ticket, &one.damage);
+        int r;
 
+        TRY(ticket_path(&c->paths, volume, &path));
+        r = ticket_load(path, volume, &one.ticket, &one.damage);
         if (r != -EBADMSG && (r < 0 || one.ticket.state == TICKET_NONE))
                 return r;
         one.damage.code = r;
@@ -414,17 +418,13 @@ static int describe_ticket(const Listed *one, json_object *row)
 {
         const Ticket *t = &one->ticket;
 
-        if (json_add_string(row, "volume", one->volume) < 0)
-                return -ENOMEM;
-        if (one->damage.code < 0) {
-                TRY(json_add_string(row, "state", "damaged"));
-                return json_add_string(row, "reason", one->damage.text);
-        }
-        if (json_add_string(row, "state", ticket_state_to_string(t->state)) < 0 ||
-            json_add_string(row, "source", t->source) < 0 || json_add_string(row, "target", t->target) < 0 ||
-            json_add_uint(row, "created", t->created) < 0)
-                return -ENOMEM;
-        return json_add_uint(row, "expires", t->expires);
+        JSON_SET(row, J_STRING("volume", one->volume));
+        if (one->damage.code < 0)
+                JSON_SET(row, J_STRING("state", "damaged"), J_STRING("reason", one->damage.text));
+        else
+                JSON_SET(row, J_STRING("state", ticket_state_to_string(t->state)), J_STRING("source", t->source),
+                         J_STRING("target", t->target), J_UINT("created", t->created), J_UINT("expires", t->expires));
+        return 0;
 }
 
 static void describe_guest(Core *c, const Inventory *guests, const char *volume, json_object *row)
@@ -436,8 +436,9 @@ static void describe_guest(Core *c, const Inventory *guests, const char *volume,
         if (volume_info(c, volume, &info, &why) < 0)
                 return;
         (void) json_copy_members(row, info, (const char *const[]) { "vmid", NULL });
-        guest = inventory_find_configured(guests, volume, NULL)
-                        ?: guests_find_vmid(guests, json_get_uint(info, "vmid", 0));
+        guest = inventory_find_configured(guests, volume, NULL);
+        if (!guest)
+                guest = guests_find_vmid(guests, json_get_uint(info, "vmid", 0));
         if (guest)
                 (void) json_add_new(row, "guest", guest_to_summary(guest));
 }

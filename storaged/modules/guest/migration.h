@@ -9,8 +9,8 @@
  */
 void migrate_check(Core *c, const char *guest, const char *target, reply_fn fn, void *userdata);
 /*
- * The same for a guest of this node, which need not run. Fails with the first disk that does not allow it. The caller
- * has to compare local backing files.
+ * Checks whether the disks of a guest of this node, which need not run, allow a migration. Fails with the first disk
+ * that does not. The caller has to compare local backing files.
  */
 int job_migrate_check_disks(Job *j, const Guest *g, const char *target, const StrList *copied_slots,
                             struct storaged_error *err);
@@ -24,5 +24,5 @@ void migrate_list(Core *c, reply_fn fn, void *userdata);
 bool guest_is_local_medium(const Core *c, const DiskRef *drive);
 /* Whether `n` is a file below a drive on a shared storage, which another node may lack, or have with other data. */
 bool guest_is_local_layer(const Core *c, const DiskRef *drive, const DiskRef *n);
-/* The first of those. Borrowed, or NULL. */
+/* Returns the drive's first layer for which guest_is_local_layer() holds, or NULL. */
 const DiskRef *guest_find_local_layer(const Core *c, const Guest *g, const DiskRef *drive);

@@ -11,7 +11,7 @@ typedef struct GuestModuleState {
         struct Follower *follower;                  /* follow.h; NULL without libvirt */
         struct RunningPublisher *running_publisher; /* publish-running.h */
         uint64_t resume_looked_usec;                /* resume.h */
-        struct Pauses *pauses;                      /* pauses.h; NULL until the first look */
+        struct Pauses *pauses;                      /* pauses.h; NULL until the guests are first checked */
         struct Incident *incidents;                 /* incidents.h; the newest first */
 } GuestModuleState;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A guest's name is unique only on its node, so a command for the whole cluster has to check it. */
+/* Checks that a guest's name is unique in the cluster. libvirt makes names unique only on each node. */
 #include "modules/guest/inventory.h"
 
 /*
@@ -8,5 +8,5 @@
  * inventory_find_named() has chosen. Pure.
  */
 int name_conflict_check(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);
-/* The same for libvirt's guests, where a command has no --node to choose one. The message offers both UUIDs. */
+/* Like name_conflict_check(), for commands on libvirt's guests that have no --node. The message offers both UUIDs. */
 int name_conflict_check_uuid(const Inventory *guests, const Guest *found, const char *name, struct storaged_error *err);

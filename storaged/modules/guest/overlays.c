@@ -6,10 +6,12 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/storage/storage.h"
 #include "modules/guest/agent.h"
 #include "modules/guest/places.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 #include "wire/volname.h"
@@ -27,7 +29,7 @@ const DiskRef *overlays_get(const Inventory *v, const char *volid)
         return NULL;
 }
 
-/* Adds what an image needs. Takes the texts of `location`. */
+/* Adds an image's reference to its backing file. Takes over the strings of `location`. */
 static int add_overlay(Inventory *v, json_object *row, DiskRef *location)
 {
         DiskRef *n;
@@ -46,10 +48,10 @@ static int add_overlay(Inventory *v, json_object *row, DiskRef *location)
 static int read_directory(Job *j, const Places *places, const char *storage, const char *dir, uint64_t timeout_usec,
                           Inventory *v, struct storaged_error *err)
 {
-        AUTO_JSON *args = json_object_new_object(), *rows = NULL;
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("dir", dir)), *rows = NULL;
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
         AUTO(locations_deinit) Locations direct = { 0 }, indirect = { 0 };
-        int r = json_add_string(args, "dir", dir) ?: job_agent_within(j, timeout_usec, "overlays", args, &rows, err);
+        int r = job_agent_within(j, timeout_usec, "overlays", args, &rows, err);
 
         for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++)
                 r = strlist_adds(&paths, json_get_string(json_get_row(rows, i), "path") ?: "");
@@ -75,7 +77,7 @@ static const StorageConfig *find_storage(Core *c, const Place *place)
         return place->is_flat || place->prefix ? NULL : core_find_usable(c, place->storage, NULL);
 }
 
-/* Another storage that does not answer is left out, or it would stop the work on all. */
+/* A storage other than `storage` is left out if it does not answer, so that it does not block work on the others. */
 int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -92,10 +94,12 @@ int job_find_overlays(Job *j, const char *storage, Inventory *v, struct storaged
                         continue;
                 r = read_directory(j, &places, storage, place->dir, is_own ? OWN_TIMEOUT_USEC : OTHER_TIMEOUT_USEC, v,
                                    err);
-                if (r < 0 && r != -ENOMEM && !is_own && (r = job_check_stop(j, err)) >= 0)
-                        log_warning("can't look for overlays on storage '%s': %s", place->storage, err->text);
-                if (r < 0)
+                if (r >= 0)
+                        continue;
+                if (r == -ENOMEM || is_own)
                         return r;
+                TRY(job_check_stop(j, err));
+                log_warning("can't look for overlays on storage '%s': %s", place->storage, err->text);
         }
         return 0;
 }
@@ -116,10 +120,10 @@ int job_find_overlays_beside(Job *j, const char *volid, Inventory *v, struct sto
                 int r;
 
                 if (!name || storage_get_status(c, s)->state == STORAGE_UNRESPONSIVE)
-                        continue; /* the operation reports that, or repeats its check */
+                        continue; /* the operation itself reports an unresponsive storage, or repeats its check */
                 dir = xasprintf("%s/%.*s", place->dir, (int) strcspn(name, "/"), name);
                 r = read_directory(j, &places, place->storage, dir, OWN_TIMEOUT_USEC, v, err);
-                if (now_usec() > late_usec) /* the other nodes may have given up on its images meanwhile */
+                if (now_usec() > late_usec) /* the other nodes may have given up on the storage's images meanwhile */
                         storage_note_stall(c, place->storage);
                 return r;
         }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* This decides nothing about resuming. A guest that fails whenever it is resumed counts as paused all the time. */
+/*
+ * This file only reports pauses; resume.c decides. A guest that fails whenever it is resumed counts as paused all the
+ * time.
+ */
 #include "modules/guest/pauses.h"
 
 #include <time.h>
@@ -28,9 +31,12 @@ static void drop(Pauses *pauses, size_t i)
 
 static bool may_be_paused(const Inventory *guests, const char *id)
 {
-        INVENTORY_EACH (g, guests)
-                if (str_eq(g->id, id) && g->is_running && (!g->state || guest_is_stalled(g)))
+        INVENTORY_EACH (g, guests) {
+                bool may_be_stalled = g->is_running && (!g->state || guest_is_stalled(g));
+
+                if (str_eq(g->id, id) && may_be_stalled)
                         return true;
+        }
         return false;
 }
 
@@ -51,7 +57,10 @@ int pauses_keep(Core *c, const Inventory *guests)
         for (size_t i = guest_module_state(c)->pauses->all.n; i-- > 0;)
                 if (!may_be_paused(guests, guest_module_state(c)->pauses->all.items[i].guest))
                         drop(guest_module_state(c)->pauses, i);
-        /* Until pauses_note() has judged it, an alarm from before a restart must not end. */
+        /*
+         * Add paused guests at once, so that an alarm from before a restart does not end until pauses_note() has judged
+         * them.
+         */
         INVENTORY_EACH (g, guests)
                 if (guest_is_stalled(g) && !find(c, g) && !add(guest_module_state(c)->pauses, g))
                         return -ENOMEM;
@@ -60,16 +69,18 @@ int pauses_keep(Core *c, const Inventory *guests)
 
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed)
 {
-        Pause *p = find(c, g) ?: add(guest_module_state(c)->pauses, g);
+        Pause *p = find(c, g);
         const DiskRef *disk = guest_find_failed_disk(g);
-        /* A thin disk is about to grow, and a migration brings a pause without a cause. */
+        /* The pause may end by itself: a thin disk is about to grow, and a migration brings a pause without a cause. */
         bool may_pass =
                 !why || !disk || (MODULE_CALL(grows_thin_disks, false, c) && str_eq(disk->io_status, "nospace"));
         const char *volname;
 
         if (!p)
+                p = add(guest_module_state(c)->pauses, g);
+        if (!p)
                 return -ENOMEM;
-        if (is_resumed && p->why) { /* what it has waited for has come */
+        if (is_resumed && p->why) { /* the cause of the pause is gone */
                 pauses_forget(c, g);
                 return 0;
         }

@@ -7,9 +7,9 @@
 
 typedef struct Pause {
         char *guest;
-        char *why;                    /* it stays paused; or NULL */
-        char storage[STORAGE_ID_MAX]; /* "": unknown */
-        uint64_t first_usec, since;   /* when it was first seen: monotonic, and in seconds of the wall clock */
+        char *why;                    /* why the guest stays paused; or NULL */
+        char storage[STORAGE_ID_MAX]; /* the storage that has failed, or "" if that is unknown */
+        uint64_t first_usec, since;   /* when the pause was first seen: monotonic, and in seconds of the wall clock */
         bool lasts;
 } Pause;
 
@@ -19,11 +19,14 @@ typedef struct Pauses {
         json_object *readings; /* the agent's last answer to lost-locks.c; or NULL */
 } Pauses;
 
-/* Forgets the guests that run again or are gone. Call it after each look. 0 or -ENOMEM. */
+/* Forgets the guests that run again or are gone. Call this after each inventory. Returns 0 or -ENOMEM. */
 int pauses_keep(Core *c, const Inventory *guests);
-/* After pauses_keep(). `why` it stays paused; NULL: it may be resumed. 0 or -ENOMEM. */
+/*
+ * Records why the guest stays paused; `why` is NULL if it may be resumed. Call pauses_keep() first. Returns 0 or
+ * -ENOMEM.
+ */
 int pauses_note(Core *c, const Guest *g, const char *why, bool is_resumed);
-/* The guest has continued, so its next pause is a new one. */
+/* Forgets a guest that has continued, so that its next pause counts as a new one. */
 void pauses_forget(Core *c, const Guest *g);
 bool pauses_has_lost_lock(const Core *c, const char *guest);
 /* Adds the lost locks, and those pauses that are not just momentary. */

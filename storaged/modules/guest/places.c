@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Derived from storage.cfg alone: disabled storages and those that hang may have running guests, too. */
+/* The places are derived from storage.cfg alone: disabled storages and those that hang may have running guests, too. */
 #include "modules/guest/places.h"
 
 #include "base/alloc.h"
@@ -12,7 +12,7 @@
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 
-#define BATCH_BYTES (32u << 10) /* of names; a call of storaged-guest has a size limit */
+#define BATCH_BYTES (32u << 10) /* the bytes of names in one call of storaged-guest, which has a size limit */
 
 static const JsonField place_fields[] = {
         JSON_STRING(Place, storage, "storage"),
@@ -33,7 +33,8 @@ static const JsonField places_fields[] = {
 };
 
 typedef struct ContentDir {
-        const char *key, *dir, *prefix; /* in content-dirs; by default; of the volumes' names */
+        /* the key in content-dirs, the default directory, and the prefix of volume names */
+        const char *key, *dir, *prefix;
 } ContentDir;
 
 static const ContentDir content_dirs[] = {
@@ -57,7 +58,7 @@ json_object *places_to_args(const Places *p)
         return json_struct_new(places_fields, p);
 }
 
-/* Without repeated slashes, and without one at the end. */
+/* Joins two paths, without repeated or trailing slashes. */
 static char *join_path(const char *top, const char *below)
 {
         AUTO(strlist_deinit) StrList parts = STRLIST_INIT;
@@ -74,8 +75,10 @@ static int list_servers(const StorageConfig *s, StrList *ret)
 {
         AUTO(strlist_deinit) StrList hosts = STRLIST_INIT;
         AUTO(freep) char *text = NULL;
-        int r = storage_expand(s, storage_get_traits(s)->servers, &text) ?: strlist_split(&hosts, text, " ,;");
+        int r = storage_expand(s, storage_get_traits(s)->servers, &text);
 
+        if (r == 0)
+                r = strlist_split(&hosts, text, " ,;");
         for (size_t i = 0; r >= 0 && i < hosts.n; i++) {
                 char *port = strchr(hosts.items[i], ':');
 
@@ -87,13 +90,13 @@ static int list_servers(const StorageConfig *s, StrList *ret)
         return r == -ENOENT ? 0 : r;
 }
 
-/* They have ids for the sake of their leases, which only a shared storage needs. */
+/* Whether files without a volume's name get ids. The ids exist only for leases, which only a shared storage needs. */
 static bool has_loose_files(const StorageConfig *s)
 {
         return s->is_shared && storage_has_trait(s, STORAGED_TRAIT_LOOSE_FILES);
 }
 
-/* `content` NULL: the storage has all its volumes in `top`. */
+/* Adds one place. `content` is NULL if the storage has all its volumes in `top`. */
 static int add_place(Places *places, const StorageConfig *s, const char *top, const ContentDir *content, bool may_hang)
 {
         AUTO(strlist_deinit) StrList overrides = STRLIST_INIT;
@@ -112,12 +115,16 @@ static int add_place(Places *places, const StorageConfig *s, const char *top, co
         p->is_strict = content && has_loose_files(s) && path_is_local(top);
         p->is_remote =
                 (content || !path_is_device(top)) && (may_hang || !storage_has_trait(s, STORAGED_TRAIT_LOCAL_PATH));
-        if (!p->storage || !p->dir || (content && content->prefix && !(p->prefix = strdup(content->prefix))))
+        p->prefix = xstrdup(content ? content->prefix : NULL);
+        if (!p->storage || !p->dir)
                 return -ENOMEM;
         return list_servers(s, &p->hints);
 }
 
-/* It must follow the storage's own place for disks: a volume's name leads to the first one. */
+/*
+ * Adds the place by which QEMU's own client names the disks. Call this after adding the storage's own place, since a
+ * volume's name leads to the first place.
+ */
 static int add_qemu_place(Places *places, const StorageConfig *s)
 {
         AUTO(freep) char *top = NULL;
@@ -128,7 +135,10 @@ static int add_qemu_place(Places *places, const StorageConfig *s)
         return add_place(places, s, top, &content_dirs[0], true);
 }
 
-/* Guests don't depend on such a storage. It counts only for changes through it, and for the leases that it has left. */
+/*
+ * Whether the storage lists LUNs without offering them to guests. Such a storage counts only for changes made through
+ * it, and for its remaining leases.
+ */
 static bool only_watches_luns(const StorageConfig *s)
 {
         return s && storage_has_trait(s, STORAGED_TRAIT_LUNS) &&
@@ -139,7 +149,7 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
 {
         bool may_hang = places->volid && !volid_is_on(places->volid, s->id);
         bool is_tree = storage_has_trait(s, STORAGED_TRAIT_CONTENT_DIRS);
-        /* If its type declares nothing, `path` may have either layout. */
+        /* If the storage's type declares no traits, `path` may be a tree or a flat directory. */
         bool may_be_tree = is_tree || (s->type && !s->type->traits && !storage_get_volume_group(s));
         AUTO(freep) char *location = NULL, *top = NULL;
         int r;
@@ -149,16 +159,15 @@ static int add_places(const Core *c, Places *places, const StorageConfig *s)
         r = storage_expand(s, storage_get_traits(s)->location, &location);
         if (r == -ENOENT)
                 return 0;
-        if (r >= 0)
-                r = paths_of_storage(&c->paths, location, &top);
-        for (size_t i = 0; r >= 0 && may_be_tree && i < ELEMENTSOF(content_dirs); i++)
-                r = add_place(places, s, top, &content_dirs[i], may_hang);
-        if (r >= 0 && is_tree && has_loose_files(s))
-                r = add_place(places, s, top, &loose_files, may_hang);
-        if (r >= 0 && !is_tree)
-                r = add_place(places, s, top, NULL, may_hang);
         if (r < 0)
                 return r;
+        TRY(paths_of_storage(&c->paths, location, &top));
+        for (size_t i = 0; may_be_tree && i < ELEMENTSOF(content_dirs); i++)
+                TRY(add_place(places, s, top, &content_dirs[i], may_hang));
+        if (is_tree && has_loose_files(s))
+                TRY(add_place(places, s, top, &loose_files, may_hang));
+        if (!is_tree)
+                TRY(add_place(places, s, top, NULL, may_hang));
         return add_qemu_place(places, s);
 }
 
@@ -248,18 +257,17 @@ static int locate_batch(Job *j, const LocateQuery *q, size_t *next, Locations *r
 {
         AUTO_JSON *args = places_to_args(q->places), *found = NULL;
         json_object *names = json_ensure(args, "names", json_object_new_array);
-        int r = json_add_bool01(args, "ids", q->with_ids) ?: json_add_string(args, "subject", q->subject);
-
-        for (size_t bytes = 0; r >= 0 && *next < q->names->n && bytes < BATCH_BYTES; ++*next) {
+        JSON_SET(args, J_BOOL01("ids", q->with_ids), J_STRING("subject", q->subject));
+        for (size_t bytes = 0; *next < q->names->n && bytes < BATCH_BYTES; ++*next) {
                 bytes += strlen(q->names->items[*next]) + strlen("\"\",");
-                r = json_push(names, json_object_new_string(q->names->items[*next]));
+                json_array_append(names, json_object_new_string(q->names->items[*next]));
         }
-        if (r >= 0)
-                r = job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(names); i++)
-                r = VEC_PUSH(ret, (DiskRef) { 0 })
-                            ?: disk_ref_from_json(json_get_row(found, i), &ret->items[ret->n - 1]);
-        return r;
+        TRY(job_agent(j, AGENT_QEMU, "locate", NULL, args, &found, err));
+        for (size_t i = 0; i < json_count_rows(names); i++) {
+                VEC_APPEND(ret, (DiskRef) { 0 });
+                TRY(disk_ref_from_json(json_get_row(found, i), &ret->items[ret->n - 1]));
+        }
+        return 0;
 }
 
 int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err)
@@ -340,10 +348,11 @@ int job_is_also_on(Job *j, const char *volid, const char *storage, struct storag
         TRY(volid_split(volid, id, &call.volname, err));
         if (!(from = config_find(c->config, id)) || !to)
                 return 0;
-        if (add_storage(c, &places, from) < 0 || add_storage(c, &places, to) < 0 || !(args = places_to_args(&places)) ||
-            str_printf(&other, "%s:%s", storage, call.volname) < 0 || json_add_string(args, "volume", volid) < 0 ||
-            json_add_string(args, "other", other) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        if (add_storage(c, &places, from) < 0 || add_storage(c, &places, to) < 0)
+                return error_oom(err);
+        args = places_to_args(&places);
+        other = xasprintf("%s:%s", storage, call.volname);
+        JSON_SET(args, J_STRING("volume", volid), J_STRING("other", other));
         TRY(job_agent(j, AGENT_QEMU, "compare", NULL, args, &answer, err));
         if (!json_get_bool(answer, "same", false))
                 return 0;

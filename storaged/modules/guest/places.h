@@ -7,12 +7,12 @@
 /* A directory, or the beginning of QEMU's file names, in which volumes are entries. */
 typedef struct Place {
         char *storage, *dir;
-        char *prefix;   /* of the volumes' names: "iso/"; NULL: they are images */
-        StrList hints;  /* the servers that tell it from another place with the same `dir` */
-        bool is_flat;   /* it has no subdirectories for guests */
+        char *prefix;   /* the prefix of the volumes' names, such as "iso/"; NULL for images */
+        StrList hints;  /* the servers that distinguish this place from another with the same `dir` */
+        bool is_flat;   /* the place has no subdirectories for guests */
         bool is_strict; /* a file without a valid name is left to the place for loose files */
-        bool is_remote; /* it is not touched, because it may hang */
-        bool is_whole;  /* it has `dir` itself and all that is below it, volume or not */
+        bool is_remote; /* the place may hang, and so is never accessed */
+        bool is_whole;  /* the place covers `dir` itself and everything below it, volume or not */
 } Place;
 
 typedef struct Places {
@@ -22,9 +22,12 @@ typedef struct Places {
 } Places;
 
 void places_deinit(Places *p);
-/* Those of this node. With `volid`, the directories of other storages are not touched. 0 or -ENOMEM. */
+/*
+ * Collects the places of this node. With `volid`, the directories of other storages are not accessed. Returns 0 or
+ * -ENOMEM.
+ */
 int places_collect(const Core *c, const char *volid, Places *ret);
-/* Those of all nodes, as `config` defines them. 0 or -ENOMEM. */
+/* Collects the places of all nodes, as `config` defines them. Returns 0 or -ENOMEM. */
 int places_collect_all(const Core *c, const struct Config *config, Places *ret);
 /* Adds the storage's whole directory, if it has one. Of an id found there, only the storage counts. 0 or -ENOMEM. */
 int places_add_whole(const Core *c, const struct StorageConfig *s, Places *places);
@@ -33,34 +36,34 @@ int places_add_whole(const Core *c, const struct StorageConfig *s, Places *place
  * for the path of a volume. `subject` is the storage or one of its volumes.
  */
 int job_places_ask_plugin(Job *j, const char *subject, Places *places, struct storaged_error *err);
-/* The arguments that tell them to an agent: {"places", "volume"?}. New reference; NULL: out of memory. */
+/* Returns the places as new arguments for an agent, {"places", "volume"?}, or NULL if memory is short. */
 json_object *places_to_args(const Places *p);
-/* The same for all places of this node. */
+/* Like places_to_args(), for all places of this node. */
 json_object *places_make_args(const Core *c);
 
-/* Only their `volid` and `aliases` matter. */
+/* The volumes that file names lead to. Only `volid` and `aliases` of each item are set. */
 typedef VEC(DiskRef) Locations;
 void locations_deinit(Locations *l);
 
 typedef struct LocateQuery {
         const Places *places;
         const StrList *names; /* file names of QEMU */
-        bool with_ids;        /* those that are no paths are volume ids */
+        bool with_ids;        /* names that are not paths are volume ids */
         const char *subject; /* a volume or storage: looks only for a second way to it, such as a bind mount; or NULL */
 } LocateQuery;
 
 /* Appends one location for each name. */
 int job_guest_locate_all(Job *j, const LocateQuery *q, Locations *ret, struct storaged_error *err);
-/* The location of one file name of QEMU. *ret is zeroed before. */
+/* Finds the volume of one file name of QEMU. The caller zeroes *ret. */
 int job_guest_locate(Job *j, const char *name, DiskRef *ret, struct storaged_error *err);
 /*
- * Of its aliases, picks the one that exists: storages of two types may share a volume group. For a whole LUN, the one
- * that has a lease comes first, as no other can be activated.
+ * Picks the reference's alias that exists, since storages of two types may share a volume group. For a whole LUN, the
+ * id that has a lease comes first, as no other can be activated.
  */
 int job_guest_choose_volume(Job *j, DiskRef *n, struct storaged_error *err);
-/* The same for each need of the guest. */
+/* Calls job_guest_choose_volume() for each disk reference of the guest. */
 int job_guest_choose_volumes(Job *j, Guest *g, struct storaged_error *err);
-/* For needs that were located `with_watchers`: keeps the id on such a storage only if it has a lease. */
+/* Drops the ids on storages that only watch LUNs, unless the id has a lease. For references located `with_watchers`. */
 int job_guest_drop_watchers(Job *j, Guest *g, struct storaged_error *err);
 /* 1 if that storage has this very volume, too, because both are on one directory, volume group or pool; else 0. */
 int job_is_also_on(Job *j, const char *volid, const char *storage, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One record for the cluster. It is read without its lock, since it is replaced atomically. */
+/* The policy is one record for the cluster. Readers need no lock, since the record is replaced atomically. */
 #include "modules/guest/policy.h"
 
 #include "base/alloc.h"
@@ -58,7 +58,9 @@ int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b)
                 x = a->has_order ? a->order : NOT_LISTED;
                 y = b->has_order ? b->order : NOT_LISTED;
         }
-        return x != y ? (x < y ? -1 : 1) : strverscmp(a->id, b->id);
+        if (x != y)
+                return x < y ? -1 : 1;
+        return strverscmp(a->id, b->id);
 }
 
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
@@ -66,9 +68,10 @@ int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err)
         AUTO_JSON *stored = NULL;
 
         TRY(job_record_read(j, &policy_record_kind, NULL, &stored, err));
-        if ((stored && json_struct_read(policy_fields, stored, ret, NULL) < 0) ||
-            str_set(&ret->order, ret->order ?: "") < 0 || str_set(&ret->skip, ret->skip ?: "") < 0)
+        if (stored && json_struct_read(policy_fields, stored, ret, NULL) < 0)
                 return error_oom(err);
+        str_assign(&ret->order, ret->order ?: "");
+        str_assign(&ret->skip, ret->skip ?: "");
         ret->is_auto = json_get_bool(stored, "auto", true);
         return 0;
 }

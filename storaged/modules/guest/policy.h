@@ -7,11 +7,11 @@
 typedef struct ResumePolicy {
         bool is_auto;
         char *order, *skip; /* guests, separated by commas */
-        uint64_t delay_s;   /* between two guests */
-        json_object *rest;  /* members of a newer release */
+        uint64_t delay_s;   /* the delay between resuming two guests */
+        json_object *rest;  /* JSON members that a newer release has written */
 } ResumePolicy;
 
-/* What is NULL or not `has_…` stays as it is. */
+/* A change of the policy. A setting stays as it is if its member is NULL, or its `has_` flag is false. */
 typedef struct PolicyChange {
         const char *order, *skip;
         bool has_auto, is_auto;
@@ -20,14 +20,14 @@ typedef struct PolicyChange {
 } PolicyChange;
 
 void policy_deinit(ResumePolicy *p);
-/* Pure. */
+/* Whether the policy excludes the guest from resuming. */
 bool policy_skips(const ResumePolicy *p, const Guest *g);
-/* Pure. Its place in the order; UINT64_MAX if it is not named. */
+/* Returns the guest's position in the policy's order, or UINT64_MAX if the guest is not named. */
 uint64_t policy_get_position(const ResumePolicy *p, const Guest *g);
 /* Pure. Less than 0 if `a` is resumed first: by the policy, then by the guests' own order, then by their ids. */
 int policy_compare(const ResumePolicy *p, const Guest *a, const Guest *b);
 
 /* Fills a zeroed policy; with the defaults if none is stored. */
 int job_read_policy(Job *j, ResumePolicy *ret, struct storaged_error *err);
-/* Copies the change, which may be empty. Replies {"auto", "order", "skip", "delay"}. */
+/* Applies the change, which is copied and may be empty. Replies {"auto", "order", "skip", "delay"}. */
 void policy_update(Core *c, const PolicyChange *change, reply_fn fn, void *userdata);

@@ -29,19 +29,22 @@
 
 #define MOUNTS_MAX (16u << 20)
 #define START_USEC (500 * USEC_PER_MSEC) /* for a new QEMU to open its disks */
-/* The record protects a guest without a lease meanwhile, and a QEMU that only inspects a disk needs none. */
+/*
+ * The delay before a running guest gets its missing leases. The record protects the guest meanwhile, and a QEMU that
+ * only inspects a disk needs no lease.
+ */
 #define FOLLOW_USEC (10 * USEC_PER_SEC)
 #define BUSY_USEC (5 * USEC_PER_SEC)
-#define IDLE_USEC (60 * USEC_PER_SEC) /* QEMU may be installed in another place */
+#define IDLE_USEC (60 * USEC_PER_SEC) /* the interval without guests; the watch misses a QEMU in another directory */
 
 typedef struct RunningPublisher {
         sd_event_source *watch;
-        char *published; /* the sketch that the record was made from; or NULL */
-        char *others;    /* the part of the sketch for what is not a guest; or NULL */
+        char *published; /* the fingerprint of open files that the record was made from; or NULL */
+        char *others;    /* the part of the fingerprint for processes that are not guests; or NULL */
         uint64_t others_usec;
-        uint64_t follow_usec; /* when guests get the leases that they lack; 0: none does */
-        StrList leased;       /* "PID VOLUME": known to have its lease, which stays while the guest runs */
-        bool doubts_all;      /* the record or leases may be gone, or paths may have become volumes */
+        uint64_t follow_usec;  /* when guests get the leases that they lack; 0 if no lease is missing */
+        StrList leased;        /* "PID VOLUME" for each known lease, which stays while the guest runs */
+        bool needs_full_check; /* the record or leases may be gone, or paths may have become volumes */
 } RunningPublisher;
 
 void publish_running_end(Core *c)
@@ -58,13 +61,13 @@ void publish_running_end(Core *c)
 /* --- has anything changed? */
 
 /* A text that changes when a guest starts, ends, or opens or closes a file. It is empty if nothing runs. */
-typedef struct Sketch {
+typedef struct Fingerprint {
         const char *root;
         StrBuf text, others;
         bool wants_others;
-} Sketch;
+} Fingerprint;
 
-static void sketch_deinit(Sketch *s)
+static void fingerprint_deinit(Fingerprint *s)
 {
         strbuf_deinit(&s->text);
         strbuf_deinit(&s->others);
@@ -102,9 +105,9 @@ static void add_kernel(StrBuf *text)
                 strbuf_addf(text, " %.*s", (int) strcspn(at, " "), at);
 }
 
-static int add_process(void *sketch, pid_t pid)
+static int add_process(void *fingerprint, pid_t pid)
 {
-        Sketch *s = sketch;
+        Fingerprint *s = fingerprint;
         char name[64];
 
         if (guest_process_is_qemu(pid)) {
@@ -116,10 +119,10 @@ static int add_process(void *sketch, pid_t pid)
         return procfs_each_file_of(pid, add_image, &s->others);
 }
 
-static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error *err)
+static int make_fingerprint(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {
         AUTO_JSON *containers = json_object_new_array();
-        Sketch *s = data;
+        Fingerprint *s = data;
         int r = containers ? guest_process_list_containers(s->root, containers) : -ENOMEM;
 
         (void) is_ending;
@@ -129,8 +132,8 @@ static int make_sketch(void *data, atomic_bool *is_ending, struct storaged_error
                 r = procfs_each_process(add_process, s);
         if (s->wants_others)
                 add_kernel(&s->others);
-        if (r >= 0)
-                r = strbuf_error(&s->text) ?: strbuf_error(&s->others);
+        if (r >= 0 && (strbuf_error(&s->text) < 0 || strbuf_error(&s->others) < 0))
+                r = -ENOMEM;
         return r < 0 ? error_set(err, r, "can't read /proc: %s", strerror(-r)) : 0;
 }
 
@@ -147,7 +150,7 @@ static int on_opened(sd_event_source *source, const struct inotify_event *event,
         return 0;
 }
 
-/* An upgrade replaces the program, so the watch is renewed. Without a watch, the intervals have to do. */
+/* Renews the watch on QEMU's program, which an upgrade replaces. If that fails, the periodic checks remain. */
 static void watch_qemu(Core *c)
 {
         AUTO(freep) char *path = NULL;
@@ -173,7 +176,7 @@ static bool is_shared(const Core *c, const DiskRef *n)
         return n->aliases.n > 0;
 }
 
-/* 1 if this node has the lease. Then `leased` notes that for the next time. */
+/* Returns 1 if this node has the volume's lease, and then notes the lease in `leased` for the next round. */
 static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -189,7 +192,10 @@ static int has_lease(Job *j, const Guest *g, const DiskRef *n, StrList *leased, 
         return state.is_held;
 }
 
-/* A lease says the same and ends on time, so leased volumes are left out. Then an ordinary start writes nothing. */
+/*
+ * Adds the guest's shared volumes that have no lease. A lease already protects the others, so an ordinary start writes
+ * no record.
+ */
 static int add_row(Job *j, const Guest *g, json_object *rows, StrList *leased, struct storaged_error *err)
 {
         AUTO_JSON *row = TEXTS("id", g->id, "name", g->name, "uuid", g->uuid, "owner",
@@ -243,7 +249,7 @@ static int add_rows(Job *j, Inventory *v, json_object *rows, StrList *followed, 
         leased = STRLIST_INIT;
         if (!lacks_leases)
                 p->follow_usec = 0;
-        else if (followed->n > n_followed) /* the next round takes them out of the record */
+        else if (followed->n > n_followed) /* the next round takes the newly leased volumes out of the record */
                 p->follow_usec = now_usec();
         else if (is_due || p->follow_usec == 0)
                 p->follow_usec = now_usec() + (is_due ? 3 : 1) * FOLLOW_USEC;
@@ -260,20 +266,15 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
         json_object *rows = json_ensure(record, "guests", json_object_new_array);
         Core *c = job_get_core(j);
         char boot[BOOT_ID_SIZE] = "";
-        int r = 0;
 
-        (void) boot_id_read(boot); /* without it, the record never counts */
+        (void) boot_id_read(boot); /* a record without a boot id is never trusted */
         if (!rows || json_add_string(record, "boot", boot) < 0)
                 return error_oom(err);
         if (has_guests)
-                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err);
-        if (r >= 0)
-                r = job_record_read(j, &running_record_kind, c->node, &old, err);
-        if (r >= 0)
-                r = job_follow_ends(j, &v, json_get(old, "followed"), &followed, err)
-                            ?: add_rows(j, &v, rows, &followed, err);
-        if (r < 0)
-                return r;
+                TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_PROCESSES, .with_others = true }, &v, err));
+        TRY(job_record_read(j, &running_record_kind, c->node, &old, err));
+        TRY(job_follow_ends(j, &v, json_get(old, "followed"), &followed, err));
+        TRY(add_rows(j, &v, rows, &followed, err));
         VEC_EACH (volid, &followed)
                 if (json_push_unique(json_ensure(record, "followed", json_object_new_array), *volid) < 0)
                         return error_oom(err);
@@ -283,10 +284,10 @@ static int write_record(Job *j, bool has_guests, struct storaged_error *err)
                                               : job_record_write(j, &running_record_kind, c->node, record, NULL, err);
 }
 
-static int take_sketch(Job *j, RunningPublisher *p, Sketch *s, struct storaged_error *err)
+static int take_fingerprint(Job *j, RunningPublisher *p, Fingerprint *s, struct storaged_error *err)
 {
         s->wants_others = !p->others || now_usec() >= p->others_usec + IDLE_USEC;
-        TRY(job_thread(j, "looking for guests", make_sketch, s, err));
+        TRY(job_thread(j, "looking for guests", make_fingerprint, s, err));
         if (s->wants_others) {
                 p->others_usec = now_usec();
                 str_assign(&p->others, s->others.data ?: "");
@@ -299,7 +300,7 @@ static int publish(Job *j, void *data, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        AUTO(sketch_deinit) Sketch s = { c->paths.root, STRBUF_INIT, STRBUF_INIT };
+        AUTO(fingerprint_deinit) Fingerprint s = { c->paths.root, STRBUF_INIT, STRBUF_INIT };
         RunningPublisher *p;
         int r;
 
@@ -311,15 +312,15 @@ static int publish(Job *j, void *data, struct storaged_error *err)
         if (!p)
                 return error_oom(err);
         watch_qemu(c);
-        if (p->doubts_all) {
+        if (p->needs_full_check) {
                 free(TAKE(p->published));
                 free(TAKE(p->others));
                 strlist_deinit(&p->leased);
-                p->doubts_all = false;
+                p->needs_full_check = false;
         }
-        r = take_sketch(j, p, &s, err);
-        if (r >= 0 &&
-            (!str_eq(p->published, s.text.data ?: "") || (p->follow_usec > 0 && now_usec() >= p->follow_usec))) {
+        r = take_fingerprint(j, p, &s, err);
+        const bool are_leases_due = p->follow_usec > 0 && now_usec() >= p->follow_usec;
+        if (r >= 0 && (!str_eq(p->published, s.text.data ?: "") || are_leases_due)) {
                 r = write_record(j, s.text.len > 0, err);
                 background_task_schedule(c, &definitions_background_task,
                                          BUSY_USEC); /* an image may have been made or rebased for this start */
@@ -340,7 +341,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
         if (c->is_stopping || !membership_is_cluster(c->members))
                 return;
         if (guest_module_state(c)->running_publisher)
-                guest_module_state(c)->running_publisher->doubts_all = true;
+                guest_module_state(c)->running_publisher->needs_full_check = true;
         background_task_schedule(c, &publish_running_background_task, 0);
 }
 

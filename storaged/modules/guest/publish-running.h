@@ -6,5 +6,5 @@
 extern const BackgroundTask publish_running_background_task;
 void publish_running_end(Core *c);
 
-/* A guest may have opened or closed something. */
+/* Schedules an update of the record, because a guest may have opened or closed a volume. */
 void publish_running_soon(Core *c);

@@ -29,7 +29,8 @@ static int choose_nodes(const Core *c, const StorageConfig *s, StrList *ret)
                 if (!best || !best->is_online || m->is_local)
                         best = m;
         }
-        return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node); /* this one says why nobody has it */
+        /* If no node has the storage, this node's error says why. */
+        return ret->n > 0 ? 0 : strlist_adds(ret, best ? best->name : c->node);
 }
 
 static int add_answer(json_object *o, const NodeAnswer *a)
@@ -92,9 +93,10 @@ static int add_guests(const Inventory *guests, const char *storage, json_object 
         TRY(guests_add_users(guests, storage, NULL, rows));
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i), *volumes = json_ensure(row, "volumes", json_object_new_array);
-                const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0))
-                                         ?: inventory_find_named(guests, json_get_string(row, "guest"));
+                const Guest *g = guests_find_vmid(guests, json_get_uint(row, "vmid", 0));
 
+                if (!g)
+                        g = inventory_find_named(guests, json_get_string(row, "guest"));
                 GUEST_EACH_DISK_REF (n, g)
                         if (volid_is_on(n->volid, storage)) {
                                 if (!volumes)

@@ -4,9 +4,9 @@
 #include "core/core.h"
 
 /*
- * Reply: {"volumes", "size", "contents": {CONTENT: count}, "guests": [guest with "volumes"], "unknown": [{"node",
- * "reason"}]}. Fails as the removal would.
+ * Previews the removal, and fails as the removal would. Replies {"volumes", "size", "contents": {CONTENT: count},
+ * "guests": [guest with "volumes"], "unknown": [{"node", "reason"}]}.
  */
 void removal_preview_query(Core *c, const char *storage, reply_fn fn, void *userdata);
-/* Only the array "guests". It touches neither the storage, which need not exist, nor another node. */
+/* Replies with only the preview's "guests". Accesses neither the storage, which need not exist, nor another node. */
 void removal_preview_query_guests(Core *c, const char *storage, reply_fn fn, void *userdata);

@@ -19,7 +19,7 @@
 typedef struct Rename {
         char *volume, *format;
         uint64_t size, vmid;
-        StrList before; /* the new owner's volumes */
+        StrList before; /* the new owner's volumes before the rename */
         json_object *guests;
 } Rename;
 
@@ -57,18 +57,15 @@ int job_rename_note(Job *j, const char *volid, uint64_t vmid, json_object *guest
 {
         AUTO(rename_deinit) Rename m = { .guests = json_object_get(guests) };
         AUTO_JSON *stat = NULL, *rows = NULL, *record = NULL;
-        int r = ask(j, VOLUME_STAT, volid, &stat, err);
-
+        TRY(ask(j, VOLUME_STAT, volid, &stat, err));
         str_assign(&m.volume, volid);
         str_assign(&m.format, json_get_string(stat, "format"));
         m.size = json_get_uint(stat, "size", 0);
         m.vmid = vmid ?: json_get_uint(stat, "vmid", 0);
-        r = r ?: list_owned(j, &m, &rows, err);
+        TRY(list_owned(j, &m, &rows, err));
         JSON_EACH (row, rows)
                 strlist_append(&m.before, json_get_string(row, "volid"));
         record = json_struct_new(fields, &m);
-        if (r < 0)
-                return r;
         return job_record_write(j, &rename_record_kind, volid, record, NULL, err);
 }
 
@@ -77,22 +74,19 @@ int job_rename_forget(Job *j, const char *volid, struct storaged_error *err)
         return job_record_remove(j, &rename_record_kind, volid, NULL, err);
 }
 
-/* 1, 0 or an error. */
+/* Returns 1 if `volid` may be the renamed volume, 0 if not, or a negative errno. */
 static int is_candidate(Job *j, const Rename *m, const char *volid, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory users = { 0 };
         AUTO_JSON *stat = NULL;
-        int r;
 
         TRY(ask(j, VOLUME_STAT, volid, &stat, err));
         if (json_get_uint(stat, "size", 0) != m->size || !str_eq(json_get_string(stat, "format"), m->format))
                 return 0;
-        r = job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &users, err);
+        TRY(job_inventory(j, &(InventoryQuery) { INVENTORY_ALL, .volid = volid }, &users, err));
         INVENTORY_EACH (g, &users)
                 if (guest_find_drive(g, volid) && !json_find_row(m->guests, "id", g->id))
-                        return r;
-        if (r != 0)
-                return r;
+                        return 0;
         return 1;
 }
 
@@ -110,7 +104,7 @@ static int switch_guests(Job *j, const Rename *m, const char *to, struct storage
                 r = guest_from_json(row, &g) < 0 ? error_oom(err) : job_guest_switch(j, &g, &pair, 1, err);
                 if (r >= 0)
                         log_info("guest %s now has '%s'", g.id, to);
-                if (r == -ESTALE || r == -ENOENT || r == -ESRCH) /* it was changed or removed since */
+                if (r == -ESTALE || r == -ENOENT || r == -ESRCH) /* the guest was changed or removed since */
                         r = 0;
         }
         return r;
@@ -143,7 +137,7 @@ static int follow(Job *j, const Rename *m, struct storaged_error *err)
         return 0;
 }
 
-static int settle(Job *j, void *volid, struct storaged_error *err)
+static int reconcile_rename(Job *j, void *volid, struct storaged_error *err)
 {
         AUTO(rename_deinit) Rename m = { 0 };
         AUTO_JSON *record = NULL;
@@ -166,7 +160,8 @@ void rename_reconcile_later(Core *c, const char *volid)
                                                                                                          : NULL;
 
         if (copy)
-                (void) background_task_add(c, &rename_background_task, volid, copy); /* or the next storaged does */
+                /* after a failure, the next start retries */
+                (void) background_task_add(c, &rename_background_task, volid, copy);
 }
 
 static void on_start(Core *c, const BackgroundEvent *e)
@@ -185,7 +180,7 @@ const BackgroundTask rename_background_task = {
         .name = "finish-rename",
         .wake_on = WAKE_ON_START,
         .on_event = on_start,
-        .run = settle,
+        .run = reconcile_rename,
         .free_data = free,
         .failure = "volume '%s': its guests can't follow its rename yet",
         .retry_first_usec = USEC_PER_SEC,

@@ -30,10 +30,11 @@
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-#define ROOM_ENOUGH (UINT64_C(256) << 20) /* or a hundredth of the storage */
+#define ENOUGH_FREE_BYTES \
+        (UINT64_C(256) << 20) /* this much free space is enough, and so is a hundredth of the storage */
 #define SPACING_USEC USEC_PER_SEC
 #define INTERVAL_USEC (30 * USEC_PER_SEC)
-#define FRESH_USEC (10 * USEC_PER_SEC) /* for somebody who reads the list of problems */
+#define FRESH_USEC (10 * USEC_PER_SEC) /* reading the list of problems refreshes results that are older than this */
 
 enum outcome { OUTCOME_WAITING, OUTCOME_READY, OUTCOME_RESUMED };
 
@@ -42,10 +43,10 @@ static const char *const outcomes[] = { "waiting", "ready", "resumed" };
 typedef struct Paused {
         const Guest *guest;
         enum outcome outcome;
-        struct storaged_error why; /* it is waiting */
+        struct storaged_error why; /* why the guest is waiting */
 } Paused;
 
-/* One look at all guests. */
+/* One pass over all guests of the node. */
 typedef struct Round {
         enum resume_mode mode;
         bool only_flushes; /* automatic resuming is off */
@@ -64,13 +65,13 @@ static void round_deinit(Round *round)
         VEC_DEINIT(&round->storages);
 }
 
-/* --- may it run? */
+/* --- whether a guest may continue */
 
 int resume_check_storage(const ResumeStorage *s, const DiskRef *disk, struct storaged_error *err)
 {
         if (s->state != STORAGE_ACTIVE)
                 return error_set(err, -EAGAIN, "storage '%s' is %s", s->id, storage_state_to_string(s->state));
-        if (str_eq(disk->io_status, "nospace") && s->avail_bytes < ROOM_ENOUGH &&
+        if (str_eq(disk->io_status, "nospace") && s->avail_bytes < ENOUGH_FREE_BYTES &&
             s->avail_bytes <= s->total_bytes / 100)
                 return error_set(err, -ENOSPC, "storage '%s' is full", s->id);
         return 0;
@@ -122,7 +123,10 @@ int job_guest_check_storages(Job *j, const Guest *g, struct storaged_error *err)
         return 0;
 }
 
-/* While the guest was paused, another node may have taken its disk over and written to it. */
+/*
+ * Checks that this node still owns the volume. While the guest was paused, another node may have taken the disk over
+ * and written to it.
+ */
 static int check_owner(Job *j, const Guest *g, const char *volid, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -149,8 +153,8 @@ static int check_grown(const Round *round, const DiskRef *disk, struct storaged_
 }
 
 /*
- * The flush before a resume fails silently while a thin disk is still too small. If the disk grew just after that, the
- * guest would continue without one. The watcher of thin disks makes the same comparison before it calls us.
+ * Fails while a thin disk is still too small, because the flush before a resume would fail silently. If the disk grew
+ * just afterwards, the guest would continue unflushed. The watcher of thin disks makes this comparison itself.
  */
 static int check_device_size(Job *j, const Guest *g, const DiskRef *disk, struct storaged_error *err)
 {
@@ -215,7 +219,10 @@ static int check_guest(Job *j, Round *round, const Guest *g, struct storaged_err
 
 /* --- resuming */
 
-/* Whoever resumes it in our place won't flush first (decision 0076). After a failure, the next look tries again. */
+/*
+ * Flushes a guest that somebody else will resume without flushing (decision 0076). After a failure, the next round
+ * tries again.
+ */
 static void flush(Job *j, const Guest *g)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -230,7 +237,9 @@ static enum outcome handle(Job *j, Round *round, const Guest *g, struct storaged
                          job_ha_gate_resume(j, g, why) >= 0;
         bool is_skipped = policy_skips(&round->policy, g);
 
-        if (may_write && round->mode == RESUME_NOW && (is_skipped || round->only_flushes))
+        const bool is_left_paused = is_skipped || round->only_flushes;
+
+        if (may_write && round->mode == RESUME_NOW && is_left_paused)
                 flush(j, g);
         if (is_skipped && str_eq(g->state, "finish-migrate"))
                 (void) error_set(why, -EPERM, "only storaged can resume it: take it out of the policy's --skip");
@@ -250,12 +259,12 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
 {
         AUTO(round_deinit) Round round = { .mode = RESUME_NOW, .grown = names };
         const InventoryQuery query = { INVENTORY_VISIBLE, .volid = volid };
-        int r = job_read_policy(j, &round.policy, err) ?: job_inventory_here(j, &query, &round.guests, err);
-
+        TRY(job_read_policy(j, &round.policy, err));
+        TRY(job_inventory_here(j, &query, &round.guests, err));
         INVENTORY_EACH (g, &round.guests) {
                 bool is_paused = guest_is_stalled(g);
 
-                if (r < 0 || g->pid != pid)
+                if (g->pid != pid)
                         continue;
                 if (is_paused && handle(j, &round, g, err) != OUTCOME_RESUMED)
                         return err->code;
@@ -263,8 +272,6 @@ int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *nam
                 if (is_paused)
                         return 0;
         }
-        if (r < 0)
-                return r;
         return error_set(err, -EALREADY, "its state has changed meanwhile");
 }
 
@@ -280,7 +287,7 @@ static const char *why_it_stays(const Round *round, const Paused *p)
         return p->outcome == OUTCOME_READY && !round->policy.is_auto ? "automatic resuming is off" : NULL;
 }
 
-/* Brings Core.pauses up to date. If the locks can't be tested, the guests are resumed all the same. */
+/* Updates the list of pauses. If the NFS locks can't be tested, the guests are resumed all the same. */
 static int note_guests(Job *j, const Round *round, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -292,28 +299,24 @@ static int note_guests(Job *j, const Round *round, struct storaged_error *err)
         return 0;
 }
 
-/* The policy has been read. */
+/* Handles each paused guest in the policy's order. The caller has read round->policy. */
 static int handle_all(Job *j, Round *round, struct storaged_error *err)
 {
-        int r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err);
-
-        if (r >= 0)
-                r = note_guests(j, round, err);
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_VISIBLE }, &round->guests, err));
+        TRY(note_guests(j, round, err));
         INVENTORY_EACH (g, &round->guests)
-                if (r >= 0 && guest_is_stalled(g) && VEC_PUSH(&round->paused, (Paused) { g }) < 0)
-                        r = error_oom(err);
+                if (guest_is_stalled(g))
+                        VEC_APPEND(&round->paused, (Paused) { g });
         if (round->paused.n > 0)
                 qsort_r(round->paused.items, round->paused.n, sizeof(Paused), by_order, &round->policy);
         VEC_EACH (p, &round->paused) {
-                if (r >= 0 && p > round->paused.items && p[-1].outcome == OUTCOME_RESUMED)
-                        r = job_sleep(j, round->policy.delay_s * USEC_PER_SEC, err);
-                if (r >= 0)
-                        p->outcome = handle(j, round, p->guest, &p->why);
-                if (r >= 0 &&
-                    pauses_note(job_get_core(j), p->guest, why_it_stays(round, p), p->outcome == OUTCOME_RESUMED) < 0)
-                        r = error_oom(err);
+                if (p > round->paused.items && p[-1].outcome == OUTCOME_RESUMED)
+                        TRY(job_sleep(j, round->policy.delay_s * USEC_PER_SEC, err));
+                p->outcome = handle(j, round, p->guest, &p->why);
+                alloc_check(pauses_note(job_get_core(j), p->guest, why_it_stays(round, p),
+                                        p->outcome == OUTCOME_RESUMED) >= 0);
         }
-        return r;
+        return 0;
 }
 
 static int request_run(Job *j, void *mode, json_object **ret, struct storaged_error *err)
@@ -323,7 +326,7 @@ static int request_run(Job *j, void *mode, json_object **ret, struct storaged_er
 
         TRY(job_read_policy(j, &round.policy, err));
         TRY(handle_all(j, &round, err));
-        if (round.mode == RESUME_NOW && round.paused.n > 0) /* to see whether they keep running */
+        if (round.mode == RESUME_NOW && round.paused.n > 0) /* check again soon whether the guests keep running */
                 background_task_schedule(job_get_core(j), &resume_background_task, SPACING_USEC);
         VEC_EACH (p, &round.paused) {
                 json_object *row = json_push_object(rows);
@@ -337,7 +340,7 @@ static int request_run(Job *j, void *mode, json_object **ret, struct storaged_er
 
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
 {
-        static enum resume_mode modes[] = { RESUME_NOW, RESUME_DRY_RUN }; /* to outlive this call */
+        static enum resume_mode modes[] = { RESUME_NOW, RESUME_DRY_RUN }; /* static, since the job outlives this call */
 
         job_begin(c, &(JobSpec) { .name = "resume", .id = "guests", .run = request_run, .data = &modes[mode] }, fn,
                   userdata);
@@ -351,7 +354,7 @@ void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata)
  * guests stays idle.
  */
 
-/* 0 if no guest runs, else 1. */
+/* Runs one round. Returns 1 if any guest runs, else 0. */
 static int examine(Job *j, Round *round, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -368,7 +371,7 @@ static int examine(Job *j, Round *round, struct storaged_error *err)
         return 1;
 }
 
-static int look(Job *j, void *data, struct storaged_error *err)
+static int check_paused_guests(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(round_deinit) Round round = { .mode = RESUME_NOW };
         Core *c = job_get_core(j);
@@ -385,7 +388,7 @@ static int look(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* Only the doctor waits for the guests' monitors. If that fails, the last look still counts. */
+/* Only the doctor waits for the guests' monitors. If that fails, the results of the last round are reported. */
 void problems_of_paused_guests(Problems *list)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -426,7 +429,7 @@ const BackgroundTask resume_background_task = {
         .id = "guests",
         .wake_on = WAKE_ON_STATUS | WAKE_ON_VOLUME | WAKE_ON_LUNS,
         .on_event = on_event,
-        .run = look,
+        .run = check_paused_guests,
         .retry_first_usec = 2 * SPACING_USEC,
         .retry_max_usec = INTERVAL_USEC,
         .failure = "can't look for paused guests",

@@ -9,20 +9,23 @@
 
 enum resume_mode { RESUME_NOW, RESUME_DRY_RUN };
 
-/* Replies with those guests in their order: [{"guest", "state": "resumed", "ready" or "waiting", "reason"?}]. */
+/*
+ * Resumes the paused guests, and replies with them in order: [{"guest", "state": "resumed", "ready" or "waiting",
+ * "reason"?}].
+ */
 void resume_guests(Core *c, enum resume_mode mode, reply_fn fn, void *userdata);
-/* Does the same whenever a guest may be able to continue, unless the policy forbids it. */
+/* Resumes guests whenever one may be able to continue, unless the policy forbids it. */
 extern const BackgroundTask resume_background_task;
 /* A check of problem/problem.h: the guests that stay paused. */
 void problems_of_paused_guests(Problems *list);
 
 /*
- * Resumes one guest at once, if only thin disks have paused it. `names` are those of its thin volumes, which all have
- * room now; `volid` is one of them.
+ * Resumes one guest at once, if only thin disks have paused it. `names` lists the guest's thin volumes, which all have
+ * free space now; `volid` is one of them.
  */
 int job_resume_grown(Job *j, uint64_t pid, const char *volid, const StrList *names, struct storaged_error *err);
 
-/* A storage, as one round has found it. */
+/* The state of a storage, as read once in each round of resuming. */
 typedef struct ResumeStorage {
         char id[STORAGE_ID_MAX];
         enum storage_state state;

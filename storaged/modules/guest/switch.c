@@ -58,10 +58,12 @@ static enum guest_names names_of(const Edit *e, const char *from, const char *to
 {
         enum guestconf_role old = guestconf_role(e->text, e->len, from), new = guestconf_role(e->text, e->len, to);
 
-        return new > old ? GUEST_NAMES_TO : old != GUESTCONF_ABSENT ? GUEST_NAMES_FROM : GUEST_NAMES_NEITHER;
+        if (new > old)
+                return GUEST_NAMES_TO;
+        return old == GUESTCONF_ABSENT ? GUEST_NAMES_NEITHER : GUEST_NAMES_FROM;
 }
 
-/* 1 if the text has changed. */
+/* Replaces one volume in the configuration's text. Returns 1 if the text has changed. */
 static int apply(Edit *e, const GuestSwitch *pair, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -163,7 +165,7 @@ static int switch_domain(Job *j, const Guest *g, const GuestSwitch *pairs, size_
         /* libvirt only replaces whole definitions: two moves would undo each other's change. */
         TRY(job_lock(j, "libvirt-define", true, 12 * LOCK_WAIT_BRIEF_USEC, &lock, err));
         TRY(job_agent(j, AGENT_LIBVIRT, "switch", g, args, NULL, err));
-        /* Otherwise a failover would start the guest from the old volume. */
+        /* Publish the definition at once, or a failover would start the guest from the old volume. */
         return job_definition_publish(j, g->name ?: g->id, err);
 }
 
@@ -171,9 +173,12 @@ static bool is_defined_with(const Guest *domain, const char *volid)
 {
         const DiskRef *drive = guest_find_drive(domain, volid);
 
-        GUEST_EACH_DISK_REF (n, domain)
-                if (n->role == DISK_REF_NVRAM && n->is_configured && !n->is_in_snapshot && disk_ref_has_id(n, volid))
+        GUEST_EACH_DISK_REF (n, domain) {
+                bool is_current_nvram = n->role == DISK_REF_NVRAM && n->is_configured && !n->is_in_snapshot;
+
+                if (is_current_nvram && disk_ref_has_id(n, volid))
                         return true;
+        }
         return drive && drive->is_configured;
 }
 
@@ -186,9 +191,10 @@ static int which_in_domain(Job *j, const Guest *g, const char *from, const char 
         TRY(job_guest_domain(j, g, &answer, err));
         if (guest_from_json(answer, &domain) < 0)
                 return error_oom(err);
-        *ret = is_defined_with(&domain, from) ? GUEST_NAMES_FROM
-               : is_defined_with(&domain, to) ? GUEST_NAMES_TO
-                                              : GUEST_NAMES_NEITHER;
+        if (is_defined_with(&domain, from))
+                *ret = GUEST_NAMES_FROM;
+        else
+                *ret = is_defined_with(&domain, to) ? GUEST_NAMES_TO : GUEST_NAMES_NEITHER;
         return 0;
 }
 
@@ -206,9 +212,9 @@ int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, si
 int job_guest_switch(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err)
 {
         AUTO(closep) int lock = -EBADF;
-        int r = g->vmid > 0 ? job_guest_lock(j, g, &lock, err) : 0;
-
-        return r < 0 ? r : job_guest_switch_locked(j, g, pairs, n, err);
+        if (g->vmid > 0)
+                TRY(job_guest_lock(j, g, &lock, err));
+        return job_guest_switch_locked(j, g, pairs, n, err);
 }
 
 int job_guest_which(Job *j, const Guest *g, const char *from, const char *to, enum guest_names *ret,

@@ -6,24 +6,27 @@
 
 typedef struct GuestSwitch {
         const char *from, *to;        /* volume ids */
-        const char *to_path, *format; /* as `pvesm path` prints it; raw or qcow2 */
+        const char *to_path, *format; /* the new path as `pvesm path` prints it, and "raw" or "qcow2" */
         bool with_snapshots;          /* the snapshots have moved, too; otherwise their sections keep `from` */
-        uint64_t size;                /* not 0: `to` is `from`, and this is its new size, for a <vmid>.conf */
+        uint64_t size; /* if not 0, only the size in a <vmid>.conf changes to this, and `to` equals `from` */
 } GuestSwitch;
 
 /* False for plain QEMU without a <vmid>.conf, and for a transient domain. */
 bool guest_has_config(const Guest *g);
 /*
- * Replaces all these volumes in one atomic write. Idempotent; does nothing for a guest without a configuration.
- * -ESTALE: it names neither volume of a pair; -EBUSY: it is locked. After other errors it may have been written.
+ * Replaces all these volumes in one atomic write. Idempotent, and does nothing for a guest without a configuration.
+ * Fails with -ESTALE if the configuration names neither volume of a pair, and with -EBUSY if it is locked. After other
+ * errors, the configuration may have been written.
  */
 int job_guest_switch(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
-/* The same for a caller that has the lock of job_guest_lock(). */
+/* Like job_guest_switch(), for a caller that has the lock of job_guest_lock(). */
 int job_guest_switch_locked(Job *j, const Guest *g, const GuestSwitch *pairs, size_t n, struct storaged_error *err);
 
 enum guest_names { GUEST_NAMES_NEITHER, GUEST_NAMES_FROM, GUEST_NAMES_TO };
 
-/* Which of the two the guest would use at its next start. Neither, if it has no configuration.  */
+/*
+ * Finds which of the two volumes the guest would use at its next start. A guest without a configuration uses neither.
+ */
 int job_guest_which(Job *j, const Guest *g, const char *from, const char *to, enum guest_names *ret,
                     struct storaged_error *err);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * People remove orphans, so in doubt a volume is none: not while it has a lease, and not in a cluster without any guest
- * configuration, where guests are defined elsewhere (libvirt).
+ * People remove orphans, so a volume is called an orphan only if that is certain: not while it has a lease, and not in
+ * a cluster without any <vmid>.conf, where libvirt defines the guests.
  */
 #include "modules/guest/volume-details.h"
 
@@ -40,7 +40,7 @@ static bool is_disk(json_object *row)
 
 /* --- guests */
 
-/* For lists of thousands of volumes. */
+/* An index of the guests' volumes, which keeps lists of thousands of volumes fast. */
 typedef struct Index {
         Inventory guests;
         json_object *owners; /* {VOLID: the index of a guest that names it} */
@@ -67,22 +67,24 @@ static int index_words(const Index *x, const char *text)
 /* A disk may also be named by its path, through another storage, or in a line that was commented out. */
 static int index_guests(const Index *x)
 {
-        int r = 0;
-
         INVENTORY_EACH (g, &x->guests) {
                 GUEST_EACH_DISK_REF (n, g) {
-                        if (r >= 0 && n->volid && n->role != DISK_REF_BACKING)
-                                r = json_add_uint(x->owners, n->volid, (uint64_t) (g - x->guests.guests.items));
-                        if (r >= 0)
-                                r = index_words(x, n->volid ?: n->path ?: "");
+                        const char *name = n->volid ?: n->path;
+
+                        if (n->volid && n->role != DISK_REF_BACKING)
+                                JSON_SET(x->owners, J_UINT(n->volid, (uint64_t) (g - x->guests.guests.items)));
+                        TRY(index_words(x, name ?: ""));
                 }
-                for (size_t i = 0; r >= 0 && i < g->comments.n; i++)
-                        r = index_words(x, g->comments.items[i]);
+                VEC_EACH (comment, &g->comments)
+                        TRY(index_words(x, *comment));
         }
-        return r;
+        return 0;
 }
 
-/* Only where guests have a <vmid>.conf does a volume's number suggest that one is missing. They come last. */
+/*
+ * Whether any guest has a <vmid>.conf; such guests are sorted last. Only then does the VMID in a volume's name suggest
+ * a missing guest.
+ */
 static bool has_configs(const Inventory *v)
 {
         return v->guests.n > 0 && v->guests.items[v->guests.n - 1].vmid > 0;
@@ -97,8 +99,8 @@ static int add_guest(const Listing *l, const Index *x, bool is_complete, json_ob
                 guest = &x->guests.guests.items[json_get_uint(x->owners, volid, 0)];
         if (guest)
                 return json_add_new(row, "guest", guest_to_summary(guest));
-        if (!is_complete || !is_disk(row) || !json_get(row, "vmid") || !has_configs(&x->guests) ||
-            json_get(l->leased, volid) || json_get(x->words, volid_get_file_name(volid)))
+        const bool should_have_guest = is_complete && is_disk(row) && json_get(row, "vmid") && has_configs(&x->guests);
+        if (!should_have_guest || json_get(l->leased, volid) || json_get(x->words, volid_get_file_name(volid)))
                 return 0;
         return json_add_bool01(row, "orphan", true);
 }
@@ -170,7 +172,7 @@ static const char *find_id_on(const DiskRef *n, const char *storage)
 
 static int add_use(const Core *c, json_object *rows, const char *volid, const Guest *g, const DiskRef *n)
 {
-        const char *state = g->is_unasked ? "unknown" : g->is_running ? "running" : "stopped";
+        const char *state = g->is_running ? "running" : "stopped";
         json_object *row = json_push_object(rows);
 
         JSON_SET(row, J_STRING("volid", volid), J_TEXT("guest", g->id), J_TEXT("name", g->name),
@@ -182,7 +184,7 @@ static int add_use(const Core *c, json_object *rows, const char *volid, const Gu
                 JSON_SET(row, J_BOOL01("loose", true));
         if (guest_is_stalled(g))
                 JSON_SET(row, J_BOOL01("io-error", true));
-        return json_add_string(row, "state", state);
+        return json_add_string(row, "state", g->is_unasked ? "unknown" : state);
 }
 
 int job_list_volume_uses(Job *j, const char *storage, json_object **ret, struct storaged_error *err)

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What a listing only has on request, because it is not on the storage or costs a call for each volume. */
+/*
+ * The details that a list of volumes has only on request, because they are not on the storage or cost a call for each
+ * volume.
+ */
 #include "core/job/job.h"
 
 enum volume_details {
         DETAILS_GUEST = 1 << 0,     /* "guest", "orphan" */
-        DETAILS_HOLDERS = 1 << 1,   /* "holders": those of the lease */
+        DETAILS_HOLDERS = 1 << 1,   /* "holders": the nodes that hold the lease */
         DETAILS_SNAPSHOTS = 1 << 2, /* "snapshots": how many */
 };
 
-/* Adds them to rows of VOLUME_LIST. */
+/* Adds the requested details to rows of VOLUME_LIST. */
 int job_add_volume_details(Job *j, const char *storage, unsigned details, json_object *rows,
                            struct storaged_error *err);
 /* A row for each reference of a guest to a volume of the storage: VolumeUse in api/routes/volumes.answers. */

@@ -37,7 +37,10 @@ GuestVolume *guest_volumes_find(const GuestVolumes *v, const char *volid)
         return NULL;
 }
 
-/* The overlay of a device may have any name, and QEMU can't open it until the device is active. */
+/*
+ * Whether `n` is an inactive device below an overlay. The overlay may have any name, and QEMU can't open it until the
+ * device is active.
+ */
 static bool is_inactive_base(const Guest *g, const DiskRef *n)
 {
         const DiskRef *drive = guest_find_slot(g, n);
@@ -46,7 +49,10 @@ static bool is_inactive_base(const Guest *g, const DiskRef *n)
                path_is_device(n->path ?: "") && access(n->path, F_OK) < 0;
 }
 
-/* Clones only read such a device, on any number of nodes. A guest on its own snapshot will merge into it. */
+/*
+ * Whether the backing device is a golden image, which clones on any number of nodes only read. The base of a guest's
+ * own snapshot is not, since the guest will merge into it.
+ */
 static bool is_golden_image(Job *j, const Guest *g, const DiskRef *n)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -90,7 +96,9 @@ static int add_volume(Job *j, const DiskRef *n, enum disk_ref_lease lease, Guest
                 return 0;
         VEC_APPEND(all, ((GuestVolume) { .lease = lease, .is_optional = n->is_optional }));
         v = &all->items[all->n - 1];
-        /* The name alone does not prove that it is ours: another Ceph cluster may have a pool of the same name. */
+        /*
+         * The name alone does not prove that the volume is ours: another Ceph cluster may have a pool of the same name.
+         */
         v->is_optional |= !volid_is_overlay(volid) && volume_is_lease_only(job_get_core(j), volid);
         v->volid = TAKE(volid);
         v->is_backing = n->role == DISK_REF_BACKING;

@@ -7,7 +7,7 @@
 
 typedef struct GuestVolume {
         char *volid;
-        char *path; /* by which the guest has it; or NULL */
+        char *path; /* the path by which the guest opens the volume; or NULL */
         enum disk_ref_lease lease;
         bool is_optional, is_backing;
 } GuestVolume;
@@ -15,21 +15,21 @@ typedef struct GuestVolume {
 typedef VEC(GuestVolume) GuestVolumes;
 
 void guest_volumes_deinit(GuestVolumes *v);
-/* Borrowed, or NULL. */
+/* Returns the list's entry for the volume, or NULL. */
 GuestVolume *guest_volumes_find(const GuestVolumes *v, const char *volid);
 /* Appends each volume once: those that the guest has open if it runs, else those that it would open. */
 int job_guest_volumes(Job *j, const Guest *g, GuestVolumes *ret, struct storaged_error *err);
-/* A definition need not say what lies below an overlay. Adds that from the overlays' headers. */
+/* Adds the backing files from the overlays' headers, since a definition need not name them. */
 int job_guest_add_bases(Job *j, Guest *g, struct storaged_error *err);
 
 typedef struct GuestVolumeState {
-        bool is_held;      /* by this node */
-        bool is_contested; /* its storage is shared, and it is no shared disk */
+        bool is_held;      /* this node holds the lease */
+        bool is_contested; /* the storage is shared, and the volume is not a shared disk */
         bool is_moving, is_migrating;
-        bool is_followed; /* its lease lapses with a process */
+        bool is_followed; /* the lease lapses when a process ends */
 } GuestVolumeState;
 
-/* Read without a lock, so it only tells whether a call of core/volume is needed. */
+/* Reads the volume's state without a lock, so the result only says whether a call of core/volume is needed. */
 int job_guest_volume_state(Job *j, const char *volid, GuestVolumeState *ret, struct storaged_error *err);
-/* Whether its name and its storage allow such a lease. */
+/* Whether the volume's name and storage allow a lease of this kind. */
 bool volume_can_have_lease(Core *c, const char *volid, enum disk_ref_lease lease);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Getting a volume that something is in the way of. Each round clears one obstacle (claim_next()), and then looks
- * again, so a round that is interrupted or overtaken by another node does no harm.
+ * Gets a volume that has obstacles. Each round clears one obstacle (claim_next()) and then reads the records again, so
+ * a round that is interrupted, or overtaken by another node, does no harm.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -29,8 +29,8 @@
 #define SETTLE_WAIT_USEC (10 * USEC_PER_SEC)
 #define BOOT_WAIT_USEC (30 * USEC_PER_SEC)
 #define UNFENCE_WAIT_USEC (90 * USEC_PER_SEC)
-#define RETRY_USEC (30 * USEC_PER_SEC) /* of a takeover whose holder does not count as gone yet */
-#define CLEARINGS_MAX 8                /* another node may take the volume again and again */
+#define RETRY_USEC (30 * USEC_PER_SEC) /* the longest pause between attempts at a takeover */
+#define CLEARINGS_MAX 8                /* limits the rounds, as another node may take the volume again and again */
 
 /* Results of a round. */
 enum { ROUND_DONE, ROUND_CLEARED, ROUND_WAITED };
@@ -54,7 +54,9 @@ static int wait_round(Job *j, struct storaged_error *err)
         return ROUND_WAITED;
 }
 
-/* A node that HA has reset may be back in Corosync, with its storaged still starting, just when its guest starts here.
+/*
+ * Asks the holder to release the volume. Waits for a holder that has just rebooted, and whose storaged is still
+ * starting.
  */
 static int ask_holder(Job *j, const Claim *c, ClaimView *v, struct storaged_error *err)
 {
@@ -102,8 +104,10 @@ static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error
         if (r < 0)
                 return error_oom(err);
         r = claim_run(j, c, v, VOLUME_ACTIVATE, args, err);
+        if (r >= 0)
+                return ROUND_DONE; /* the new lease has made any ticket void */
         if (r != -EBUSY || elapsed_usec(c) >= CLAIM_WAIT_USEC)
-                return r < 0 ? r : ROUND_DONE; /* the new lease has made any ticket void */
+                return r;
         v->lock = cluster_lock_release(v->lock);
         do
                 r = wait_round(j, err);
@@ -111,7 +115,7 @@ static int take_over(Job *j, const Claim *c, ClaimView *v, struct storaged_error
         return r;
 }
 
-static enum claim_step look(const Claim *c, const ClaimView *v)
+static enum claim_step choose_step(const Claim *c, const ClaimView *v)
 {
         const VolumeRecords *r = v->records;
 
@@ -129,28 +133,25 @@ static enum claim_step look(const Claim *c, const ClaimView *v)
 static int clear_one(Job *j, const Claim *c, struct storaged_error *err)
 {
         AUTO(claim_view_deinit) ClaimView v = { 0 };
-        int r = claim_view_open(j, c, &v, err);
 
-        if (r < 0)
-                return r;
-        switch (look(c, &v)) {
+        TRY(claim_view_open(j, c, &v, err));
+        switch (choose_step(c, &v)) {
         case CLAIM_PROCEED:
                 return ROUND_DONE;
         case CLAIM_TAKE_OVER:
                 return take_over(j, c, &v, err);
         case CLAIM_DECIDE:
-                r = claim_decide_ticket(j, c, &v, err);
+                TRY(claim_decide_ticket(j, c, &v, err));
                 break;
         case CLAIM_ASK:
                 return ask_holder(j, c, &v, err);
         case CLAIM_AWAIT:
                 v.lock = cluster_lock_release(v.lock);
-                r = job_await_ticket(j, c->volid, SETTLE_WAIT_USEC, err);
-                if (r == MIGRATE_E_UNSETTLED)
+                if (TRY(job_await_ticket(j, c->volid, SETTLE_WAIT_USEC, err)) == MIGRATE_E_UNSETTLED)
                         return ROUND_DONE;
                 break;
         }
-        return r < 0 ? r : ROUND_CLEARED;
+        return ROUND_CLEARED;
 }
 
 static int clear(Job *j, const Claim *c, struct storaged_error *err)
@@ -180,13 +181,15 @@ static int release_elsewhere(Job *j, const Claim *c, struct storaged_error *err)
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 r = claim_ask(j, c, nodes.items[i], "release", NULL, &why);
-                if (r < 0) /* it may not have it active at all; the storage will tell */
+                if (r < 0) /* that node may not have the volume active; the next activation will tell */
                         log_info("%s", why.text);
         }
         return job_check_stop(j, err);
 }
 
-/* Our own move marks the disk, and then runs `qm disk move`, which activates it once more. 1: that is the case. */
+/*
+ * Returns 1 if storaged is moving the disk under its running guest. `qm disk move` then activates the disk once more.
+ */
 static int is_moving_under_guest(Job *j, const Claim *c, struct storaged_error *err)
 {
         InventoryQuery q = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
@@ -214,7 +217,10 @@ static bool is_about_to_be_unfenced(Job *j, const char *node)
                fenced_has_rebooted(json_get(fences, "nodes"), node, boot);
 }
 
-/* Proxmox VE tries each guest once, as soon as the node has quorum. Only then do the others learn of its reboot. */
+/*
+ * Waits until this rebooted node is unfenced, because Proxmox VE tries each guest only once, as soon as there is
+ * quorum.
+ */
 static int await_unfence(Job *j, const Claim *c, struct storaged_error *err)
 {
         while (elapsed_usec(c) < UNFENCE_WAIT_USEC && is_about_to_be_unfenced(j, c->core->node))
@@ -240,8 +246,8 @@ static int acquire(Job *j, const Claim *c, struct storaged_error *err)
 }
 
 /*
- * 1: the source has prepared a ticket. 0: the volume does not come from there. It was allocated here for a local disk,
- * or the source is in another cluster.
+ * Asks the source of a migration for a ticket, and returns 1. Returns 0 if the volume does not come from there: it was
+ * allocated here for a local disk, or the source is in another cluster.
  */
 static int ask_source(Job *j, const Claim *c, struct storaged_error *err)
 {
@@ -311,7 +317,10 @@ static const char *find_lost_partner(const Claim *c, const VolumeRecords *v)
         return is_online(c->core, others[0]) ? NULL : others[0];
 }
 
-/* The takeover itself has to wait until the guest is stopped: its fence could hit that guest. */
+/*
+ * Refuses unless the lost partner could be taken over. The takeover itself comes after the guest's stop, since its
+ * fence could hit the guest.
+ */
 static int check_lost_partner(Job *j, const Claim *c, const char *node, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -343,7 +352,10 @@ int claim_prepare_rollback(Job *j, void *data, json_object **ret, struct storage
         return volume_access_next(v, &change, err);
 }
 
-/* A takeover under a running guest: only where no fence could hit that guest. */
+/*
+ * Tells whether a lost partner can be taken over under a running guest. That needs a storage whose takeover sets no
+ * fence.
+ */
 static bool may_drop_partner(Job *j, const Claim *c, const VolumeRecords *v)
 {
         const StorageConfig *s = config_find(c->core->config, c->storage);

@@ -42,36 +42,33 @@ static int find_conflicts(Job *j, const Claim *c, const char *guest, StrList *re
         INVENTORY_EACH (g, &configs) {
                 const DiskRef *theirs = guest_find_disk_ref(g, c->volid);
 
-                if (!theirs || str_eq(g->id, guest) || !str_eq(g->node, c->core->node) ||
-                    !double_use_conflicts(own, theirs))
+                if (!theirs || str_eq(g->id, guest) || !str_eq(g->node, c->core->node))
                         continue;
-                r = job_double_use_is_recorded(j, c->volid, guest, g->id, err);
-                if (r < 0)
-                        return r;
-                if (r == 0)
+                if (double_use_conflicts(own, theirs) &&
+                    TRY(job_double_use_is_recorded(j, c->volid, guest, g->id, err)) == 0)
                         strlist_append(ret, g->id);
         }
         return 0;
 }
 
-static int check_rivals(Job *j, const Claim *c, const StrList *conflicts, struct storaged_error *err)
+static int check_conflicts(Job *j, const Claim *c, const StrList *conflicts, struct storaged_error *err)
 {
         const InventoryQuery query = { .depth = INVENTORY_PROCESSES, .volid = c->volid };
         AUTO(inventory_deinit) Inventory running = { 0 };
         const char *user = NULL;
         int r = 0;
 
-        /* The tasks come first: one that ends in between has left a process. */
-        VEC_EACH (rival, conflicts)
-                if (claim_is_starting(c, strtoull(*rival, NULL, 10)))
-                        user = *rival;
+        /* Starting tasks are checked before processes, because a task that ends in between has left a process. */
+        VEC_EACH (other, conflicts)
+                if (claim_is_starting(c, strtoull(*other, NULL, 10)))
+                        user = *other;
         if (!user)
                 r = job_inventory_here(j, &query, &running, err);
         if (r < 0)
                 return r;
-        VEC_EACH (rival, conflicts)
-                if (is_running_on(&running, *rival, c->volid))
-                        user = *rival;
+        VEC_EACH (other, conflicts)
+                if (is_running_on(&running, *other, c->volid))
+                        user = *other;
         return claim_check_release(&(ReleaseFacts) { .user = user }, c->volid, c->core->node, err);
 }
 
@@ -92,7 +89,7 @@ int claim_admit_guest(Job *j, void *data, json_object **ret, struct storaged_err
         TRY(job_read_records(j, c->volid, &records, err));
         if (records->is_shared_disk)
                 return 0;
-        TRY(check_rivals(j, c, &conflicts, err));
+        TRY(check_conflicts(j, c, &conflicts, err));
         /* The next guest must find this start as soon as it has the lock. */
         return claim_note_activation(c) < 0 ? error_oom(err) : 0;
 }

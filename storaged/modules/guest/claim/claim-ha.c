@@ -17,7 +17,7 @@
 #include "core/config/traits.h"
 #include "core/storage/action.h"
 
-#define STATUS_SIZE_MAX (1u << 20) /* of any file on pmxcfs */
+#define STATUS_SIZE_MAX (1u << 20) /* the largest file that pmxcfs stores */
 #define WATCH_USEC (600 * USEC_PER_SEC)
 
 static json_object *read_status(const char *path)
@@ -46,7 +46,7 @@ static int read_facts(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* 0: it is online or not a member, or it may have quorum, and then goes on feeding its watchdog. */
+/* Returns when the node was lost. Returns 0 if it is online, is no member, or may have a quorum of its own. */
 static uint64_t get_gone_usec(const Core *c, const char *node)
 {
         const Member *m = membership_find(c->members, node);

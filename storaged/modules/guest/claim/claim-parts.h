@@ -7,23 +7,23 @@
 #include "modules/guest/claim/claim.h"
 #include "modules/guest/inventory.h"
 
-#define CLAIM_WAIT_USEC (180 * USEC_PER_SEC) /* in all, for a dead node and its locks */
+#define CLAIM_WAIT_USEC (180 * USEC_PER_SEC) /* how long a claim waits in all for a dead node and its locks */
 
 typedef struct Claim {
         Core *core;
         VolumeCall call; /* its texts and args are owned */
         ClaimOptions options;
         char *storage, *volid, *user, *peer;
-        bool is_shared;   /* its storage */
-        bool is_unleased; /* a template, or not a disk */
+        bool is_shared;   /* the volume's storage is shared */
+        bool is_unleased; /* the volume takes no lease, because it is a template or no disk */
         uint64_t begin_usec;
-        struct storaged_error refusal; /* of the first attempt, if there was one */
+        struct storaged_error refusal; /* the error of the first attempt, if there was one */
         reply_fn fn;
         void *userdata;
 } Claim;
 
 typedef struct ClaimView {
-        ClusterLock *lock; /* NULL once a call has taken it */
+        ClusterLock *lock; /* NULL once the lock has been passed on to a call */
         VolumeRecords *records;
         Inventory configs;
 } ClaimView;
@@ -32,12 +32,14 @@ typedef struct ClaimView {
 void claim_view_deinit(ClaimView *v);
 /* Takes the volume's lock, then reads the records and the guests' configurations. */
 int claim_view_open(Job *j, const Claim *c, ClaimView *ret, struct storaged_error *err);
-/* Runs an operation on the volume. v: it was decided on under that lock, which it takes; or NULL. args are borrowed. */
+/* Runs an operation on the volume, with borrowed `args`. If there is a view `v`, the operation takes over its lock. */
 int claim_run(Job *j, const Claim *c, ClaimView *v, enum volume_op op, json_object *args, struct storaged_error *err);
 /* A step of VOLUME_HANDOVER without further arguments. */
 int claim_run_step(Job *j, const Claim *c, ClaimView *v, const char *step, struct storaged_error *err);
-/* POST to a route of the volume's storage on another node; `target` may be NULL. -EBUSY: refused; -EHOSTDOWN: no
- * answer. */
+/*
+ * Posts to a route of the volume's storage on another node. `target` may be NULL. Returns -EBUSY if the node refuses,
+ * and -EHOSTDOWN if it does not answer.
+ */
 int claim_ask(Job *j, const Claim *c, const char *node, const char *verb, const char *target,
               struct storaged_error *err);
 /* -EBUSY if a guest on `node` is running on the volume. */
@@ -81,5 +83,5 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
 int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *err);
 int claim_unshare(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
-/* claim-ha.c. What can't be read proves nothing. */
+/* claim-ha.c: tells whether Proxmox VE's HA has fenced the node. An unreadable file proves nothing. */
 enum ha_verdict job_claim_judge_ha(Job *j, const char *node);

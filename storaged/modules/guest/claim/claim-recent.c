@@ -19,13 +19,13 @@
 #include "host/guest-process.h"
 #include "wire/volname.h"
 
-#define START_USEC (120 * USEC_PER_SEC) /* until a guest that starts has opened its disks */
-#define OPEN_USEC (15 * USEC_PER_SEC)   /* the same for other work, such as a copy */
+#define START_USEC (120 * USEC_PER_SEC) /* the time that a starting guest gets to open its disks */
+#define OPEN_USEC (15 * USEC_PER_SEC)   /* the time that other work gets, such as a copy */
 #define RECHECK_USEC (500 * USEC_PER_MSEC)
 
 typedef struct Activation {
         char volid[VOLID_MAX];
-        uint64_t guest; /* that the process starts; or 0 */
+        uint64_t guest; /* the guest that the process starts, or 0 */
         pid_t pid;
         uint64_t end_usec;
 } Activation;
@@ -78,7 +78,7 @@ int claim_note_activation(const Claim *c)
 {
         Activation a = { .guest = c->options.guest, .pid = get_caller(c) };
 
-        (void) take_postponed(c->volid); /* the later request counts */
+        (void) take_postponed(c->volid); /* a new activation cancels a postponed deactivation */
         for (size_t i = activations.n; i > 0; i--)
                 if (activations.items[i - 1].end_usec <= now_usec())
                         VEC_REMOVE(&activations, i - 1);
@@ -99,8 +99,10 @@ void claim_forget_activations(const Claim *c)
 /* One task may start several guests in turn, as a backup does. So the caller's own task does not count. */
 bool claim_is_starting(const Claim *c, uint64_t guest)
 {
+        if (guest == 0)
+                return false;
         VEC_EACH (a, &activations)
-                if (a->guest > 0 && a->guest == guest && a->pid != get_caller(c) && is_pending(a, c->volid))
+                if (a->guest == guest && a->pid != get_caller(c) && is_pending(a, c->volid))
                         return true;
         return false;
 }

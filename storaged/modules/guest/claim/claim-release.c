@@ -14,12 +14,14 @@
 #include "wire/json-literal.h"
 #include "wire/volname.h"
 
-/* Proxmox VE deactivates right after it has sent SIGTERM to QEMU. After a migration the other node has a step, too. */
+/*
+ * How long a deactivation is retried. QEMU may still be ending, and after a migration the other node has a step, too.
+ */
 #define ENDING_WAIT_USEC (3 * USEC_PER_SEC)
 #define MIGRATION_WAIT_USEC (10 * USEC_PER_SEC)
 #define PAUSE_USEC (100 * USEC_PER_MSEC)
 
-/* A step that takes this node out of the lease has deactivated the volume. The other node needs the lock next. */
+/* Tells whether a ticket's step has taken this node out of the lease, and so has deactivated the volume already. */
 static bool has_left(Job *j, const Claim *c, const VolumeRecords *before)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -53,10 +55,11 @@ static int deactivate_once(Job *j, const Claim *c, uint64_t *patience_usec, stru
         t = &v.records->ticket;
         if (!volume_is_migrating(v.records) || !(str_eq(t->source, here) || str_eq(t->target, here))) {
                 r = claim_run(j, c, &v, VOLUME_DEACTIVATE, c->call.args, err);
-                return r == -EBUSY && v.records->is_shared_disk ? 0 : r; /* another guest here still uses it */
+                /* another guest on this node still uses the shared disk */
+                return r == -EBUSY && v.records->is_shared_disk ? 0 : r;
         }
         *patience_usec = MIGRATION_WAIT_USEC;
-        r = claim_check_unused(j, c, here, err); /* else its migration has not ended */
+        r = claim_check_unused(j, c, here, err); /* while a guest here uses the volume, its migration has not ended */
         if (r >= 0)
                 r = t->state == TICKET_PREPARED ? claim_decide_ticket(j, c, &v, err)
                                                 : claim_run_step(j, c, &v, "recover", err);
@@ -128,12 +131,12 @@ int claim_release(Job *j, void *data, json_object **ret, struct storaged_error *
                 TRY(saved_check_none(c->core, v.records, false, err));
         /* Check the activating process before the guests, or a starting guest is missed. */
         facts.pid = volume_find_activator(v.records, here);
-        /* Never libvirt: its hook may be waiting for the lock that is held here. */
+        /* libvirt must not be asked, because its hook may be waiting for the lock that this job holds. */
         TRY(job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES, .volid = c->volid }, &guests, err));
         user = inventory_find_user(&guests, c->volid, here);
         configured = inventory_find_configured(&v.configs, c->volid, here);
         if (configured && c->options.if_lapsed && configured->owner != GUEST_PVE)
-                configured = NULL; /* as after a stop; but Proxmox VE starts a guest only where its configuration is */
+                configured = NULL; /* only a guest of Proxmox VE is bound to the node of its configuration */
         if (c->options.even_if_configured)
                 configured = NULL;
         facts.user = user ? user->id : NULL;

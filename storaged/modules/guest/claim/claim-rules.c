@@ -41,10 +41,11 @@ bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion)
 }
 
 /*
- * A node's agent feeds the watchdog only while it renews its lock. The manager takes that lock when it has expired,
- * long after the watchdog has reset the node. But it gets the lock at once from an agent that was idle or shutting
- * down, and had closed its watchdog; and the node's state is "unknown" both before and after. So none of the three is
- * enough.
+ * Tells whether Proxmox VE's HA has fenced a node, from the agent's status, the agent's lock and the manager's status.
+ * An agent feeds the watchdog only while it renews its lock. The manager takes that lock when it has expired, long
+ * after the watchdog has reset the node. But the manager gets the lock at once from an agent that was idle or shutting
+ * down, and had closed its watchdog. The node's state is "unknown" both before and after. So no single one of the three
+ * facts is enough.
  */
 enum ha_verdict claim_judge_ha(const HaFacts *f)
 {

@@ -4,24 +4,24 @@
 #include "core/volume/obstacles.h"
 #include "wire/json.h"
 
-/* --- giving it up */
+/* --- releasing a volume */
 
 typedef struct ReleaseFacts {
-        const char *user;       /* the guest that runs on it here; or NULL */
-        const char *configured; /* a guest here whose configuration names it; or NULL */
-        uint32_t pid;           /* the process that activated it, if that still runs; or 0 */
+        const char *user;       /* the guest that runs on the volume on this node, or NULL */
+        const char *configured; /* a guest of this node whose configuration names the volume, or NULL */
+        uint32_t pid;           /* the process that activated the volume, if it still runs; else 0 */
         bool is_migrating, is_moving;
 } ReleaseFacts;
 
 /* -EBUSY if node `here` needs the volume. */
 int claim_check_release(const ReleaseFacts *f, const char *volid, const char *here, struct storaged_error *err);
 
-/* --- giving it up unasked */
+/* --- releasing an idle volume */
 
 enum idle_occasion {
         IDLE_ROUTINE,
-        IDLE_STOP,     /* of storaged, which may be restarted, or end with its node */
-        IDLE_SHUTDOWN, /* of the node */
+        IDLE_STOP,     /* storaged stops, for a restart or with its node */
+        IDLE_SHUTDOWN, /* the node shuts down */
 };
 
 typedef struct IdleFacts {
@@ -36,7 +36,7 @@ bool claim_idle_may_end(const IdleFacts *f, enum idle_occasion occasion);
 
 typedef struct HaFacts {
         const char *node;
-        uint64_t left_s;      /* when it left the cluster */
+        uint64_t left_s;      /* when the node left the cluster */
         json_object *agent;   /* nodes/NODE/lrm_status; or NULL */
         json_object *manager; /* ha/manager_status; or NULL */
         uint64_t lock_s;      /* when priv/lock/ha_agent_NODE_lock was taken or renewed; 0: there is none */

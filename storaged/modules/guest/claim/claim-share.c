@@ -17,22 +17,23 @@ int claim_share(Job *j, void *data, json_object **ret, struct storaged_error *er
 {
         AUTO(freep) VolumeRecords *records = NULL;
         const Claim *c = data;
-        int r = c->is_unleased ? error_set_param(err, -EINVAL, "volume",
-                                                 "volume '%s' is not a disk that guests write to, so it can be used on "
-                                                 "all nodes anyway",
-                                                 c->volid)
-                               : job_read_records(j, c->volid, &records, err);
 
         (void) ret;
-        if (r >= 0 && volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
+        if (c->is_unleased)
+                return error_set_param(err, -EINVAL, "volume",
+                                       "volume '%s' is not a disk that guests write to, so it can be used on "
+                                       "all nodes anyway",
+                                       c->volid);
+        TRY(job_read_records(j, c->volid, &records, err));
+        if (volume_get_place(records, c->core->node) == HELD_ELSEWHERE)
                 return claim_ask(j, c, volume_get_holder(records), "share", NULL, err);
         /* No plugin examines a disk that was named by hand. */
-        if (r >= 0 && !volume_is_lease_only(c->core, c->volid))
-                r = claim_run(j, c, NULL, VOLUME_STAT, NULL, err);
-        return r < 0 ? r : claim_run_step(j, c, NULL, "share", err);
+        if (!volume_is_lease_only(c->core, c->volid))
+                TRY(claim_run(j, c, NULL, VOLUME_STAT, NULL, err));
+        return claim_run_step(j, c, NULL, "share", err);
 }
 
-/* The only node on which guests use it, or NULL. */
+/* Finds the one node on which guests use the volume, or sets *ret to NULL. Refuses if there are several. */
 static int find_user(const Claim *c, const Inventory *guests, const char **ret, struct storaged_error *err)
 {
         const Guest *first = inventory_find_user(guests, c->volid, NULL);

@@ -63,7 +63,7 @@ int claim_ask(Job *j, const Claim *c, const char *node, const char *verb, const 
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r = job_node_call(j, &call, NULL, &why);
 
-        if (r == -EIO) /* it has refused */
+        if (r == -EIO) /* the node has refused */
                 return error_set(err, -EBUSY, "%s", why.text);
         if (r == -ECANCELED || r == -ENOMEM)
                 return error_set(err, r, "%s", why.text);
@@ -84,12 +84,17 @@ int claim_check_unused(Job *j, const Claim *c, const char *node, struct storaged
         return user ? claim_check_release(&(ReleaseFacts) { .user = user->id }, c->volid, node, err) : r;
 }
 
+static bool is_migrating(const Guest *g)
+{
+        return g && str_eq(g->lock, "migrate");
+}
+
 enum ticket_guest claim_locate(const Inventory *configs, const Ticket *t)
 {
         const Guest *source = inventory_find_configured(configs, t->volume, t->source);
         const Guest *target = inventory_find_configured(configs, t->volume, t->target);
 
-        if ((source && str_eq(source->lock, "migrate")) || (target && str_eq(target->lock, "migrate")))
+        if (is_migrating(source) || is_migrating(target))
                 return TICKET_GUEST_MIGRATING;
         return target && !source ? TICKET_GUEST_ARRIVED : TICKET_GUEST_STAYED;
 }

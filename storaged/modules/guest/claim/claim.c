@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The start and end of a claim. Activation and deactivation are first tried as they are: usually nothing is in the way,
- * and then no job runs and no guest is looked at. A change may answer with its task at once, so its job comes first.
+ * Starts and ends a claim. An activation or deactivation is first tried directly: usually nothing is in the way, and
+ * then no job runs and no guest is examined. A change may answer with its task at once, so its obstacles are cleared
+ * first.
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/guest/claim/claim-parts.h"
 
@@ -14,6 +16,7 @@
 #include "core/config/config.h"
 #include "core/config/schema.h"
 #include "core/volume/volume-job.h"
+#include "wire/json-literal.h"
 
 typedef int (*claim_fn)(Job *j, void *data, json_object **ret, struct storaged_error *err);
 
@@ -33,21 +36,18 @@ DEFINE_CLEANUP(Claim *, claim_free)
 
 static int claim_new(Core *core, const VolumeCall *call, const ClaimOptions *options, Claim **ret)
 {
-        AUTO(claim_freep) Claim *c = calloc(1, sizeof(*c));
+        AUTO(claim_freep) Claim *c = xcalloc(1, sizeof(*c));
 
-        if (!c)
-                return -ENOMEM;
         c->core = core;
         c->begin_usec = now_usec();
         c->options = *options;
         c->options.reclaim |= options->peer != NULL;
-        c->options.peer = c->peer = options->peer ? strdup(options->peer) : NULL;
+        c->options.peer = c->peer = xstrdup(options->peer);
         c->call = (VolumeCall) { .op = call->op, .is_sync = call->is_sync };
-        c->call.storage = c->storage = strdup(volume_get_storage(core, call));
-        c->call.user = c->user = strdup(call->user ?: "root@pam");
-        if (!c->storage || !c->user || (options->peer && !c->peer) ||
-            json_object_deep_copy(call->args, &c->call.args, NULL) < 0 ||
-            str_printf(&c->volid, "%s:%s", c->storage, call->volname) < 0)
+        c->call.storage = c->storage = xstrdup(volume_get_storage(core, call));
+        c->call.user = c->user = xstrdup(call->user ?: "root@pam");
+        c->volid = xasprintf("%s:%s", c->storage, call->volname);
+        if (json_object_deep_copy(call->args, &c->call.args, NULL) < 0)
                 return -ENOMEM;
         c->call.volname = c->volid + strlen(c->storage) + 1;
         *ret = TAKE(c);
@@ -77,13 +77,13 @@ static void on_first_attempt(void *userdata, const Reply *reply, const struct st
         c->refusal = *err;
         if (c->call.op == VOLUME_ACTIVATE)
                 begin_job(c, "activate", claim_activate, on_end);
-        else if (c->is_unleased) /* other guests on this node still read it */
+        else if (c->is_unleased) /* other guests on this node still read the volume */
                 on_end(c, &(Reply) { 0 }, NULL);
         else
                 begin_job(c, "deactivate", claim_deactivate, on_end);
 }
 
-/* Whatever is still in the way, the change refuses by itself. */
+/* Runs the change after its obstacles were cleared. If one is left, the change refuses by itself. */
 static void on_cleared(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Claim *c = userdata;
@@ -102,7 +102,7 @@ static bool has_ticket(const Claim *c)
                fs_glance_exists(path) > 0;
 }
 
-/* Whether it is an activation for writing, of a disk that has a lease in the cluster. */
+/* Tells whether the call activates a disk for writing, and so takes a lease in the cluster. */
 static bool takes_shared_lease(const Claim *c)
 {
         return c->is_shared && !c->is_unleased && !json_get(c->call.args, "mode") &&
@@ -135,8 +135,8 @@ static int begin_activation(Claim *c)
         json_object *args = c->call.args;
         bool is_plain = !json_get(args, "mode") && !json_get(args, "snapshot");
 
-        if (c->options.reclaim && c->is_unleased && is_plain && json_add_string(args, "mode", "read-only") < 0)
-                return -ENOMEM;
+        if (c->options.reclaim && c->is_unleased && is_plain)
+                JSON_SET(args, J_STRING("mode", "read-only"));
         if (c->options.guest > 0 && takes_shared_lease(c))
                 begin_job(c, "admit", claim_admit_guest, on_admitted);
         else
@@ -156,7 +156,12 @@ static void begin_deactivation(Claim *c)
                 volume_call(c->core, &c->call, on_first_attempt, c);
 }
 
-/* Unless it fails, it ends the claim. */
+static bool should_clear_before_change(const Claim *c)
+{
+        return c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0));
+}
+
+/* Starts the claim's work. After a success, that work ends and frees the claim. */
 static int begin(Claim *c)
 {
         static const struct {
@@ -178,7 +183,7 @@ static int begin(Claim *c)
                 return begin_activation(c);
         else if (c->call.op == VOLUME_DEACTIVATE)
                 begin_deactivation(c);
-        else if (c->is_shared && (c->options.reclaim || (!c->is_unleased && guard_get_silence_usec() == 0)))
+        else if (should_clear_before_change(c))
                 begin_job(c, "reclaim", claim_before_change, on_cleared);
         else
                 volume_call(c->core, &c->call, on_end, c);

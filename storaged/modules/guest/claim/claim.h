@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Volumes for a guest manager that does not keep its leases in order. Proxmox VE often does not deactivate, tells only
- * the target of a migration, and never says how that ended. A claim works it out from the guests' configurations.
+ * A claim gets or releases a volume for a guest, and clears the leases and tickets that are in the way. Guest managers
+ * leave those behind: Proxmox VE often does not deactivate, tells only the target of a migration, and never says how
+ * that ended. A claim works the truth out from the guests' configurations.
  */
 #include "core/job/background-task.h"
 #include "core/job/job.h"
@@ -10,12 +11,12 @@
 #include "core/volume/volume.h"
 
 enum claim_kind {
-        CLAIM_CALL,    /* the call itself; the others ignore its `op` */
+        CLAIM_CALL,    /* run the VolumeCall's own operation, which the other kinds ignore */
         CLAIM_RELEASE, /* deactivate for another node, unless this one needs the volume */
         CLAIM_HANDOFF, /* on the source of a migration: get the volume, and write a ticket for `peer` */
         CLAIM_SHARE,   /* the volume becomes a shared disk */
         CLAIM_UNSHARE,
-        CLAIM_PREPARE_ROLLBACK, /* clear or report what would refuse it, while the guest still runs */
+        CLAIM_PREPARE_ROLLBACK, /* clear or report what would prevent a rollback, while the guest still runs */
 };
 
 typedef struct ClaimOptions {
@@ -28,7 +29,7 @@ typedef struct ClaimOptions {
         uint64_t guest; /* VOLUME_ACTIVATE: the VMID that is about to use the volume; 0: not known to be a start */
 } ClaimOptions;
 
-/* Like volume_call(), which is all that it does if nothing is in the way. Copies everything. */
+/* Like volume_call(), but first clears what is in the way of the volume. Copies all arguments. */
 void claim_call(Core *c, const VolumeCall *call, const ClaimOptions *options, reply_fn fn, void *userdata);
 /* Reply: [{"volume"}], the shared disks of a storage. */
 void claim_list_shared(Core *c, const char *storage, reply_fn fn, void *userdata);

@@ -14,8 +14,8 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
-#define PERIOD_USEC (10 * USEC_PER_SEC) /* while any guests are recorded */
-#define SECOND_LOOK_USEC USEC_PER_SEC
+#define PERIOD_USEC (10 * USEC_PER_SEC) /* the time between checks, while any guests are recorded */
+#define RECHECK_USEC USEC_PER_SEC
 
 bool double_use_conflicts(const DiskRef *a, const DiskRef *b)
 {
@@ -55,7 +55,9 @@ static int add_guests(json_object *volumes, const Inventory *configs, const Gues
                 const Guest *other = double_use_find_next(configs, g, n);
                 json_object *ids = other ? json_ensure(volumes, n->volid, json_object_new_array) : NULL;
 
-                if (other && (!ids || json_push_unique(ids, g->id) < 0 || json_push_unique(ids, other->id) < 0))
+                if (!other)
+                        continue;
+                if (!ids || json_push_unique(ids, g->id) < 0 || json_push_unique(ids, other->id) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -140,7 +142,7 @@ static int prune_record(Job *j, const char *node, json_object *volumes, struct s
         r = find_outdated(j, volumes, &configs, NULL, err);
         if (r <= 0)
                 return r;
-        TRY(job_sleep(j, SECOND_LOOK_USEC, err));
+        TRY(job_sleep(j, RECHECK_USEC, err));
         r = find_outdated(j, volumes, &configs, &record, err);
         if (r <= 0)
                 return r;

@@ -8,7 +8,10 @@
 
 extern const BackgroundTask double_use_background_task;
 
-/* Whether both guests may not have the volume at once, because one of them writes to it. NULL: that is not known. */
+/*
+ * Tells whether two references to one volume conflict, because one of them writes. NULL stands for an unknown
+ * reference.
+ */
 bool double_use_conflicts(const DiskRef *a, const DiskRef *b);
 /* The next guest after `g` on the same node that has this drive of `g`, too. Borrowed, or NULL. Pure. */
 const Guest *double_use_find_next(const Inventory *guests, const Guest *g, const DiskRef *drive);

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/config/secret.h"
 #include "core/config/traits.h"
 #include "core/volume/volume.h"
@@ -45,6 +46,11 @@ int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err
         return has_login(c, config_find(c->config, storage)) ? call(j, "ceph-check", storage, NULL, err) : 0;
 }
 
+static bool names_device_of(const DiskRef *ref, const char *storage)
+{
+        return ref->volid && volid_is_on(ref->volid, storage) && ref->path && path_is_local(ref->path);
+}
+
 int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storaged_error *err)
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .storage = next->id, .trusts_configs = true };
@@ -56,8 +62,7 @@ int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storag
         r = job_inventory(j, &query, &guests, err);
         INVENTORY_EACH (g, &guests)
                 VEC_EACH (n, &g->disk_refs)
-                        if (g->owner == GUEST_LIBVIRT && n->volid && volid_is_on(n->volid, next->id) && n->path &&
-                            path_is_local(n->path))
+                        if (g->owner == GUEST_LIBVIRT && names_device_of(n, next->id))
                                 return error_set(err, -EBUSY,
                                                  "guest %s would not start without krbd, because its definition names "
                                                  "%s: move that disk to another storage first, or use --force",
@@ -69,9 +74,10 @@ static int renew(Job *j, const char *storage, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO_JSON *changed = NULL;
-        int r = job_lock(j, "libvirt-define", true, LOCK_WAIT_USEC, &lock, err)
-                        ?: call(j, "ceph-renew", storage, &changed, err);
+        int r;
 
+        TRY(job_lock(j, "libvirt-define", true, LOCK_WAIT_USEC, &lock, err));
+        r = call(j, "ceph-renew", storage, &changed, err);
         JSON_EACH (name, changed)
                 if (job_definition_publish(j, json_object_get_string(name), err) < 0)
                         r = err->code;
@@ -116,16 +122,17 @@ static bool has_value(const StrList *files, const char *definition)
 static bool has_secret(const Core *c, const char *usage)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL, *name = NULL;
+        AUTO(freep)
+        char *dir = xasprintf("%s/etc/libvirt/secrets", c->paths.root),
+             *name = xasprintf("<name>%s<", usage);
 
-        if (str_printf(&dir, "%s/etc/libvirt/secrets", c->paths.root) < 0 ||
-            str_printf(&name, "<name>%s<", usage) < 0 || fs_list_dir(dir, &files) < 0)
+        if (fs_list_dir(dir, &files) < 0)
                 return false;
         VEC_EACH (file, &files) {
-                AUTO(freep) char *path = NULL, *xml = NULL;
+                AUTO(freep) char *path = xasprintf("%s/%s", dir, *file), *xml = NULL;
 
-                if (str_ends_with(*file, ".xml") && str_printf(&path, "%s/%s", dir, *file) >= 0 &&
-                    fs_read_file(path, SECRET_XML_MAX, &xml, NULL) >= 0 && strstr(xml, name))
+                if (str_ends_with(*file, ".xml") && fs_read_file(path, SECRET_XML_MAX, &xml, NULL) >= 0 &&
+                    strstr(xml, name))
                         return has_value(&files, *file);
         }
         return false;
@@ -164,9 +171,10 @@ int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *er
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, storage);
         AUTO_JSON *args = TEXTS("storage", storage), *users = NULL;
+        const bool is_rbd = s && s->type && s->type->naming == STORAGED_NAMING_RBD;
         int r;
 
-        if (!s || !s->type || s->type->naming != STORAGED_NAMING_RBD || !has_secrets(job_get_core(j)))
+        if (!is_rbd || !has_secrets(job_get_core(j)))
                 return 0;
         r = args ? job_agent(j, AGENT_LIBVIRT, "ceph-forget", NULL, args, &users, err) : error_oom(err);
         JSON_EACH (name, users)

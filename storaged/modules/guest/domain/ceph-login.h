@@ -8,7 +8,7 @@
 int job_ceph_login_check(Job *j, const char *storage, struct storaged_error *err);
 /* -EBUSY if the storage is to lose krbd while a guest of libvirt names one of its devices. */
 int job_ceph_login_check_change(Job *j, const StorageConfig *next, struct storaged_error *err);
-/* Before a start with this definition: gives libvirt those of our secrets that it names, if they are missing here. */
+/* Gives libvirt the missing Ceph secrets that a definition names, before the guest starts. */
 int job_ceph_login_provide(Job *j, const char *xml, struct storaged_error *err);
 /* Removes the storage's key from this node's libvirt, unless a guest needs it to start. */
 int job_ceph_login_forget(Job *j, const char *storage, struct storaged_error *err);

@@ -6,6 +6,7 @@
 #include <sys/inotify.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/file-cache.h"
@@ -17,13 +18,14 @@
 #include "modules/guest/module-state.h"
 #include "modules/guest/places.h"
 #include "modules/guest/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/volname.h"
 
 #define DIRECTORY "/etc/libvirt/qemu"
 #define SILENCE_USEC (30 * USEC_PER_SEC)
-#define DELAY_USEC USEC_PER_SEC /* after a change of the cluster or its storages */
+#define DELAY_USEC USEC_PER_SEC /* the delay of a publication after the cluster or its storages have changed */
 
-/* A daemon in another place shows by what it has created since the boot. */
+/* Tells whether libvirt's daemon is installed. A daemon in an unusual place shows by its files in /run. */
 static bool has_daemon(const Core *c)
 {
         static const char *const signs[] = {
@@ -62,10 +64,11 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
 
 static int add_row(json_object *rows, const Guest *g)
 {
-        json_object *row = json_push_object(rows);
-        int r = json_add_text(row, "id", g->id) ?: json_add_text(row, "name", g->name) ?: json_add_string(row, "uuid", g->uuid);
+        json_object *row = JSON_OBJECT(J_TEXT("id", g->id), J_TEXT("name", g->name), J_STRING("uuid", g->uuid));
 
+        TRY(json_push(rows, row));
         GUEST_EACH_DISK_REF (n, g) {
+                const bool is_layer = n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE;
                 const DiskRef kept = { n->role,
                                        n->slot,
                                        n->section,
@@ -81,45 +84,50 @@ static int add_row(json_object *rows, const Guest *g)
                                        .is_shareable = n->is_shareable,
                                        .has_fixed_chain = n->has_fixed_chain };
 
-                if (r >= 0 &&
-                    (n->is_configured || (n->volid && (n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE))))
-                        r = json_push(json_ensure(row, "needs", json_object_new_array), disk_ref_to_json(g, &kept));
+                if (n->is_configured || (n->volid && is_layer))
+                        TRY(json_push(json_ensure(row, "needs", json_object_new_array), disk_ref_to_json(g, &kept)));
         }
-        return r;
+        return 0;
 }
 
-/* Adds to the need at `index` what `old` has known of it. 1 if that has the same file, else 0; or -ENOMEM. */
+/* Completes the disk reference at `index` from the published guest `old`. Returns 1 if `old` has the same file. */
 static int recall(Guest *g, size_t index, const Guest *old)
 {
-        int r = 0, is_known = 0;
+        int is_known = 0;
 
         GUEST_EACH_DISK_REF (then, old) {
                 DiskRef *now = &g->disk_refs.items[index];
                 AUTO(disk_ref_deinit) DiskRef layer = { 0 };
                 AUTO_JSON *row = NULL;
 
-                if (r < 0 || !str_eq(then->slot, now->slot))
+                if (!str_eq(then->slot, now->slot))
                         continue;
                 if (str_eq(then->path, now->path)) {
                         is_known = 1;
-                        r = then->volid ? str_set(&now->volid, then->volid) : 0;
+                        if (then->volid)
+                                str_assign(&now->volid, then->volid);
                 } else if (then->volid && !then->is_configured && !guest_find_disk_ref(g, then->volid)) {
-                        row = disk_ref_to_json(old, then);
-                        r = row ? disk_ref_from_json(row, &layer) ?: guest_add_disk_ref(g, &layer) : -ENOMEM;
+                        row = json_checked(disk_ref_to_json(old, then));
+                        TRY(disk_ref_from_json(row, &layer));
+                        TRY(guest_add_disk_ref(g, &layer));
                 }
         }
-        if (r < 0)
-                return r;
         return is_known;
 }
 
-/* A change waits for its own storage, and then reads the headers of all images there. */
+/* Tells whether two volumes are on one storage. A change reads the headers of all images on its own storage anyway. */
 static bool is_on_same_storage(const char *volid, const char *other)
 {
         return volid && !volid_is_loose(volid) && strncmp(volid, other, strcspn(other, ":") + 1) == 0;
 }
 
-/* `doomed`: the volume that is about to lose its data; or NULL. */
+static bool may_be_built_on(const Guest *g, const DiskRef *ref, const char *volid)
+{
+        return ref->is_unresolved && g->owner == GUEST_LIBVIRT && ref->role == DISK_REF_DISK && !ref->is_attached &&
+               !is_on_same_storage(ref->volid, volid);
+}
+
+/* Completes a guest's unresolved disks. `doomed` is the volume that is about to lose its data, or NULL. */
 static int recall_guest(Guest *g, const Inventory *published, const char *doomed, struct storaged_error *err)
 {
         const Guest *old = g->is_persistent && g->uuid ? inventory_find_named(published, g->uuid) : NULL;
@@ -130,8 +138,7 @@ static int recall_guest(Guest *g, const Inventory *published, const char *doomed
 
                 if (r < 0)
                         return error_oom(err);
-                if (r == 0 && n->is_unresolved && doomed && g->owner == GUEST_LIBVIRT && n->role == DISK_REF_DISK &&
-                    !n->is_attached && !is_on_same_storage(n->volid, doomed))
+                if (r == 0 && doomed && may_be_built_on(g, n, doomed))
                         return error_set(err, -EBUSY,
                                          "can't tell whether guest %s needs '%s', because the storage of its disk %s "
                                          "does not answer: try again when it is back",
@@ -162,24 +169,28 @@ int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct 
 static int on_change(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source;
+        /* Publish at once: if this node dies first, nothing protects the new disks. */
         if (event->len == 0 || (event->mask & IN_ISDIR) || str_ends_with(event->name, ".xml"))
-                background_task_schedule(core, &definitions_background_task,
-                                         0); /* if this node dies first, nothing protects the new disks */
+                background_task_schedule(core, &definitions_background_task, 0);
         return 0;
 }
 
-/* Until libvirt is installed, a directory above is watched. */
+/* Returns libvirt's directory of definitions or, until libvirt is installed, the nearest directory above it. */
+static const char *choose_watched_directory(const Core *c)
+{
+        if (inventory_has_file(c, DIRECTORY))
+                return DIRECTORY;
+        return inventory_has_file(c, "/etc/libvirt") ? "/etc/libvirt" : "/etc";
+}
+
 static int watch(Core *c, struct storaged_error *err)
 {
-        const char *dir = inventory_has_file(c, DIRECTORY)        ? DIRECTORY
-                          : inventory_has_file(c, "/etc/libvirt") ? "/etc/libvirt"
-                                                                  : "/etc";
-        AUTO(freep) char *path = NULL;
+        const char *dir = choose_watched_directory(c);
+        AUTO(freep) char *path = xasprintf("%s%s", c->paths.root, dir);
         sd_event_source *source = NULL;
-        int r = str_printf(&path, "%s%s", c->paths.root, dir);
+        int r;
 
-        if (r >= 0)
-                r = sd_event_add_inotify(c->event, &source, path, IN_CREATE | IN_MOVE | IN_DELETE, on_change, c);
+        r = sd_event_add_inotify(c->event, &source, path, IN_CREATE | IN_MOVE | IN_DELETE, on_change, c);
         if (r < 0)
                 return error_set(err, r, "%s: %s", dir, strerror(-r));
         (void) sd_event_source_disable_unref(guest_module_state(c)->definitions_watch);
@@ -195,15 +206,18 @@ static bool has_volume(const Guest *g)
         return false;
 }
 
-/* Their start is none of our business, so the hook allows it while storaged is down. */
+/* Records the guests that have no volume of a storage. libvirt's hook lets these start while storaged is down. */
 static void note_unleased_guests(const Core *c, const Inventory *v)
 {
         AUTO_JSON *record = json_object_new_object(), *old = NULL;
 
-        INVENTORY_EACH (g, v)
+        INVENTORY_EACH (g, v) {
+                if (!g->is_persistent || !g->uuid || has_volume(g))
+                        continue;
                 GUEST_EACH_DISK_REF (n, g)
-                        if (g->is_persistent && g->uuid && n->is_drive && n->path && !has_volume(g))
+                        if (n->is_drive && n->path)
                                 (void) json_push_unique(json_ensure(record, g->uuid, json_object_new_array), n->path);
+        }
         (void) record_load(&c->paths, &unleased_guests_record_kind, NULL, &old, NULL);
         if (record && (old ? !json_object_equal(record, old) : json_object_object_length(record) > 0) &&
             record_store(&c->paths, &unleased_guests_record_kind, NULL, record, FENCE_NONE, NULL) < 0)
@@ -212,41 +226,40 @@ static void note_unleased_guests(const Core *c, const Inventory *v)
 
 static int publish(Job *j, void *data, struct storaged_error *err)
 {
-        /* No other node can read what lies below a local image. */
+        /* The record includes the layers, because no other node can read what lies below a local image. */
         const InventoryQuery query = { INVENTORY_ALL, .with_layers = true, .part = INVENTORY_BEFORE_LOCK };
         AUTO_JSON *record = json_object_new_object(), *old = NULL;
         json_object *rows = json_ensure(record, "guests", json_object_new_array);
         AUTO(inventory_deinit) Inventory v = { 0 };
         Core *c = job_get_core(j);
         char file[DEFINITION_PATH_SIZE];
-        int r;
 
         (void) data;
-        r = watch(c, err);
-        if (r >= 0 && definitions_find(c, file)) {
+        TRY(watch(c, err));
+        if (definitions_find(c, file)) {
                 background_tasks_notify(c, &(BackgroundEvent) { WAKE_ON_DOMAINS });
-                r = job_inventory_here(j, &query, &v, err);
+                TRY(job_inventory_here(j, &query, &v, err));
         }
         INVENTORY_EACH (g, &v)
-                if (r >= 0 && g->is_persistent && add_row(rows, g) < 0)
-                        r = error_oom(err);
-        if (r >= 0 && !v.lacks_layers && !c->is_config_unknown)
+                if (g->is_persistent && add_row(rows, g) < 0)
+                        return error_oom(err);
+        if (!v.lacks_layers && !c->is_config_unknown)
                 note_unleased_guests(c, &v);
-        if (r >= 0 && v.lacks_layers)
+        if (v.lacks_layers)
                 background_task_schedule(c, &definitions_background_task, SILENCE_USEC);
-        if (r < 0 || !membership_is_cluster(c->members) || !membership_is_quorate(c->members))
-                return r;
-        r = job_record_read(j, &definitions_record_kind, c->node, &old, err);
+        if (!membership_is_cluster(c->members) || !membership_is_quorate(c->members))
+                return 0;
+        TRY(job_record_read(j, &definitions_record_kind, c->node, &old, err));
         JSON_EACH (row, json_get(old, "guests")) {
                 const char *uuid = json_get_string(row, "uuid");
 
-                if (r >= 0 && uuid && !json_find_row(rows, "uuid", uuid))
-                        r = job_domain_withdraw(j, uuid, err);
+                if (uuid && !json_find_row(rows, "uuid", uuid))
+                        TRY(job_domain_withdraw(j, uuid, err));
         }
-        if (r >= 0 && json_count_rows(rows) > 0)
+        if (json_count_rows(rows) > 0)
                 background_task_schedule(c, &publish_domains_background_task, 0);
-        if (r < 0 || json_object_equal(rows, json_get(old, "guests")))
-                return r;
+        if (json_object_equal(rows, json_get(old, "guests")))
+                return 0;
         if (json_count_rows(rows) > 0)
                 return job_record_write(j, &definitions_record_kind, c->node, record, NULL, err);
         return old ? job_record_remove(j, &definitions_record_kind, c->node, NULL, err) : 0;
@@ -273,18 +286,21 @@ const BackgroundTask definitions_background_task = {
 
 /* --- the records of others */
 
-/* `except`: UUIDs. */
+/* Appends a node's published domains, apart from those whose UUIDs are in `except`. */
 static int add_domains(json_object *rows, const char *node, const StrList *except, Inventory *v)
 {
         AUTO(inventory_deinit) Inventory found = { 0 };
-        int r = inventory_add_json(&found, rows);
 
+        TRY(inventory_add_json(&found, rows));
         INVENTORY_EACH (g, &found) {
+                if (strlist_has(except, g->uuid ?: ""))
+                        continue;
                 g->owner = GUEST_LIBVIRT;
-                if (r >= 0 && !strlist_has(except, g->uuid ?: ""))
-                        r = str_set(&g->node, node) ?: str_set(&g->pinned, "its definition can't be changed until that node is back") ?: inventory_add(v, g);
+                str_assign(&g->node, node);
+                str_assign(&g->pinned, "its definition can't be changed until that node is back");
+                TRY(inventory_add(v, g));
         }
-        return r;
+        return 0;
 }
 
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err)
@@ -338,8 +354,9 @@ int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged
 
         VEC_EACH (record, &records) {
                 const Member *m = membership_find(c->members, record->name);
+                const bool is_wanted = m && (with_own || !m->is_local);
 
-                if (r >= 0 && m && (with_own || !m->is_local) &&
+                if (r >= 0 && is_wanted &&
                     add_domains(json_get(record->data, "guests"), record->name, &STRLIST_INIT, v) < 0)
                         r = error_oom(err);
         }
@@ -348,7 +365,7 @@ int job_add_members_domains(Job *j, bool with_own, Inventory *v, struct storaged
 
 int job_add_recorded_domains(Job *j, Inventory *v, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* then what we have published counts */
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* after a failure, this node's published record counts */
         AUTO_JSON *args = NULL, *own = NULL;
         const Core *c = job_get_core(j);
         char file[DEFINITION_PATH_SIZE];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* libvirt keeps its definitions on the node. Each node publishes their volumes, for the time when it can't be asked. */
+/* Publishes the volumes of each node's libvirt definitions, so that they are known while the node can't be asked. */
 #include "core/job/background-task.h"
 #include "modules/guest/inventory.h"
 
@@ -17,8 +17,9 @@ bool definitions_find(const Core *c, char ret_path[static DEFINITION_PATH_SIZE])
  * next node. */
 int job_add_published_guests(Job *j, const StrList *silent, Inventory *v, struct storaged_error *err);
 /*
- * A storage that does not answer hides where links lead and what lies below images. This completes our own guests from
- * what we have published. -EBUSY if an image that was never published may be built on the volume of the query.
+ * Completes this node's guests from what it has published, because a storage that does not answer hides where links
+ * lead and what lies below images. Returns -EBUSY if an image that was never published may be built on the volume of
+ * the query.
  */
 int job_recall_unresolved(Job *j, const InventoryQuery *q, Inventory *v, struct storaged_error *err);
 /* Removes the nodes whose record lacks that UUID. It parses none of them, so it is cheap among thousands of guests. */

@@ -66,8 +66,8 @@ FsSeen domain_query_all(const Core *c, const char *name)
 int domain_list_names(const Core *c, const char *top, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "%s/%s/libvirt/qemu", c->paths.root, top) ?: fs_list_dir(dir, &files);
+        AUTO(freep) char *dir = xasprintf("%s/%s/libvirt/qemu", c->paths.root, top);
+        int r = fs_list_dir(dir, &files);
 
         VEC_EACH (file, &files)
                 if (r >= 0 && str_ends_with(*file, ".xml"))

@@ -11,7 +11,7 @@
 #define URGENT_USEC (10 * USEC_PER_SEC)
 #define PATIENT_USEC (90 * USEC_PER_SEC)
 
-/* The ids of that background task. */
+/* The ids under which silence_background_task runs. */
 #define DOWN "libvirtd-down"
 #define HUNG "libvirtd-hung"
 
@@ -32,7 +32,7 @@ static const BackgroundTask silence_background_task = {
         .retry_max_usec = 10 * USEC_PER_SEC,
 };
 
-/* Late is not yet a problem. This finds out whether it hangs. */
+/* Finds out whether a libvirtd that was late really hangs. Lateness alone is no problem. */
 static int await_answer(Job *j, void *data, struct storaged_error *err)
 {
         (void) data;
@@ -48,17 +48,18 @@ int job_libvirtd_list(Job *j, json_object *args, enum libvirtd_patience patience
         static const uint64_t timeouts[] = { BRIEF_USEC, URGENT_USEC, PATIENT_USEC };
         static int down = -ECONNREFUSED, hung = -ETIMEDOUT;
         Core *c = job_get_core(j);
+        const bool is_hung = patience != LIBVIRTD_PATIENT && background_task_has(c, &silence_background_task, HUNG);
+        const bool is_late = patience == LIBVIRTD_BRIEF && background_task_is_running(c, &lateness_background_task);
         int r;
 
-        if ((patience != LIBVIRTD_PATIENT && background_task_has(c, &silence_background_task, HUNG)) ||
-            (patience == LIBVIRTD_BRIEF && background_task_is_running(c, &lateness_background_task)))
+        if (is_hung || is_late)
                 return error_set(err, -ETIMEDOUT, "libvirtd does not answer on node '%s'", c->node);
         r = job_libvirt_within(j, timeouts[patience], "list", args, ret, err);
         if (r == hung && patience == LIBVIRTD_BRIEF)
                 background_task_begin(c, &lateness_background_task);
         else if ((r == down || r == hung) && !background_task_has(c, &silence_background_task, r == down ? DOWN : HUNG))
                 (void) background_task_add(c, &silence_background_task, r == down ? DOWN : HUNG,
-                                           r == down ? &down : &hung); /* else the next list does */
+                                           r == down ? &down : &hung);
         return r;
 }
 

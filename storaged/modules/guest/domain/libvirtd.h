@@ -5,8 +5,8 @@
 #include "core/problem/problem.h"
 
 enum libvirtd_patience {
-        LIBVIRTD_BRIEF,  /* the caller may do without the answer; it fails at once if libvirtd is known to be late */
-        LIBVIRTD_URGENT, /* it fails at once if libvirtd is known to hang */
+        LIBVIRTD_BRIEF,  /* the call fails at once if libvirtd is known to be late */
+        LIBVIRTD_URGENT, /* the call fails at once if libvirtd is known to hang */
         LIBVIRTD_PATIENT,
 };
 

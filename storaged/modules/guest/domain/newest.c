@@ -46,7 +46,7 @@ static const char *find_mirror(const KnownLayers *known, const DiskRef *disk)
         return NULL;
 }
 
-/* *ret_missing: the path of a storage for images that is not active here. */
+/* Adds the directories of shared storages to the search. *ret_missing gets the path of one that is not active here. */
 static int add_trees(Core *c, json_object *args, const char **ret_missing)
 {
         for (size_t i = 0; i < c->config->n_storages; i++) {
@@ -68,21 +68,23 @@ static int search(Job *j, json_object *args, json_object **ret, struct storaged_
         const bool is_patient = json_get_bool(args, "patient", false);
         const char *missing = NULL;
         AUTO(freep) char *unsearched = NULL;
-        int r = add_trees(job_get_core(j), args, &missing) ?: str_set(&unsearched, missing);
+        int r;
 
-        if (r < 0)
+        if (add_trees(job_get_core(j), args, &missing) < 0)
                 return error_oom(err);
+        unsearched = xstrdup(missing);
         r = job_agent_within(j, is_patient ? PATIENT_USEC : QUICK_USEC, "newer-overlay", args, ret, err);
         json_object_object_del(args, "trees");
-        if (r == -ETIMEDOUT)
-                r = str_set(&unsearched, "the shared storages")
-                            ?: job_agent_within(j, PATIENT_USEC, "newer-overlay", args, ret, err);
+        if (r == -ETIMEDOUT) {
+                str_assign(&unsearched, "the shared storages");
+                r = job_agent_within(j, PATIENT_USEC, "newer-overlay", args, ret, err);
+        }
         if (r < 0)
                 return r;
         return json_add_string(*ret, "unsearched", unsearched) < 0 ? error_oom(err) : 0;
 }
 
-/* 0 if its storage can't tell. */
+/* Returns a volume's size, or 0 if its storage can't tell. */
 static uint64_t get_size(Job *j, const char *volid)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -103,31 +105,38 @@ static bool may_have_unknown_copy(const KnownLayers *known)
         return known->lost_s > 0 && !(known->has_guards_note && known->published_s + PUBLISH_S >= known->lost_s);
 }
 
-/* If its node was publishing until the end, only the last seconds are in doubt, and a quick search will do. */
+/* Searches for a newer image of one disk. A quick search will do if the guest's node was publishing until its end. */
 static int find_newer(Job *j, const DiskRef *disk, const KnownLayers *known, json_object **ret,
                       struct storaged_error *err)
 {
         const uint64_t silent_s = known->published_s - MIN(known->published_s, PUBLISH_S);
-        AUTO_JSON *args = TEXTS("path", disk->path, "format", disk->format, "mirror", find_mirror(known, disk));
-        int r = json_add_uint(args, "after", known->time_s) ?: json_add_bool01(args, "idle-base", known->are_bases_idle) ?: json_add_uint(args, "written-after", silent_s) ?: json_add_uint(args, "born-after", silent_s) ?: json_add_uint(args, "born-before", may_have_unknown_copy(known) ? known->lost_s + LINGER_S : 0);
+        AUTO_JSON *args =
+                JSON_OBJECT(J_STRING("path", disk->path), J_STRING("format", disk->format),
+                            J_STRING("mirror", find_mirror(known, disk)), J_UINT("after", known->time_s),
+                            J_BOOL01("idle-base", known->are_bases_idle), J_UINT("written-after", silent_s),
+                            J_UINT("born-after", silent_s),
+                            J_UINT("born-before", may_have_unknown_copy(known) ? known->lost_s + LINGER_S : 0));
 
-        for (size_t i = 0; r >= 0 && i < known->scratch->n; i++)
-                r = json_add_bool01(json_ensure(args, "except", json_object_new_object),
-                                    volid_get_file_name(known->scratch->items[i]), true);
-        r = r < 0 ? error_oom(err) : search(j, args, ret, err);
-        if (r < 0 || is_accounted_for(known, *ret))
-                return r;
+        VEC_EACH (file, known->scratch)
+                JSON_SET(json_ensure(args, "except", json_empty_object), J_BOOL01(volid_get_file_name(*file), true));
+        TRY(search(j, args, ret, err));
+        if (is_accounted_for(known, *ret))
+                return 0;
         json_object_object_del(args, "born-after"); /* the file may have been made in advance */
-        /* Without any time to go by, each backup of a device would count as its copy. */
-        if (json_add_bool01(args, "patient", true) < 0 ||
-            (!json_get_uint(*ret, "written", 0) && known->published_s > 0 &&
-             json_add_uint(args, "size", get_size(j, disk->volid)) < 0))
-                return error_oom(err);
+        JSON_SET(args, J_BOOL01("patient", true));
+        /* A search by size needs a time, too. Otherwise each backup of a device would count as its copy. */
+        if (!json_get_uint(*ret, "written", 0) && known->published_s > 0)
+                JSON_SET(args, J_UINT("size", get_size(j, disk->volid)));
         json_object_put(TAKE(*ret));
         return search(j, args, ret, err);
 }
 
-/* Whether a guest has the file, by the path of any mount. 1 or 0. */
+static bool has_file(const Guest *g, const char *path, const char *volid)
+{
+        return guest_find_drive(g, path) || (volid && guest_find_disk_ref(g, volid));
+}
+
+/* Returns 1 if some guest has the file, under the path of any mount. */
 static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *file, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
@@ -139,11 +148,10 @@ static int is_taken(Job *j, const Guest *g, const Inventory *all, const char *fi
                 AUTO(disk_ref_deinit) DiskRef place = { 0 };
 
                 TRY(job_guest_locate(j, *path, &place, err));
-                if (guest_find_drive(g, *path) || (place.volid && guest_find_disk_ref(g, place.volid)))
+                if (has_file(g, *path, place.volid))
                         return 1;
                 INVENTORY_EACH (other, all)
-                        if (!str_eq(other->uuid, g->uuid) && (guest_find_drive(other, *path) ||
-                                                              (place.volid && guest_find_disk_ref(other, place.volid))))
+                        if (!str_eq(other->uuid, g->uuid) && has_file(other, *path, place.volid))
                                 return 1;
         }
         return 0;
@@ -164,7 +172,7 @@ static bool is_among_backups(const Core *c, const char *file)
         return (contents & STORAGED_CONTENT_BACKUP) && !(contents & STORAGED_CONTENT_IMAGES);
 }
 
-/* Drops backups and other guests' disks from answer["copies"]. A move's mark says which of its volumes counts. */
+/* Drops backups and other guests' disks from answer["copies"]. During a move, the move state decides instead. */
 static int drop_foreign_copies(Job *j, const Guest *g, const DiskRef *disk, json_object *answer,
                                struct storaged_error *err)
 {
@@ -238,8 +246,8 @@ int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_objec
                 if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
                 TRY(find_newer(j, disk, known, &found, err));
-                TRY(drop_foreign_copies(j, g, disk, found, err)
-                            ?: newest_judge(disk, known, found, job_get_core(j)->node, err));
+                TRY(drop_foreign_copies(j, g, disk, found, err));
+                TRY(newest_judge(disk, known, found, job_get_core(j)->node, err));
                 if (json_add_string(tops, disk->slot, json_get_string(found, "overlay")) < 0)
                         return error_oom(err);
         }
@@ -268,7 +276,7 @@ static int check_beside(Job *j, const DiskRef *disk, const KnownLayers *known, s
         TRY(job_agent_within(j, PATIENT_USEC, "newer-overlay", args, &found, err));
         if (json_get_bool(found, "certain", false))
                 return refuse_overlay(json_get_string(found, "overlay"), disk->slot, job_get_core(j)->node, err);
-        json_object_object_del(found, "overlay"); /* a backup that was interrupted leaves one, too */
+        json_object_object_del(found, "overlay"); /* an interrupted backup also leaves an overlay */
         return newest_judge(disk, known, found, job_get_core(j)->node, err);
 }
 
@@ -276,9 +284,11 @@ int job_newest_check_beside(Job *j, const Guest *g, uint64_t time_s, bool are_ba
 {
         const KnownLayers known = { time_s, .mirrors = &STRLIST_INIT, .are_bases_idle = are_bases_idle };
 
-        GUEST_EACH_DISK_REF (disk, g)
-                if (disk_ref_is_drive(disk) && disk_ref_is_unshared(disk) && path_is_local(disk->path) &&
-                    !path_is_device(disk->path))
+        GUEST_EACH_DISK_REF (disk, g) {
+                if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk))
+                        continue;
+                if (path_is_local(disk->path) && !path_is_device(disk->path))
                         TRY(check_beside(j, disk, &known, err));
+        }
         return 0;
 }

@@ -7,28 +7,30 @@
 /* What is known of a guest that last ran on another node. Times are seconds since 1970. */
 typedef struct KnownLayers {
         uint64_t time_s;        /* when the definition was last current */
-        const StrList *scratch; /* of a backup */
-        const StrList *mirrors; /* HaLastRun.mirrors */
-        bool are_bases_idle;    /* no block job was writing to them */
+        const StrList *scratch; /* the scratch files of a running backup */
+        const StrList *mirrors; /* pairs of a disk and the target of its block job */
+        bool are_bases_idle;    /* no block job was writing to the disks' backing files */
         uint64_t published_s;   /* until when its node was publishing every change; 0: not known */
-        uint64_t lost_s;        /* when that node was lost; 0: it was not, so unknown copies are not looked for */
+        uint64_t lost_s;        /* when the guest's node was lost; with 0, there is no search for unknown copies */
         const char *override;   /* how an administrator says that the definition is right */
         bool was_taking_snapshot;
-        bool has_guards_note; /* so `mirrors` also covers the last seconds of its node */
+        bool has_guards_note; /* the guard's note is known, so `mirrors` also covers the node's last seconds */
         bool is_vouched_for;  /* only an overlay or a newer base still speaks against the definition */
 } KnownLayers;
 
 /*
- * Pure. Fails unless the disk, or found["overlay"], has the newest data. `found`: see helpers/guest/layers.h. Nothing
- * newer may have been found. And the guest's node was publishing until it was lost, or the disk was being written until
- * then, or the search was complete; during a snapshot, only the last will do. -ENOTUNIQ: only an administrator can
- * tell.
+ * Fails unless the disk, or found["overlay"], has the guest's newest data. `found` is a search result of
+ * helpers/guest/layers.h. The search must have found nothing newer, and one of these must hold: the guest's node was
+ * publishing until it was lost, the disk was being written until then, or the search was complete. During a snapshot,
+ * only a complete search will do. Returns -ENOTUNIQ if only an administrator can tell.
  */
 int newest_judge(const DiskRef *disk, const KnownLayers *known, json_object *found, const char *node,
                  struct storaged_error *err);
-/* Searches, and judges each disk. `tops` gets {SLOT: the overlay on which it has to continue}. */
+/*
+ * Searches for newer images of each disk, and judges them. `tops` gets {SLOT: the overlay on which the disk continues}.
+ */
 int job_newest_find(Job *j, const Guest *g, const KnownLayers *known, json_object *tops, struct storaged_error *err);
-/* The same for a caller that does not change the definition: any newer overlay is -ENOTUNIQ. */
+/* Like job_newest_find(), for a caller that does not change the definition. Any newer overlay gives -ENOTUNIQ. */
 int job_newest_check(Job *j, const Guest *g, const KnownLayers *known, struct storaged_error *err);
 /*
  * For a guest that has last run on this node. -ENOTUNIQ if an overlay with libvirt's default name, or an idle base,

@@ -23,7 +23,9 @@ static const DomainDisk *find_newer_disk(const LastRun *run, const char *xml)
                 const DomainDisk *outdated = domain_disks_find(&run->outdated, disk->slot);
                 const DomainDisk *current = domain_disks_find(&run->current, disk->slot);
 
-                if (outdated && current && str_eq(disk->image, outdated->image) && !str_eq(disk->image, current->image))
+                if (!outdated || !current)
+                        continue;
+                if (str_eq(disk->image, outdated->image) && !str_eq(disk->image, current->image))
                         return current;
         }
         return NULL;

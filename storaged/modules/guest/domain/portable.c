@@ -83,7 +83,7 @@ int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret,
         return complete(j, answer, ret, err);
 }
 
-/* --- what ties it to its node */
+/* --- what ties a domain to its node */
 
 static bool is_shared(const DiskRef *n, const StrList *shared)
 {
@@ -119,17 +119,21 @@ bool portable_is_interchangeable(const char *volid)
         return strstr(volid, ":iso/") || strstr(volid, ":snippets/");
 }
 
-/* The installer's image, typically. On a node that lacks it, the guest starts with an empty drive. */
+/* Tells whether the guest can do without a medium, such as the installer's image, and start with an empty drive. */
 static bool is_dispensable(const DiskRef *n)
 {
         return n->is_cdrom && n->path && path_is_local(n->path) && !path_is_device(n->path) &&
                (!n->volid || portable_is_interchangeable(n->volid));
 }
 
-/* Firmware, kernels and other files that are only read come from packages, so every node may have them. */
-static int check_need(const DiskRef *n, const StrList *shared, struct storaged_error *err)
+/*
+ * Refuses a file that other nodes lack. Read-only files such as firmware come from packages, so every node may have
+ * them.
+ */
+static int check_disk_ref(const DiskRef *n, const StrList *shared, struct storaged_error *err)
 {
         const char *what = n->volid ?: n->path;
+        const bool is_unique_volume = n->volid && (n->is_drive || !portable_is_interchangeable(n->volid));
         bool has_data = n->role == DISK_REF_BACKING || n->role == DISK_REF_DATA_FILE || n->role == DISK_REF_DIRECTORY ||
                         (n->is_drive && !n->is_readonly);
 
@@ -138,7 +142,7 @@ static int check_need(const DiskRef *n, const StrList *shared, struct storaged_e
         if (n->is_cdrom)
                 return error_set(err, -EINVAL, "its medium '%s' in %s is not on a shared storage: eject it", what,
                                  n->slot);
-        if (has_data || (n->volid && (n->is_drive || !portable_is_interchangeable(n->volid))))
+        if (has_data || is_unique_volume)
                 return error_set(err, -EINVAL, "'%s' of its device %s is not on a shared storage: move it to one", what,
                                  n->slot);
         return 0;
@@ -164,7 +168,7 @@ static bool has_local_tpm(const Portable *p)
         return strstr(p->domain.xml ?: "", "<tpm ") && !has_shared(&p->guest, DISK_REF_TPM, &p->shared);
 }
 
-/* libvirt has formatted the XML, and has escaped the user's texts in it. */
+/* Searching the XML as text is safe, because libvirt has formatted it and has escaped the user's texts. */
 int portable_check(const Portable *p, struct storaged_error *err)
 {
         const char *xml = p->domain.xml ?: "";
@@ -178,24 +182,30 @@ int portable_check(const Portable *p, struct storaged_error *err)
         if (has_local_tpm(p) && !(p->carries_firmware && has_default_tpm(xml)))
                 return error_set(err, -EINVAL, "its TPM state is local: put it on a volume of a shared storage");
         GUEST_EACH_DISK_REF (n, &p->guest)
-                if (check_need(n, &p->shared, err) < 0)
+                if (check_disk_ref(n, &p->shared, err) < 0)
                         return -EINVAL;
         return 0;
 }
 
-/* Another node would start the guest all the same, on a file of its own or with blank firmware. Borrowed, or NULL. */
+static bool is_writable_local_drive(const DiskRef *n)
+{
+        return disk_ref_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
+               path_is_local(n->path) && !str_skip(n->path, "/dev/disk/by-id/");
+}
+
+/* Names local data whose absence would not stop a start on another node, which would use wrong data. May return NULL.
+ */
 static const char *find_local_data(const Portable *p)
 {
         GUEST_EACH_DISK_REF (n, &p->guest)
-                if (disk_ref_is_drive(n) && n->is_configured && !n->is_readonly && !n->is_cdrom && !n->volid &&
-                    path_is_local(n->path) && !str_skip(n->path, "/dev/disk/by-id/"))
+                if (is_writable_local_drive(n))
                         return n->path;
         if (has_local_nvram(p) && !has_default_nvram(p->domain.xml))
                 return "NVRAM";
         return has_local_tpm(p) && !has_default_tpm(p->domain.xml) ? "TPM" : NULL;
 }
 
-/* A start does without it. */
+/* Tells whether the guest can start without this disk. */
 static bool is_optional(const Portable *p, const DiskRef *n)
 {
         if (n->role == DISK_REF_SCRATCH)
@@ -209,8 +219,9 @@ static int add_storages(const Portable *p, bool of_optional, StrList *storages)
                 char storage[STORAGE_ID_MAX];
                 const char *volname;
 
-                if (n->volid && disk_ref_is_current(n) && is_optional(p, n) == of_optional &&
-                    volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage))
+                if (!n->volid || !disk_ref_is_current(n) || is_optional(p, n) != of_optional)
+                        continue;
+                if (volid_split(n->volid, storage, &volname, NULL) >= 0 && !strlist_has(storages, storage))
                         strlist_append(storages, storage);
         }
         return 0;
@@ -219,25 +230,25 @@ static int add_storages(const Portable *p, bool of_optional, StrList *storages)
 int portable_make_profile(const Portable *p, HaProfile *ret)
 {
         const char *local = find_local_data(p);
-        int r = add_storages(p, false, &ret->storages);
         size_t n_required;
 
+        TRY(add_storages(p, false, &ret->storages));
         ret->is_known = ret->can_migrate = true;
-        ret->memory = strstr(p->domain.xml ?: "", "<hugepages") ? 0 : p->domain.memory; /* each node checks its pool */
+        /* Huge pages are not counted here, because each node checks its own pool. */
+        ret->memory = strstr(p->domain.xml ?: "", "<hugepages") ? 0 : p->domain.memory;
         GUEST_EACH_DISK_REF (n, &p->guest)
-                if (r >= 0 && n->volid && n->is_configured && disk_ref_is_current(n))
-                        r = strlist_adds(&ret->volumes, n->volid);
-        if (r >= 0 && local)
-                r = str_printf(&ret->tie, "'%s' is not on a shared storage: move it to one", local);
-        else if (r >= 0 && has_host_device(p->domain.xml ?: ""))
-                r = str_set(&ret->tie, "it uses a device of its host: detach that");
-        if (r >= 0 && !p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
-                r = strlist_adds(&ret->storages, HA_FIRMWARE_STORAGE);
+                if (n->volid && n->is_configured && disk_ref_is_current(n))
+                        strlist_append(&ret->volumes, n->volid);
+        if (local)
+                ret->tie = xasprintf("'%s' is not on a shared storage: move it to one", local);
+        else if (has_host_device(p->domain.xml ?: ""))
+                str_assign(&ret->tie, "it uses a device of its host: detach that");
+        if (!p->carries_firmware && (has_local_nvram(p) || has_local_tpm(p)))
+                strlist_append(&ret->storages, HA_FIRMWARE_STORAGE);
         n_required = ret->storages.n;
-        if (r >= 0)
-                r = add_storages(p, true, &ret->storages);
+        TRY(add_storages(p, true, &ret->storages));
         ret->n_optional = ret->storages.n - n_required;
-        return r;
+        return 0;
 }
 
 /* --- the copy in the cluster */
@@ -277,13 +288,13 @@ int job_definition_set_aside(Job *j, const char *id, const char *name, struct st
         return definition_set_aside(c, id, json_get_string(all, "uuid"), json_get_string(all, "xml"), err);
 }
 
-/* The guard of its last node may have seen more than storaged has published there. One that is too old sends none. */
+/* Tells whether the guard of the guest's last node has seen a newer state than storaged has published there. */
 static bool is_news(const Core *c, const GuardNote *note, const HaLastRun *last)
 {
         return note->status_ns > last->status_ns && (last->status_ns > 0 || releases_are_announced(c));
 }
 
-/* 1 or 0. After the loss of a node, the record calls for the same check. */
+/* Returns 1 if the guest's last run had changes that were not published, although its node was not lost. */
 static int has_ended_unseen(Job *j, const char *id, const char *xml, const HaLastRun *last, struct storaged_error *err)
 {
         AUTO(guard_note_deinit) GuardNote note = { 0 };
@@ -319,26 +330,31 @@ static int replace_definition(Job *j, const char *id, const char *name, const ch
         return job_domain_define(j, xml, err);
 }
 
-/* Scripts undefine a guest for a block job. A definition that comes during a snapshot may crash libvirtd. */
+/*
+ * Defines a running guest again, which a script has undefined for a block job. This waits until a snapshot or copy has
+ * ended, because a definition during a snapshot may crash libvirtd.
+ */
 static int define_running(Job *j, const char *name, const char *copy, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         const uint64_t status_ns = domain_query(c, "run", name).mtime_ns;
         AUTO(freep) char *status = domain_read_file(c, "run", name);
         AUTO(domain_deinit) Domain d = { 0 };
+        const bool is_switching = status && (domain_xml_is_taking_snapshot(status) || strstr(status, "<mirror "));
         int r;
 
         TRY(job_domain_read(j, name, &d, err));
         if (d.is_persistent)
                 return 0;
-        if (domain_query(c, "run", name).mtime_ns != status_ns ||
-            (status && (domain_xml_is_taking_snapshot(status) || strstr(status, "<mirror "))))
+        if (domain_query(c, "run", name).mtime_ns != status_ns || is_switching)
                 return error_set(err, -EAGAIN, "guest %s is transient: define it with virsh define", name);
         r = domain_xml_has_switched(copy, d.xml);
         return r < 0 ? error_oom(err) : job_domain_define(j, r > 0 ? d.xml : copy, err);
 }
 
-/* While the guest runs here, libvirt knows its disks better than the cluster does. */
+/*
+ * Defines the domain from the cluster's copy if that has changed. A running guest keeps the disks that libvirt reports.
+ */
 static int adopt_copy(Job *j, const char *id, const char *name, struct storaged_error *err)
 {
         const Paths *paths = &job_get_core(j)->paths;
@@ -384,8 +400,11 @@ int job_portable_make_media_optional(Job *j, const char *name, Portable *p, stru
                 const bool ejects =
                         n->is_cdrom && n->is_optional && !p->domain.is_active && is_silent(job_get_core(j), n);
 
-                if (!disk_ref_is_current(n) || !n->is_configured ||
-                    (!ejects && (!is_dispensable(n) || n->is_unresolved || is_shared(n, &p->shared))))
+                const bool is_local_medium = is_dispensable(n) && !n->is_unresolved && !is_shared(n, &p->shared);
+
+                if (!disk_ref_is_current(n) || !n->is_configured)
+                        continue;
+                if (!ejects && !is_local_medium)
                         continue;
                 if (ejects)
                         log_warning("guest %s: ejecting %s, whose storage does not answer", name, n->volid ?: n->path);
@@ -404,11 +423,19 @@ typedef struct Published {
         FsSeen seen;
 } Published;
 
-static int look_at_copy(Core *c, void *data, struct storaged_error *err)
+static int stat_definition(const Core *c, const char *id, FsSeen *ret)
 {
         AUTO(freep) char *name = NULL, *path = NULL;
+
+        TRY(record_name(id, &name));
+        TRY(record_path(&c->paths, &ha_definition_record_kind, name, &path));
+        return fs_look(path, ret);
+}
+
+static int stat_copy(Core *c, void *data, struct storaged_error *err)
+{
         Published *p = data;
-        int r = record_name(p->id, &name) ?: record_path(&c->paths, &ha_definition_record_kind, name, &path) ?: fs_look(path, &p->seen);
+        int r = stat_definition(c, p->id, &p->seen);
 
         return r < 0 ? error_set(err, r, "can't read the definition of %s: %s", p->id, fs_strerror(r)) : 0;
 }
@@ -417,12 +444,15 @@ int job_definition_get_time(Job *j, const char *id, const HaProfile *profile, ui
 {
         Published copy = { id };
 
-        TRY(profile->last.confirmed_s > 0 ? 0 : job_in_io_thread(j, look_at_copy, &copy, err));
+        TRY(profile->last.confirmed_s > 0 ? 0 : job_in_io_thread(j, stat_copy, &copy, err));
         *ret = profile->last.confirmed_s ?: copy.seen.mtime_ns / 1000 / USEC_PER_SEC;
         return 0;
 }
 
-/* storaged's own moves and merges leave a mark of their pivot. `from` NULL: the disk itself. */
+/*
+ * Notes that a disk, or `from`, may switch to `to`. storaged's own moves and merges are skipped: they record their
+ * pivot.
+ */
 static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char *to, StrList *mirrors,
                        struct storaged_error *err)
 {
@@ -434,7 +464,9 @@ static int note_mirror(Job *j, const DiskRef *disk, const char *from, const char
                 return error_oom(err);
         if (r < 0 || state.is_moving || holds.of[OP_LOCK_SNAPSHOTS].node[0])
                 return r;
-        strlist_append(mirrors, from ?: disk->volid ?: disk->path ?: "");
+        if (!from)
+                from = disk->volid ?: disk->path;
+        strlist_append(mirrors, from ?: "");
         strlist_append(mirrors, to);
         return 0;
 }
@@ -498,7 +530,9 @@ static int take_guards_note(Job *j, const Portable *p, HaLastRun *last, struct s
         return 0;
 }
 
-/* Only a guest that runs confirms its definition: a new owner may rewrite that before it has looked for newer layers.
+/*
+ * Updates the notes of a stopped guest without confirming its definition, which a new owner may have rewritten
+ * unchecked.
  */
 static int note_rest(Job *j, const char *id, const Portable *p, bool is_changed, HaProfile *stored,
                      struct storaged_error *err)
@@ -520,12 +554,12 @@ static int write_copy(Job *j, const char *id, const Portable *p, bool is_changed
                       const HaLastRun *before, struct storaged_error *err)
 {
         HaProfile first = *profile;
-        int r;
 
         if (is_changed || !p->domain.is_active)
                 first.last = *before;
-        r = job_ha_profile_write(j, id, &first, err) ?: job_ha_definition_write(j, id, p->domain.xml, err);
-        return r >= 0 && is_changed && p->domain.is_active ? job_ha_profile_write(j, id, profile, err) : r;
+        TRY(job_ha_profile_write(j, id, &first, err));
+        TRY(job_ha_definition_write(j, id, p->domain.xml, err));
+        return is_changed && p->domain.is_active ? job_ha_profile_write(j, id, profile, err) : 0;
 }
 
 static int publish(Job *j, const char *id, const char *name, struct storaged_error *err)
@@ -536,30 +570,29 @@ static int publish(Job *j, const char *id, const char *name, struct storaged_err
         const Paths *paths = &job_get_core(j)->paths;
         const uint64_t read_s = clock_usec(CLOCK_REALTIME) / USEC_PER_SEC;
         bool is_changed;
-        int r;
 
         profile.last.status_ns = domain_query(job_get_core(j), "run", name).mtime_ns;
         TRY(job_portable_read(j, name, &p, err));
         if (!p.domain.is_persistent)
                 return error_set(err, -ESRCH, "guest %s is transient: define it with virsh define", name);
-        r = job_portable_make_media_optional(j, name, &p, err) ?: record_load_text(paths, &ha_synced_record_kind, id, &agreed, err) ?: job_ha_profile_read(j, id, &stored, err);
-        if (r < 0)
-                return r;
+        TRY(job_portable_make_media_optional(j, name, &p, err));
+        TRY(record_load_text(paths, &ha_synced_record_kind, id, &agreed, err));
+        TRY(job_ha_profile_read(j, id, &stored, err));
         if (portable_make_profile(&p, &profile) < 0)
                 return error_oom(err);
         is_changed = agreed && !str_eq(agreed, p.domain.xml);
         if (p.domain.is_active)
-                r = note_work(j, &p, read_s, &stored.last, &profile.last, err);
+                TRY(note_work(j, &p, read_s, &stored.last, &profile.last, err));
         else
-                r = note_rest(j, id, &p, is_changed, &stored, err);
-        if (r >= 0)
-                r = write_copy(j, id, &p, is_changed, &profile, &stored.last, err) ?: job_domain_publish(j, name, err);
-        if (r < 0 || str_eq(agreed, p.domain.xml))
-                return r;
+                TRY(note_rest(j, id, &p, is_changed, &stored, err));
+        TRY(write_copy(j, id, &p, is_changed, &profile, &stored.last, err));
+        TRY(job_domain_publish(j, name, err));
+        if (str_eq(agreed, p.domain.xml))
+                return 0;
         return record_store_text(paths, &ha_synced_record_kind, id, p.domain.xml, NULL, err);
 }
 
-/* One for each guest, so that an older definition never overtakes a newer one, and guests don't wait for each other. */
+/* Locks one guest's definition, so that an older version never overwrites a newer one. */
 static int lock_definition(Job *j, const char *id, ClusterLock **ret, struct storaged_error *err)
 {
         char name[64];
@@ -601,10 +634,12 @@ int job_definition_sync(Job *j, const char *id, const char *name, bool is_author
 int job_definition_publish(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int i = HA_NONE, r = ha_is_used(job_get_core(j)) ? job_ha_store_load_one(j, name, &s, &i, err) : 0;
+        int i = HA_NONE;
 
-        if (r < 0 || i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
-                return r;
+        if (ha_is_used(job_get_core(j)))
+                TRY(job_ha_store_load_one(j, name, &s, &i, err));
+        if (i == HA_NONE || !ha_store_is_managed(&s, i) || s.records[i].owner != s.self)
+                return 0;
         return job_definition_sync(j, s.policy.resources[i].section->id, name, true, err);
 }
 
@@ -642,5 +677,6 @@ int job_definition_check_takeover(Job *j, const char *id, const char *name, stru
 
 void definition_forget(const Core *c, const char *id)
 {
-        (void) record_remove(&c->paths, &ha_synced_record_kind, id, NULL, NULL); /* it only costs a little space */
+        /* a record that stays only costs space */
+        (void) record_remove(&c->paths, &ha_synced_record_kind, id, NULL, NULL);
 }

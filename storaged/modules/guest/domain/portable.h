@@ -14,22 +14,23 @@ typedef struct Portable {
 } Portable;
 
 void portable_deinit(Portable *p);
-/* Fills a zeroed one. -ESRCH: there is no such domain. */
+/* Reads a domain into a zeroed Portable. Returns -ESRCH if there is no such domain. */
 int job_portable_read(Job *j, const char *name, Portable *ret, struct storaged_error *err);
-/* The same for a definition that this node's libvirt does not have. */
+/* Like job_portable_read(), for a definition that this node's libvirt does not have. */
 int job_portable_parse(Job *j, const char *name, const char *xml, Portable *ret, struct storaged_error *err);
 /* Whether any node's copy of this local volume will do: it is an ISO image or a snippet. */
 bool portable_is_interchangeable(const char *volid);
-/* Pure. -EINVAL, with the reason and the remedy, if something ties it to its node. */
+/* Returns -EINVAL, with the reason and the remedy, if something ties the domain to its node. */
 int portable_check(const Portable *p, struct storaged_error *err);
-/* Changes its definition so that it starts on a node that lacks its local ISO images. */
+/* Changes the domain's definition so that the guest starts on a node that lacks its local ISO images. */
 int job_portable_make_media_optional(Job *j, const char *name, Portable *p, struct storaged_error *err);
-/* Pure. Fills a zeroed profile. 0 or -ENOMEM. */
+/* Describes the domain for HA's placement, in a zeroed profile. */
 int portable_make_profile(const Portable *p, HaProfile *ret);
 
 /*
- * For the owner of the HA resource `id`. If another node has changed the cluster's copy since this one last saw it, the
- * domain is defined from that copy, unless `is_authority`. Then the local definition is copied to the cluster.
+ * Synchronizes the definition of the HA resource `id`, on its owner. If another node has changed the cluster's copy
+ * since this node last saw it, the domain is defined from that copy, unless `is_authority`. Then the local definition
+ * is copied to the cluster.
  */
 int job_definition_sync(Job *j, const char *id, const char *name, bool is_authority, struct storaged_error *err);
 /* After storaged has changed a domain: copies it to the cluster if it is an HA resource of this node. */
@@ -43,11 +44,11 @@ int job_definition_publish_firmware(Job *j, const char *id, const char *uuid, St
 /* Keeps a definition that is about to be deleted or replaced on this node, as ID.SUFFIX.xml. */
 int definition_set_aside(const Core *c, const char *id, const char *suffix, const char *xml,
                          struct storaged_error *err);
-/* That of the local domain, if there is one; the suffix is its UUID. */
+/* Keeps a copy of the local domain's definition, if there is one, with the UUID as the suffix. */
 int job_definition_set_aside(Job *j, const char *id, const char *name, struct storaged_error *err);
 /* A migration has brought the cluster's copy here, so whatever differs from now on is a local edit. */
 int job_definition_note_arrival(Job *j, const char *id, struct storaged_error *err);
-/* This node no longer has the resource. */
+/* Forgets the last synchronized definition, when this node no longer has the resource. */
 void definition_forget(const Core *c, const char *id);
 /* Before a former owner drops its definition: reports a switch of images that the cluster has never learned of. */
 int job_definition_check_takeover(Job *j, const char *id, const char *name, struct storaged_error *err);

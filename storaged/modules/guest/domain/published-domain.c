@@ -24,15 +24,17 @@
 #include "modules/ha-state/store.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 /* The cluster file system takes 1 MiB for a file and 128 MiB in all, and the leases must always fit. */
 #define RECORD_BYTES_MAX (900u << 10)
 #define CLUSTER_BYTES_MAX (48u << 20)
-#define HA_BYTES_MAX (96u << 20) /* of all records, up to which those of HA guests may grow */
+#define HA_BYTES_MAX (96u << 20) /* the total size of all records up to which HA guests' records may grow */
 #define GROWTH_STEP (8u << 10)
 #define ARRIVAL_USEC (2 * USEC_PER_SEC)
-#define PERIOD_USEC (60 * USEC_PER_SEC) /* libvirt does not touch the definition for a snapshot or a checkpoint */
+/* A periodic check is needed, because libvirt does not touch the definition for a snapshot or a checkpoint. */
+#define PERIOD_USEC (60 * USEC_PER_SEC)
 
 /* --- one guest */
 
@@ -67,7 +69,8 @@ static int add_migrating_snapshots(const Core *c, const char *uuid, json_object 
 
         if (json_get(record, "snapshots"))
                 return 0;
-        (void) record_list(&c->paths, &migration_record_kind, &journals, NULL); /* `doctor` reports an unreadable one */
+        /* `doctor` reports unreadable journals */
+        (void) record_list(&c->paths, &migration_record_kind, &journals, NULL);
         VEC_EACH (journal, &journals)
                 if (str_eq(json_get_string(journal->data, "uuid"), uuid))
                         return json_copy_members(record, json_get(journal->data, "snapshots"), history);
@@ -99,7 +102,10 @@ static bool is_ours(Job *j, json_object *record)
         return str_eq(json_get_string(record, "node"), job_get_core(j)->node);
 }
 
-/* A guest may not boot without its firmware's state, so that has the first claim to the room in a record. */
+/*
+ * Copies the firmware's state into a record, if need be at the cost of the history: a guest may not boot without that
+ * state.
+ */
 static int set_firmware(json_object *record, json_object *from, struct storaged_error *err)
 {
         json_object_object_del(record, "firmware");
@@ -120,8 +126,8 @@ static bool is_outdated(Job *j, const char *uuid, json_object *record)
 }
 
 /*
- * This node remembers a copy that it has failed to update. Its own files are newer than that copy, even after the guest
- * has been elsewhere. `record` NULL: the cluster is up to date.
+ * Remembers a published firmware state that this node has failed to update. This node's files are newer than that copy,
+ * even after the guest has been elsewhere. A NULL `record` says that the cluster is up to date.
  */
 static void note_outdated(Job *j, const char *uuid, json_object *record)
 {
@@ -150,7 +156,7 @@ static bool may_be_reset(const Core *c, const char *name)
         return name && domain_query(c, "etc", name).inode != 0 && domain_query(c, "run", name).inode == 0;
 }
 
-/* *ret is also set with -EFBIG. */
+/* Reads the guest's UEFI variables and TPM state from this node. *ret is set even after -EFBIG. */
 static int read_firmware(Job *j, json_object *record, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *args = json_object_new_object();
@@ -170,7 +176,7 @@ static int read_firmware(Job *j, json_object *record, json_object **ret, struct 
         return 0;
 }
 
-static int check_room(Core *c, void *data, struct storaged_error *err)
+static int check_total_size(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         int r = record_list_names(&c->paths, &domain_record_kind, &names, err);
@@ -181,7 +187,9 @@ static int check_room(Core *c, void *data, struct storaged_error *err)
                 AUTO(freep) char *path = NULL;
                 FsSeen seen;
 
-                r = record_path(&c->paths, &domain_record_kind, names.items[i], &path) ?: fs_look(path, &seen);
+                r = record_path(&c->paths, &domain_record_kind, names.items[i], &path);
+                if (r >= 0)
+                        r = fs_look(path, &seen);
                 if (r < 0)
                         return error_set(err, r, "can't read the definition of %s: %s", names.items[i], fs_strerror(r));
                 bytes += seen.bytes;
@@ -193,10 +201,12 @@ static int check_room(Core *c, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Adding up all records is too slow for each small change. */
+/* Checks the total size of all records, but only when this record has grown by a step, because the check is slow. */
 static int check_growth(Job *j, size_t old_size, json_object *record, struct storaged_error *err)
 {
-        return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP ? job_in_io_thread(j, check_room, NULL, err) : 0;
+        return get_size(record) / GROWTH_STEP > old_size / GROWTH_STEP
+                       ? job_in_io_thread(j, check_total_size, NULL, err)
+                       : 0;
 }
 
 int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
@@ -205,8 +215,17 @@ int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err)
         int r = record ? read_firmware(j, record, &answer, err) : error_oom(err);
 
         if (r < 0)
-                return r == -EAGAIN ? 0 : r; /* the guest is writing */
+                return r == -EAGAIN ? 0 : r; /* the guest is writing its firmware's state just now */
         return json_get(answer, "firmware") ? check_growth(j, 0, answer, err) : 0;
+}
+
+/* Writes `record` in place of `old`, with the firmware's state from `firmware`, if the cluster has space for that. */
+static int replace_record(Job *j, const char *uuid, json_object *record, json_object *firmware, json_object *old,
+                          struct storaged_error *err)
+{
+        TRY(set_firmware(record, firmware, err));
+        TRY(check_growth(j, get_size(old), record, err));
+        return write_if_changed(j, uuid, record, old, err);
 }
 
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err)
@@ -223,10 +242,11 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
         if (json_object_deep_copy(old, &record, NULL) < 0)
                 return error_oom(err);
         if (r >= 0)
-                r = set_firmware(record, answer, err) ?: check_growth(j, get_size(old), record, err);
-        if (r >= 0)
-                r = write_if_changed(j, uuid, record, old, err);
-        note_outdated(j, uuid, r < 0 ? old : is_ours(j, old) ? NULL : record);
+                r = replace_record(j, uuid, record, answer, old, err);
+        if (r < 0)
+                note_outdated(j, uuid, old);
+        else
+                note_outdated(j, uuid, is_ours(j, old) ? NULL : record);
         return r;
 }
 
@@ -237,14 +257,16 @@ int job_domain_publish(Job *j, const char *name, struct storaged_error *err)
         const char *uuid = json_get_string(domain, "uuid");
 
         if (r >= 0)
-                r = job_record_read(j, &domain_record_kind, uuid, &old, err) ?: set_firmware(record, old, err) ?: check_growth(j, get_size(old), record, err) ?: write_if_changed(j, uuid, record, old, err);
+                r = job_record_read(j, &domain_record_kind, uuid, &old, err);
+        if (r >= 0)
+                r = replace_record(j, uuid, record, old, old, err);
         if (r != -ENOSPC && r != -EFBIG)
                 return r;
         log_warning("guest %s would lose its snapshots and checkpoints in a failover: %s", name, err->text);
         if (!record)
                 return 0;
         drop_history(record);
-        (void) write_if_changed(j, uuid, record, old, err); /* else see note_outdated() */
+        (void) write_if_changed(j, uuid, record, old, err); /* note_outdated() covers a failure */
         return 0;
 }
 
@@ -267,7 +289,7 @@ int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err)
 
         TRY(job_list_ha_domains(j, &under_ha, err));
         TRY(job_record_read(j, &domain_record_kind, uuid, &record, err));
-        if (strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* the next owner of an HA guest needs it */
+        if (strlist_has(&under_ha, uuid) || !is_ours(j, record)) /* an HA guest's next owner needs the record */
                 return 0;
         return job_record_remove(j, &domain_record_kind, uuid, NULL, err);
 }
@@ -277,19 +299,20 @@ int job_domain_restore_history(Job *j, const char *name, const char *xml, bool i
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *record = NULL;
-        int r = job_domain_get(j, name, &d, err);
+        int r;
 
-        if (r >= 0)
-                r = job_record_read(j, &domain_record_kind, d.uuid, &record, err);
-        if (r < 0 || !record || (is_ours(j, record) && !is_new))
-                return r;
+        TRY(job_domain_get(j, name, &d, err));
+        TRY(job_record_read(j, &domain_record_kind, d.uuid, &record, err));
+        if (!record || (is_ours(j, record) && !is_new))
+                return 0;
         if (!d.is_active && json_get(record, "firmware"))
-                r = write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err);
-        if (r >= 0 && !is_ours(j, record)) /* there may be no room to make it ours */
+                TRY(write_firmware(j, xml, record, !is_ours(j, record) && !is_outdated(j, d.uuid, record), err));
+        if (!is_ours(j, record)) /* the cluster may lack the space for this node's own version */
                 note_outdated(j, d.uuid, record);
-        /* A node that is too old publishes only the definition, so the record may be from before its time. */
-        if (r < 0 || (!str_eq(json_get_string(record, "xml"), xml) && !releases_are_announced(job_get_core(j))))
-                return r;
+        /* A node that is too old publishes only the definition, so the record may be older than the guest's time there.
+         */
+        if (!str_eq(json_get_string(record, "xml"), xml) && !releases_are_announced(job_get_core(j)))
+                return 0;
         r = job_domain_call(j, d.is_active ? "domain-add-snapshots" : "domain-set-history", name, record, NULL, err);
         if (r != -EIO)
                 return r;
@@ -302,11 +325,16 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *record = NULL;
-        int r = job_domain_read(j, name, &d, err) ?: job_record_read(j, &domain_record_kind, d.uuid, &record, err);
-        const Member *last = membership_find(job_get_core(j)->members, json_get_string(record, "node") ?: "");
+        const Member *last;
+        int r = 0;
 
-        if (r < 0 || !record || is_ours(j, record) || (last && last->is_online))
-                return r;
+        TRY(job_domain_read(j, name, &d, err));
+        TRY(job_record_read(j, &domain_record_kind, d.uuid, &record, err));
+        if (!record || is_ours(j, record))
+                return 0;
+        last = membership_find(job_get_core(j)->members, json_get_string(record, "node") ?: "");
+        if (last && last->is_online)
+                return 0;
         if (json_get(record, "firmware") && !d.is_active)
                 r = write_firmware(j, d.xml, record, false, err);
         if (r >= 0 && json_get(record, "snapshots") && str_eq(json_get_string(record, "xml"), d.xml))
@@ -314,8 +342,10 @@ int job_domain_inherit(Job *j, const char *name, struct storaged_error *err)
         return r == -EIO ? 0 : r;
 }
 
-/* --- all of them. Core.published_domains is {NAME: {"seen", "beside", "paths"?, "uuid"?, "restored"?, "active",
- * "bytes"}}, so only changes are read */
+/*
+ * --- all guests. To read only changes, the module's `published_domains` remembers {NAME: {"seen", "beside", "paths"?,
+ * "uuid"?, "restored"?, "active", "bytes"}}.
+ */
 
 void publish_domains_end(Core *c)
 {
@@ -325,10 +355,10 @@ void publish_domains_end(Core *c)
 typedef struct Round {
         json_object *before, *after;
         StrList under_ha;
-        StrList uuids; /* of all records */
+        StrList uuids; /* the UUIDs of all published records */
         bool has_read_ha;
-        bool awaits_record; /* that a guest's last node is about to withdraw */
-        uint64_t bytes;     /* of this node's records */
+        bool awaits_record; /* a guest's last node is about to withdraw its record */
+        uint64_t bytes;     /* the total size of this node's records */
 } Round;
 
 static void round_deinit(Round *round)
@@ -347,8 +377,8 @@ static uint64_t get_share(const Core *c)
         return CLUSTER_BYTES_MAX / (n ?: 1);
 }
 
-/* What `guest recover` needs besides. Without its firmware's state, the record is still worth having. */
-static int add_for_recovery(Job *j, json_object *record, json_object *domain, json_object *old, uint64_t room,
+/* Adds the autostart flag and the firmware's state for `guest recover`. A state that does not fit is left out. */
+static int add_for_recovery(Job *j, json_object *record, json_object *domain, json_object *old, uint64_t free_bytes,
                             json_object *row, struct storaged_error *err)
 {
         const char *xml = json_get_string(record, "xml") ?: "";
@@ -363,7 +393,7 @@ static int add_for_recovery(Job *j, json_object *record, json_object *domain, js
                 return error_oom(err);
         if (r == -EAGAIN) /* the guest is writing, so its files have changed by the next round */
                 return set_firmware(record, is_ours(j, old) ? old : NULL, err);
-        if (r >= 0 && get_size(record) + get_size(answer) <= room)
+        if (r >= 0 && get_size(record) + get_size(answer) <= free_bytes)
                 return set_firmware(record, answer, err);
         if (answer || r < 0)
                 log_warning("guest %s could not be recovered with its UEFI variables and TPM state: %s",
@@ -405,11 +435,14 @@ static int is_restored_copy(Job *j, const char *uuid, const char *owner, struct 
         INVENTORY_EACH (g, &all)
                 if (str_eq(g->uuid, uuid) && str_eq(g->node, job_get_core(j)->node))
                         ours = g;
-        if (!ours) /* it has just been undefined, or nothing shows its disks */
+        if (!ours) /* the domain has just been undefined, or its disks are unknown */
                 return 1;
-        INVENTORY_EACH (g, &all)
-                if (str_eq(g->uuid, uuid) && (!owner || str_eq(g->node, owner)) && !lineage_is_shared(ours, g))
+        INVENTORY_EACH (g, &all) {
+                if (!str_eq(g->uuid, uuid) || (owner && !str_eq(g->node, owner)))
+                        continue;
+                if (!lineage_is_shared(ours, g))
                         return 1;
+        }
         return 0;
 }
 
@@ -439,11 +472,17 @@ static int may_write(Job *j, const Round *round, json_object *old, json_object *
         return json_add_bool01(json_get(round->after, name), "restored", true) < 0 ? error_oom(err) : 0;
 }
 
-/* Returns the size of the record, or 0 if it is not this node's. */
+static bool can_inherit(Job *j, const char *name, json_object *old)
+{
+        return !is_ours(j, old) && (json_get(old, "firmware") || json_get(old, "snapshots")) &&
+               is_just_defined(job_get_core(j), name);
+}
+
+/* Publishes a guest that has changed. Returns the size of its record, or 0 if the record is not this node's. */
 static int publish_changed(Job *j, Round *round, const char *name, json_object *row, struct storaged_error *err)
 {
         AUTO_JSON *domain = NULL, *record = NULL, *old = NULL;
-        const uint64_t share = get_share(job_get_core(j)), room = share - MIN(round->bytes, share);
+        const uint64_t share = get_share(job_get_core(j)), free_bytes = share - MIN(round->bytes, share);
         int r = read_domain(j, name, &domain, &record, err);
         const char *uuid = json_get_string(domain, "uuid");
 
@@ -452,8 +491,7 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
         if (r < 0 || strlist_has(&round->under_ha, uuid))
                 return r == -ESRCH ? 0 : r;
         r = job_record_read(j, &domain_record_kind, uuid, &old, err);
-        if (r >= 0 && !is_ours(j, old) && (json_get(old, "firmware") || json_get(old, "snapshots")) &&
-            is_just_defined(job_get_core(j), name))
+        if (r >= 0 && can_inherit(j, name, old))
                 r = job_domain_inherit(j, name, err);
         if (json_add_string(row, "uuid", uuid) < 0)
                 return error_oom(err);
@@ -461,19 +499,18 @@ static int publish_changed(Job *j, Round *round, const char *name, json_object *
                 r = may_write(j, round, old, record, domain, err);
         if (r <= 0)
                 return r;
-        if (get_size(record) > room) {
+        if (get_size(record) > free_bytes) {
                 json_object_object_del(row, "uuid");
                 log_warning("the cluster has no room for a copy of the definition of guest %s", name);
                 return is_ours(j, old) ? job_record_remove(j, &domain_record_kind, uuid, NULL, err) : 0;
         }
-        r = add_for_recovery(j, record, domain, old, room, row, err) ?: write_if_changed(j, uuid, record, old, err);
-        if (r != 0)
-                return r;
+        TRY(add_for_recovery(j, record, domain, old, free_bytes, row, err));
+        TRY(write_if_changed(j, uuid, record, old, err));
         return (int) get_size(record);
 }
 
-/* Changes with its autostart link, and with the files of its firmware's state that `row` names. */
-static uint64_t look_beside(const Core *c, const char *name, json_object *row)
+/* Returns a number that changes with the guest's autostart link, and with the firmware files that `row` names. */
+static uint64_t stat_other_files(const Core *c, const char *name, json_object *row)
 {
         AUTO(freep) char *link = NULL;
         uint64_t sum = str_printf(&link, "autostart/%s", name) < 0 ? 0 : domain_query(c, "etc", link).inode;
@@ -491,17 +528,18 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
         const FsSeen seen = domain_query_all(job_get_core(j), name);
         json_object *known = json_get(round->before, name),
                     *row = json_ensure(round->after, name, json_object_new_object);
-        const uint64_t beside = look_beside(job_get_core(j), name, known);
+        const uint64_t beside = stat_other_files(job_get_core(j), name, known);
         const bool is_redefined = json_get_uint(known, "seen", 0) != seen.mtime_ns + seen.inode;
         const bool is_withdrawn =
                 json_get(known, "uuid") && !strlist_has(&round->uuids, json_get_string(known, "uuid"));
         int bytes = (int) json_get_int(known, "bytes", 0);
         const bool is_active = domain_query(job_get_core(j), "run", name).inode != 0;
-        /* Then the record becomes this node's, whichever had it. */
+        /* After a start, the record becomes this node's, whichever node had it. */
         const bool has_started =
                 is_active && json_get(known, "uuid") && (bytes == 0 || !json_get_bool(known, "active", false));
+        const bool has_new_files = is_redefined || json_get_uint(known, "beside", 0) != beside;
 
-        if (is_redefined || is_withdrawn || has_started || json_get_uint(known, "beside", 0) != beside)
+        if (has_new_files || is_withdrawn || has_started)
                 bytes = publish_changed(j, round, name, row, err);
         else if (json_copy_members(row, known, (const char *[]) { "paths", "uuid", "restored", NULL }) < 0)
                 return error_oom(err);
@@ -511,10 +549,9 @@ static int publish_one(Job *j, Round *round, const char *name, struct storaged_e
                 return bytes;
         round->awaits_record |= bytes == 0 && json_get(row, "uuid") && is_just_defined(job_get_core(j), name);
         round->bytes += (uint64_t) bytes;
-        if (json_add_uint(row, "seen", seen.mtime_ns + seen.inode) < 0 || json_add_uint(row, "beside", beside) < 0 ||
-            json_add_bool01(row, "active", is_active) < 0)
-                return error_oom(err);
-        return json_add_int(row, "bytes", bytes) < 0 ? error_oom(err) : 0;
+        JSON_SET(row, J_UINT("seen", seen.mtime_ns + seen.inode), J_UINT("beside", beside),
+                 J_BOOL01("active", is_active), J_INT("bytes", bytes));
+        return 0;
 }
 
 static int list_records(Core *c, void *uuids, struct storaged_error *err)
@@ -547,7 +584,7 @@ static int publish_all(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* definitions.c wants it whenever a definition has changed. */
+/* definitions.c schedules this task whenever a definition has changed. */
 const BackgroundTask publish_domains_background_task = {
         .name = "publish",
         .id = "domains",

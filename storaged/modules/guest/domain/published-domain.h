@@ -9,16 +9,15 @@
 /* Publishes this node's guests, except those of HA. */
 extern const BackgroundTask publish_domains_background_task;
 void publish_domains_end(Core *c);
-/* For the owner of an HA guest. */
+/* Publishes one HA guest, on the node that owns it. */
 int job_domain_publish(Job *j, const char *name, struct storaged_error *err);
 /* Fails if the cluster could not keep the UEFI variables and TPM state of this definition. */
 int job_domain_try_firmware(Job *j, const char *xml, struct storaged_error *err);
-/* Whether the cluster's copy had no room for its snapshots and checkpoints. */
+/* Tells whether the cluster's copy of a guest had no space for the guest's snapshots and checkpoints. */
 bool job_domain_lacks_history(Job *j, const char *name, const char *uuid);
-/* After job_domain_publish(): adds the UEFI variables and the TPM state that it has on this node, and appends their
- * paths. */
+/* Adds the guest's UEFI variables and TPM state to its published record, and appends the paths of their files. */
 int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, struct storaged_error *err);
-/* This node no longer has the guest. */
+/* Removes the record of a guest that this node no longer has. */
 int job_domain_withdraw(Job *j, const char *uuid, struct storaged_error *err);
 /*
  * Gives a guest that comes from another node its firmware's state, and the snapshots and checkpoints published with

@@ -59,7 +59,7 @@ int saved_store(const Core *c, const char *uuid, Saved *s, struct storaged_error
         return r;
 }
 
-/* The id under which the note has the volume, or NULL. */
+/* Returns the id under which the record lists the volume, or NULL. */
 static const char *find_id(const Saved *s, const VolumeRecords *v)
 {
         if (!json_object_is_type(s->leases, json_type_object))
@@ -73,7 +73,10 @@ static const char *find_id(const Saved *s, const VolumeRecords *v)
         return NULL;
 }
 
-/* 0.3.0 took no lease for a hot-plugged disk. It noted that as 0, and without a generation. */
+/*
+ * Whether the volume was written to since the save. A lease time of 0 without a generation means something else:
+ * release 0.3.0 recorded a hot-plugged disk that way, for which it took no lease.
+ */
 static bool is_spoilt(const Saved *s, const char *id)
 {
         return json_get_uint(s->leases, id, 1) == 0 && json_get(s->generations, id);
@@ -99,7 +102,7 @@ static bool is_unchanged(const Saved *s, const VolumeRecords *v, const char *nod
                json_get_uint(s->generations, id, now.generation) == now.generation;
 }
 
-/* `virsh managedsave-remove` calls no hook. */
+/* Whether the saved memory may still be restored. Checks the file, since `virsh managedsave-remove` calls no hook. */
 static bool may_be_restored(const Core *c, const Saved *s, bool with_files)
 {
         AUTO(freep) char *path = NULL;
@@ -142,7 +145,7 @@ static int set_tenure(Saved *s, const char *volid, Tenure tenure)
         return json_add_uint(s->generations, volid, tenure.generation);
 }
 
-/* 1 if the note has changed. */
+/* Applies the volume's change to one record. Returns 1 if the record has changed. */
 static int apply(Saved *s, const VolumeChange *change)
 {
         const bool is_valid = !s->has_run && !is_spoilt(s, change->volid);
@@ -163,7 +166,7 @@ static int apply(Saved *s, const VolumeChange *change)
         }
         if (is_valid)
                 return 0;
-        if (!change->writes) /* the name now stands for later data */
+        if (!change->writes) /* the snapshot's name now stands for later data */
                 s->snapshots.items[i][0] = '\0';
         else if (s->leases) /* the volume is again as it was saved */
                 json_object_object_del(s->leases, change->volid);
@@ -178,7 +181,7 @@ static int note_change(const Core *c, const VolumeChange *change, struct storage
         VEC_EACH (uuid, &uuids) {
                 AUTO(saved_deinit) Saved s = { 0 };
 
-                /* A damaged note refuses its own guest. */
+                /* A damaged record is skipped: its guest can't be restored anyway. */
                 if (r < 0 || str_eq(*uuid, change->except) || saved_load(c, *uuid, &s, NULL) < 0)
                         continue;
                 r = apply(&s, change);
@@ -225,7 +228,10 @@ int saved_add_lease(Saved *s, const VolumeRecords *v, const char *node)
         return set_tenure(s, v->volid, volume_get_tenure(v, node));
 }
 
-/* No hook is called if libvirt rejects a restore after `restore begin`, so the start that follows may be a boot. */
+/*
+ * Records a start. libvirt calls no hook if it rejects a restore after `restore begin`, so the start that follows may
+ * be a boot.
+ */
 int saved_note_start(Saved *s, const StrList *fingerprint, bool was_booted)
 {
         bool is_outdated;

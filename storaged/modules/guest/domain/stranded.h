@@ -3,7 +3,7 @@
 /* The libvirt guests of offline nodes that are not under HA, and that no other node has taken over. */
 #include "modules/guest/inventory.h"
 
-/* Appends them. */
+/* Appends the stranded guests to *ret. */
 int job_stranded_collect(Job *j, Inventory *ret, struct storaged_error *err);
 /* Replies with rows like those of guests_list_here(). */
 void stranded_list(Core *c, reply_fn fn, void *userdata);

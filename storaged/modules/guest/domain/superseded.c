@@ -14,7 +14,7 @@
 #include "wire/json-build.h"
 
 #define NAME_SIZE 128
-#define PUBLISH_S 30 /* by then a node has published what it has defined */
+#define PUBLISH_S 30 /* the time within which a node publishes a new definition */
 
 static const char *make_name(const char *uuid, const char *node, char ret[static NAME_SIZE])
 {
@@ -60,7 +60,8 @@ static int has_successor(Job *j, json_object *note, struct storaged_error *err)
 
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* then it gets no lease either */
+        /* if the record can't be read, the guest gets no lease either */
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
         AUTO_JSON *note = NULL;
         char name[NAME_SIZE];
@@ -97,14 +98,15 @@ static int undefine(Job *j, json_object *note, struct storaged_error *err)
 static int remove_all(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList notes = { 0 };
-        int r = job_record_list(j, &superseded_record_kind, &notes, err);
-
         (void) data;
-        VEC_EACH (note, &notes)
-                if (r >= 0 && str_eq(json_get_string(note->data, "node"), job_get_core(j)->node))
-                        r = undefine(j, note->data, err)
-                                    ?: job_record_remove(j, &superseded_record_kind, note->name, NULL, err);
-        return r;
+        TRY(job_record_list(j, &superseded_record_kind, &notes, err));
+        VEC_EACH (note, &notes) {
+                if (!str_eq(json_get_string(note->data, "node"), job_get_core(j)->node))
+                        continue;
+                TRY(undefine(j, note->data, err));
+                TRY(job_record_remove(j, &superseded_record_kind, note->name, NULL, err));
+        }
+        return 0;
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)
@@ -112,8 +114,9 @@ static void on_event(Core *c, const BackgroundEvent *e)
         char file[DEFINITION_PATH_SIZE];
 
         (void) e;
-        if (!c->is_stopping && membership_is_cluster(c->members) && membership_is_quorate(c->members) &&
-            definitions_find(c, file))
+        if (c->is_stopping || !membership_is_cluster(c->members))
+                return;
+        if (membership_is_quorate(c->members) && definitions_find(c, file))
                 background_task_schedule(c, &superseded_background_task, USEC_PER_SEC);
 }
 

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The definition that a node still has of a guest that was recovered elsewhere. It lacks what has changed since, so the
- * node must not start it. One that was stored after the recovery is meant.
+ * Handles the definition that a node still has of a guest that was recovered elsewhere. That definition lacks all later
+ * changes, so the node must not start it. A definition that was stored after the recovery is intended, and stays.
  */
 #include "core/job/background-task.h"
 #include "wire/guest.h"
 
-/* On the node that has taken the guest from g->node, and starts it with `xml`; NULL: it does not start it. */
+/*
+ * Records that this node has taken the guest from g->node. `xml` is the definition with which the guest is started, or
+ * NULL if it stays stopped.
+ */
 int job_superseded_note(Job *j, const Guest *g, const char *xml, struct storaged_error *err);
-/* -ESTALE if this node's definition is such a one. */
+/* Fails with -ESTALE if this node's definition of the guest was superseded by a recovery. */
 int job_superseded_check(Job *j, const Guest *g, struct storaged_error *err);
-/* Undefines them, and keeps a copy. */
+/* Undefines the superseded definitions, and keeps a copy of each. */
 extern const BackgroundTask superseded_background_task;

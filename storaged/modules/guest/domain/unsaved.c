@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node with a full disk may be rebooted before anybody makes room, so a file reserves the room for a definition. */
+/*
+ * This file reserves the space for saving a definition: a node with a full disk may be rebooted before anybody frees
+ * space.
+ */
 #include "modules/guest/domain/unsaved.h"
 
 #include <fcntl.h>
@@ -22,7 +25,7 @@
 #define RESERVE_BYTES (1 << 20)
 #define RESERVE_STEP (64 << 10)
 
-/* It takes as much as there is. */
+/* Grows the reserve file to its full size, or as far as the free space allows. */
 static int fill_reserve(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -39,7 +42,10 @@ static int fill_reserve(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* Its record has the time of the file: as "matched" if the guest has run on its images, or as "unsaved". */
+/*
+ * Whether the guest's record has the definition's current mtime under `key`, which is "matched" (the guest has run on
+ * the images of that definition) or "unsaved".
+ */
 static bool is_noted(const Core *c, const char *name, const char *key)
 {
         AUTO_JSON *record = NULL;
@@ -56,7 +62,10 @@ static void note(const Core *c, const char *name, const char *key, uint64_t mtim
                 (void) record_store(&c->paths, &stored_definition_record_kind, name, record, FENCE_NONE, NULL);
 }
 
-/* A newer file that names an image which the guest never had was edited by hand, and must not be overwritten. */
+/*
+ * Whether the stored definition may lag behind the running guest. A newer file that names an image which the guest
+ * never had was edited by hand, and must not be overwritten.
+ */
 static bool may_lag(const Core *c, const char *name)
 {
         const FsSeen seen = domain_query(c, "etc", name);
@@ -64,8 +73,9 @@ static bool may_lag(const Core *c, const char *name)
         AUTO(domain_disks_deinit) DomainDisks defined = { 0 }, open = { 0 };
         bool is_same = true;
 
-        if (!stored || !status || domain_xml_read_disks(stored, &defined) < 0 ||
-            domain_xml_read_disks(status, &open) < 0)
+        if (!stored || !status)
+                return false;
+        if (domain_xml_read_disks(stored, &defined) < 0 || domain_xml_read_disks(status, &open) < 0)
                 return false;
         VEC_EACH (now, &open.all) {
                 const DomainDisk *old = domain_disks_find(&defined, now->slot);
@@ -102,7 +112,7 @@ static int save_if_outdated(Job *j, const char *name, struct storaged_error *err
                 return r;
         }
         log_warning("guest %s: libvirt had not saved the change of its disks, and has now", name);
-        TRY(job_outdated_read_checked(j, name, &d, err)); /* drops the note */
+        TRY(job_outdated_read_checked(j, name, &d, err)); /* this read drops the record of the outdated images */
         return job_in_io_thread(j, fill_reserve, NULL, err);
 }
 
@@ -138,9 +148,11 @@ static void note_run(const Core *c, const char *name, const char *status, const 
         AUTO(last_run_deinit) LastRun last = { 0 };
 
         last_run_load(c, seen->uuid, &last);
+        const bool is_recorded =
+                last.has_run && last.doubted_ns == 0 && (!is_committing || last.commit_ns == commit_ns);
         if (last.outdated.all.n > 0 && (seen->is_saved || last.revert > 0))
                 last_run_clear_images(&last);
-        else if (last.has_run && last.doubted_ns == 0 && (!is_committing || last.commit_ns == commit_ns))
+        else if (is_recorded)
                 return;
         last.has_run = true;
         last.doubted_ns = 0;
@@ -176,7 +188,7 @@ void unsaved_note_end(const Core *c, const SeenRun *seen)
                 return;
         last_run_load(c, seen->uuid, &last);
         last.has_run = false;
-        (void) last_run_store(c, seen->uuid, &last, NULL); /* otherwise the next start searches in vain */
+        (void) last_run_store(c, seen->uuid, &last, NULL); /* a failure only costs the next start a needless search */
 }
 
 int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err)

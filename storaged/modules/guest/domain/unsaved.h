@@ -12,7 +12,7 @@
 /* A running guest, as job_unsaved_check() last saw it. */
 typedef struct SeenRun {
         char uuid[DOMAIN_UUID_SIZE];
-        bool is_saved; /* its definition's file named the images in use */
+        bool is_saved; /* the stored definition named the images that the guest was using */
 } SeenRun;
 
 /*
@@ -23,9 +23,10 @@ int job_unsaved_check(Job *j, const char *name, SeenRun *seen, struct storaged_e
 /* Notes that the guest has ended. */
 void unsaved_note_end(const Core *c, const SeenRun *seen);
 /*
- * For a start that is neither a revert nor a restore from a file. After an end that storaged has not seen, such as a
- * power cut, it searches beside the disks. -ENOTUNIQ if the guest has left the images that it is about to open.
+ * Checks a start that is neither a revert nor a restore from a file. If storaged has not seen the guest end, as after a
+ * power cut, searches for newer images beside the disks. Fails with -ENOTUNIQ if the guest has left the images that it
+ * is about to open.
  */
 int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct storaged_error *err);
-/* Reports those that can't be saved. */
+/* Reports the guests whose definitions libvirt can't save. */
 void problems_of_unsaved(Problems *list);
