@@ -53,7 +53,10 @@ static bool cifs_is_ours(NetStore *n, const MountInfo *m)
         return share_is_mounted_as(&((Cifs *) n)->share, m);
 }
 
-/* Its directory was replaced, or the kernel logs in with an old password; a soft mount calls that "Host is down". */
+/*
+ * Returns true if the error means that the mounted directory was replaced, or that the kernel logs in with an old
+ * password. A soft mount reports the latter as "Host is down".
+ */
 static bool cifs_is_stale(NetStore *n, int code)
 {
         (void) n;
@@ -167,11 +170,10 @@ static int list_shares(const Share *s, int credentials, storaged_scan_fn fn, voi
         AUTO(freep) char *out = result.out;
         const char *reason = strstr(out ?: "", "NT_STATUS_") ?: result.last_error;
 
-        if (r < 0 || result.status == 0) {
-                if (r != 0)
-                        return r;
+        if (r < 0)
+                return r;
+        if (result.status == 0)
                 return share_parse_list(out, fn, userdata);
-        }
         return error_set(err, -EIO,
                          "SMB server '%s' does not list its shares (%.*s): check username, password and domain",
                          s->server.name, (int) strcspn(reason, ")\n"), reason);
@@ -192,7 +194,7 @@ static int cifs_scan(const struct storaged_host *host, const struct storaged_con
         return list_shares(&s, credentials, fn, userdata, err);
 }
 
-/* --- what it is */
+/* --- the plugin's description */
 
 #define FIXED STORAGED_PROPERTY_FIXED
 #define MOUNT STORAGED_PROPERTY_MOUNT

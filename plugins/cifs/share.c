@@ -94,10 +94,10 @@ int share_ping(Share *s, uint64_t deadline_ms, STORAGED_ERR)
 {
         /* clang-format off */
         static const uint8_t negotiate[] = {
-                [3] = 106,                                  /* the length of the rest */
+                [3] = 106,                                  /* the length of the rest of the message */
                 0xfe, 'S', 'M', 'B', 64,                    /* header; command 0 is NEGOTIATE */
-                [68] = 36, 0, 3, 0, 1,                      /* its size, three dialects, signing is possible */
-                [104] = 0x02, 0x02, 0x10, 0x02, 0x00, 0x03, /* 2.0.2, 2.1, 3.0 */
+                [68] = 36, 0, 3, 0, 1,                      /* request size, three dialects, signing enabled */
+                [104] = 0x02, 0x02, 0x10, 0x02, 0x00, 0x03, /* dialects 2.0.2, 2.1 and 3.0 */
         };
         /* clang-format on */
 
@@ -117,7 +117,7 @@ char *share_source(const Share *s)
         return text;
 }
 
-/* The name of a share has no case. That of a directory may have. */
+/* Compares two split share paths. The share's name is case-insensitive, but directory names may be case-sensitive. */
 static bool is_same_path(const StrList *mounted, const StrList *wanted)
 {
         for (size_t i = 1; mounted->n == wanted->n && i < wanted->n; i++)
@@ -131,8 +131,9 @@ bool share_is_mounted_as(Share *s, const MountInfo *m)
         AUTO(strlist_deinit) StrList mounted = STRLIST_INIT, wanted = STRLIST_INIT;
         AUTO(freep) char *source = share_source(s);
 
-        if ((!str_eq(m->type, "cifs") && !str_eq(m->type, "smb3")) || !source ||
-            strlist_split(&mounted, m->source, SLASHES) < 0 || strlist_split(&wanted, source, SLASHES) < 0 ||
+        if ((!str_eq(m->type, "cifs") && !str_eq(m->type, "smb3")) || !source)
+                return false;
+        if (strlist_split(&mounted, m->source, SLASHES) < 0 || strlist_split(&wanted, source, SLASHES) < 0 ||
             !is_same_path(&mounted, &wanted))
                 return false;
         return str_eq(mounted.items[0], wanted.items[0]) || remote_is_called(&s->server, mounted.items[0]) ||
@@ -141,11 +142,20 @@ bool share_is_mounted_as(Share *s, const MountInfo *m)
 
 /* --- mounting */
 
-/* Kerberos, or a credentials file of the administrator. */
+/* Returns true if the mount options select Kerberos or name the administrator's own credentials file. */
 static bool has_login_in_options(const Share *s)
 {
         return strncasecmp(share_find_option(s->options, "sec") ?: "", "krb5", 4) == 0 ||
                share_find_option(s->options, "credentials") || share_find_option(s->options, "cred");
+}
+
+static bool write_credentials(const Share *s, int fd, const char *text)
+{
+        if (s->username[0] && dprintf(fd, "username=%s\n", s->username) < 0)
+                return false;
+        if (s->domain[0] && dprintf(fd, "domain=%s\n", s->domain) < 0)
+                return false;
+        return dprintf(fd, "%s", text) >= 0;
 }
 
 int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
@@ -159,21 +169,23 @@ int share_open_credentials(const Share *s, int *ret_fd, STORAGED_ERR)
                 return error_set_param(err, -EIO, "password", "can't read the password's file: %s", strerror(-r));
         if (!text)
                 return 0;
-        /* mount.cifs would ask for it. A file that was written by hand may have the whole account. */
+        /* Without a password line, mount.cifs would prompt. A hand-written file may also name the user. */
         if (!str_skip(text, "pass") && !strstr(text, "\npass"))
                 return error_set_param(err, -EINVAL, "password",
                                        "the password's file has no line 'password=': set the password again");
         if (!s->username[0] && !str_skip(text, "user") && !strstr(text, "\nuser"))
                 return error_set_param(err, -EINVAL, "username", "'password' needs 'username'");
         fd = memfd_create("credentials", 0);
-        if (fd < 0 || (s->username[0] && dprintf(fd, "username=%s\n", s->username) < 0) ||
-            (s->domain[0] && dprintf(fd, "domain=%s\n", s->domain) < 0) || dprintf(fd, "%s", text) < 0)
+        if (fd < 0 || !write_credentials(s, fd, text))
                 return error_set(err, -EIO, "can't pass the password on: %s", strerror(errno));
         *ret_fd = TAKE_FD(fd);
         return 0;
 }
 
-/* Its QEMU is root and takes no locks, and its containers read their backups' files as other users. */
+/*
+ * Returns true on a Proxmox VE node. There, QEMU runs as root and takes no locks, and containers read their backup
+ * files as other users.
+ */
 static bool is_proxmox(void)
 {
         return access("/usr/bin/pveversion", F_OK) == 0;
@@ -187,12 +199,15 @@ const char *share_find_missing_option(const char *options)
 
         if (is_proxmox())
                 return NULL;
-        return !share_find_option(options, "nobrl")      ? "nobrl"
-               : only_root_writes && getpwnam(QEMU_USER) ? "uid=" QEMU_USER
-                                                         : NULL;
+        if (!share_find_option(options, "nobrl"))
+                return "nobrl";
+        return only_root_writes && getpwnam(QEMU_USER) ? "uid=" QEMU_USER : NULL;
 }
 
-/* All files have one owner and mode, which libvirt can't change. By default every user could read them. */
+/*
+ * Adds the options for the owner and mode of files. All files of a mount have one owner and mode, which libvirt can't
+ * change. By default every user could read them.
+ */
 static void add_owner(const Share *s, bool has_disks, StrBuf *b)
 {
         const struct passwd *qemu = getpwnam(QEMU_USER);
@@ -212,11 +227,14 @@ char *share_mount_options(const Share *s, bool has_disks, int credentials)
         strbuf_addf(&b, "vers=%s", s->version[0] ? s->version : "default");
         if (!share_find_option(s->options, "hard"))
                 strbuf_adds(&b, ",soft");
-        /* Otherwise the kernel reuses the login of another mount, and the server is not asked whether it admits us. */
+        /* Without nosharesock, the kernel reuses another mount's login, and the server doesn't check our access. */
         strbuf_adds(&b, ",nosharesock");
-        /* The locks of SMB are mandatory: those that QEMU takes would fail its own writes to the first sector. */
+        /* SMB's byte-range locks are mandatory, so QEMU's locks would fail its own writes to the first sector. */
         strbuf_adds(&b, ",nobrl");
-        /* The kernel would keep a closed file open, and reuse it for its name even if another node has renamed it. */
+        /*
+         * Close files at once. The kernel would otherwise keep a closed file open, and reuse it under its old name
+         * after another node has renamed it.
+         */
         if (has_disks)
                 strbuf_adds(&b, ",closetimeo=0");
         if (!is_proxmox())
