@@ -8,11 +8,14 @@
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PROGRAM "qemu-storage-daemon"
 
-/* *ret is a new reference to [{"name", "granularity", "flags"}], or NULL if there are none. */
+/*
+ * Lists an image's bitmaps. *ret is a new reference to [{"name", "granularity", "flags"}], or NULL if there are none.
+ */
 static int list(const ImageDir *dir, const char *image, const char *rel, json_object **ret, struct storaged_error *err)
 {
         const char *const argv[] = { "qemu-img", "info", "--output=json", image, NULL };
@@ -42,8 +45,8 @@ typedef struct Batch {
         const char *rel;
         const char *to, *from; /* the images, and the names of their nodes. `from` is only read, and may be NULL */
         json_object *changes;  /* {BITMAP: [the actions of its transaction]} */
-        json_object *failures; /* {BITMAP: why} */
-        bool is_incomplete;    /* out of memory */
+        json_object *failures; /* {BITMAP: the reason why QEMU has refused its change} */
+        bool is_incomplete;    /* a change is missing because memory was short */
 } Batch;
 
 static void batch_deinit(Batch *b)
@@ -52,7 +55,7 @@ static void batch_deinit(Batch *b)
         json_object_put(b->failures);
 }
 
-/* Takes `data`. */
+/* Adds an action to the transaction of the bitmap `name`. Takes the reference to `data`. */
 static void batch_add(Batch *b, const char *name, const char *type, json_object *data)
 {
         b->changes = b->changes ?: json_object_new_object();
@@ -74,7 +77,7 @@ static void batch_merge(Batch *b, const char *name)
         batch_add(b, name, "block-dirty-bitmap-merge", data);
 }
 
-/* Takes `args`. `id` may be NULL. */
+/* Writes one QMP command to `fd`. Takes the reference to `args`. `id` may be NULL. */
 static bool write_command(int fd, const char *command, const char *id, json_object *args)
 {
         AUTO_JSON *o = json_with(TEXTS("execute", command, "id", id), "arguments", args);
@@ -124,7 +127,7 @@ static int read_replies(Batch *b, char *text, struct storaged_error *err)
         return n_missing == 0 ? 0 : error_set(err, -EIO, "the answer is invalid");
 }
 
-/* A change that QEMU refuses is only noted in b->failures. */
+/* Runs the batch. A change that QEMU refuses is no error, and is only recorded in b->failures. */
 static int batch_try(Batch *b, struct storaged_error *err)
 {
         const char *const argv[] = { PROGRAM, "--chardev", "stdio,id=qmp", "--monitor", "qmp", NULL };
@@ -133,8 +136,8 @@ static int batch_try(Batch *b, struct storaged_error *err)
         struct storaged_proc_result result = { .size = sizeof(result) };
         int r;
 
-        b->failures = json_object_new_object();
-        if (!b->failures || b->is_incomplete || (b->changes && !write_batch(fd, b)))
+        b->failures = json_empty_object();
+        if (b->is_incomplete || (b->changes && !write_batch(fd, b)))
                 return error_set(err, -ENOMEM, "out of memory");
         if (!b->changes)
                 return 0;
@@ -185,38 +188,39 @@ static void add_copy(Batch *b, json_object *bitmap, json_object *present)
         batch_merge(b, name);
 }
 
-/* QEMU 7.2 exits with 0 if it has no room to store the bitmaps. */
+/*
+ * Checks that all bitmaps have arrived in `to`, and otherwise drops them all. QEMU 7.2 exits with 0 even if it has no
+ * space to store the bitmaps.
+ */
 static int check_copies(const ImageDir *dir, json_object *bitmaps, const char *to, const char *rel,
                         struct storaged_error *err)
 {
         AUTO_JSON *copies = NULL;
-        int r = list(dir, to, rel, &copies, err);
 
+        TRY(list(dir, to, rel, &copies, err));
         JSON_EACH (bitmap, bitmaps) {
                 json_object *copy = json_find_row(copies, "name", json_get_string(bitmap, "name"));
 
-                if (r < 0 || has_flag(bitmap, "in-use") || (copy && !has_flag(copy, "in-use")))
+                if (has_flag(bitmap, "in-use") || (copy && !has_flag(copy, "in-use")))
                         continue;
                 bitmaps_warn_of_end(dir, rel, "lack of space");
                 return bitmaps_drop(dir, to, BITMAPS_ALL, rel, err);
         }
-        return r;
+        return 0;
 }
 
 int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, struct storaged_error *err)
 {
         AUTO(batch_deinit) Batch b = { dir, rel, to, from };
         AUTO_JSON *bitmaps = NULL, *present = NULL;
-        int r = list(dir, from, rel, &bitmaps, err);
 
-        r = r ?: bitmaps_drop(dir, to, BITMAPS_BROKEN, rel, err);
-        r = r ?: list(dir, to, rel, &present, err);
+        TRY(list(dir, from, rel, &bitmaps, err));
+        TRY(bitmaps_drop(dir, to, BITMAPS_BROKEN, rel, err));
+        TRY(list(dir, to, rel, &present, err));
         JSON_EACH (bitmap, bitmaps)
                 if (!has_flag(bitmap, "in-use"))
                         add_copy(&b, bitmap, present);
-        r = r ?: batch_run(&b, err);
-        if (r != 0)
-                return r;
+        TRY(batch_run(&b, err));
         return check_copies(dir, bitmaps, to, rel, err);
 }
 
@@ -225,26 +229,22 @@ int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const 
 {
         AUTO(batch_deinit) Batch merges = { dir, rel, to, lower }, losses = { dir, rel, to };
         AUTO_JSON *parts = NULL, *bitmaps = NULL;
-        int r = list(dir, lower, rel, &parts, err) ?: list(dir, to, rel, &bitmaps, err);
 
+        TRY(list(dir, lower, rel, &parts, err));
+        TRY(list(dir, to, rel, &bitmaps, err));
         JSON_EACH (bitmap, bitmaps)
                 if (has_flag(bitmap, "in-use"))
                         return -EBUSY;
-        if (r < 0 || now_usec() >= end_usec) {
-                if (r != 0)
-                        return r;
+        if (now_usec() >= end_usec)
                 return -ETIME;
-        }
         JSON_EACH (part, parts)
                 if (json_find_row(bitmaps, "name", json_get_string(part, "name")))
                         batch_merge(&merges, json_get_string(part, "name"));
-        r = batch_try(&merges, err);
-        JSON_EACH (part, parts) /* a merge fails if the part is broken, or from before a resize */
+        TRY(batch_try(&merges, err));
+        JSON_EACH (part, parts) /* a merge fails if the lower bitmap is broken or predates a resize */
                 if (json_get(merges.failures, json_get_string(part, "name")))
                         batch_remove(&losses, json_get_string(part, "name"));
-        r = r ?: batch_run(&losses, err);
-        if (r != 0)
-                return r;
+        TRY(batch_run(&losses, err));
         return bitmaps_drop(dir, lower, BITMAPS_ALL, rel, err);
 }
 

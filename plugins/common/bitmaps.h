@@ -9,18 +9,22 @@
 #include "common/qemu-img.h"
 
 enum bitmaps_choice {
-        BITMAPS_BROKEN, /* by a crash. They are useless, and QEMU refuses to resize an image that has one */
+        /* The bitmaps that a crash has broken. They are useless, and QEMU refuses to resize their image. */
+        BITMAPS_BROKEN,
         BITMAPS_ALL,
 };
 
 int bitmaps_drop(const ImageDir *dir, const char *image, enum bitmaps_choice which, const char *rel, STORAGED_ERR);
-/* Merges the sound bitmaps into those of `to`, which has the same size, and adds those that it lacks. */
+/*
+ * Merges the intact bitmaps of `from` into the image `to`, which has the same size. Adds the bitmaps that `to` lacks.
+ */
 int bitmaps_copy(const ImageDir *dir, const char *from, const char *to, const char *rel, STORAGED_ERR);
 /*
- * Moves the bitmaps of a lower layer into those of the same name in `to`. Others are dropped, and so is a bitmap of
- * `to` that can't be completed. -ETIME after `end_usec`: a later call continues. -EBUSY: `to` is in use or has crashed.
+ * Moves the bitmaps of a lower layer into the bitmaps of the same name in `to`. Other bitmaps of the layer are dropped,
+ * and so is a bitmap of `to` that can't be completed. Returns -ETIME after `end_usec`, and a later call continues.
+ * Returns -EBUSY if `to` is in use or was open during a crash.
  */
 int bitmaps_raise(const ImageDir *dir, const char *lower, const char *to, const char *rel, uint64_t end_usec,
                   STORAGED_ERR);
-/* Tells the administrator that `action` has ended the volume's bitmaps. */
+/* Warns the administrator that `action` has discarded the volume's bitmaps. */
 void bitmaps_warn_of_end(const ImageDir *dir, const char *volname, const char *action);

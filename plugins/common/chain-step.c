@@ -59,7 +59,7 @@ static int refuse_unseen(const LiveChain *c, const char *name, struct storaged_e
                          c->volume, name);
 }
 
-/* If the chain has a gap, an image that seems unused may be the missing one. */
+/* Checks that the chain has no gap or loop. With a gap, an image that seems unused may be the missing image. */
 static int need_whole(const LiveChain *c, struct storaged_error *err)
 {
         const LiveImage *image = chain_find_image(c, STORAGED_CHAIN_TOP);
@@ -100,9 +100,14 @@ static int judge_drop(const LiveChain *c, const LiveImage *top, const char *name
 {
         const LiveImage *image = chain_find_image(c, name);
 
-        if (!image || (image == top && is_open(top) && !top->on[0]))
+        if (!image)
                 return CHAIN_STEP_E_DONE;
-        /* The guest has moved on to the snapshot. If a reader could keep the overlay, the next start had old data. */
+        if (image == top && is_open(top) && !top->on[0])
+                return CHAIN_STEP_E_DONE;
+        /*
+         * The guest now writes to the snapshot, so drop the overlay even if it has a reader. Otherwise the guest's next
+         * start would see old data.
+         */
         if (image == top && !is_written(top) && is_written(chain_find_image(c, top->on)))
                 return 0;
         if (is_open(image))
@@ -137,13 +142,16 @@ static int judge_rename(const LiveChain *c, const char *from, const char *to, st
         return is_written(source) ? 0 : refuse_unseen(c, from, err);
 }
 
-/* The child's header must still name the snapshot, and nothing else may depend on that. */
+/*
+ * Decides whether the snapshot `name` may replace its child `target`. The child's header must still name the snapshot,
+ * and no other image may be based on the snapshot.
+ */
 static int judge_replace(const LiveChain *c, const char *name, const char *target, struct storaged_error *err)
 {
-        const LiveImage *heir = chain_find_image(c, name), *child = chain_find_image(c, target);
+        const LiveImage *replacement = chain_find_image(c, name), *child = chain_find_image(c, target);
 
-        if (!heir || !child)
-                return refuse_missing(c, heir ? target : name, err);
+        if (!replacement || !child)
+                return refuse_missing(c, replacement ? target : name, err);
         for (const LiveImage *image = c->images; image < c->images + c->n; image++)
                 if ((strcmp(image->on, name) == 0) != (image == child))
                         return error_set(err, -EBUSY,
@@ -152,7 +160,9 @@ static int judge_replace(const LiveChain *c, const char *name, const char *targe
         if (is_open(child))
                 return error_set(err, -EBUSY, "volume \"%s\": a process still has its image \"%s\" open", c->volume,
                                  target);
-        return (chain_is_top(target) ? is_written(heir) : is_open(heir)) ? 0 : refuse_unseen(c, name, err);
+        if (chain_is_top(target) ? is_written(replacement) : is_open(replacement))
+                return 0;
+        return refuse_unseen(c, name, err);
 }
 
 static int judge_resize(const LiveChain *c, const char *name, uint64_t bytes, struct storaged_error *err)

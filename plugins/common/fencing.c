@@ -56,7 +56,7 @@ int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, S
         return 0;
 }
 
-/* `write_error`: of a trial write on a storage that can be read; otherwise 0. */
+/* Sends the answer as JSON. `write_error` is the error of a trial write on a storage that can be read, and else 0. */
 static int answer(const FencingCall *f, bool is_refused, int write_error, const char *method, const char *proof)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;

@@ -23,12 +23,12 @@ typedef struct FencingCall {
 } FencingCall;
 
 bool fencing_is_action(const char *action);
-/* "" if it was not given. */
+/* Returns a parameter of the action, or "" if it was not given. */
 const char *fencing_get(const FencingCall *f, const char *key);
-/* A parameter with IP addresses. -EINVAL: there is none, or an invalid one. */
+/* Appends the IP addresses of a parameter to `ret`. Returns -EINVAL if there are none, or if an address is invalid. */
 int fencing_get_addresses(const FencingCall *f, const char *key, StrList *ret, STORAGED_ERR);
-/* For `fence-try`: the write was refused, but a read has succeeded. */
+/* Answers `fence-try` with the result that the write was refused, but a read has succeeded. */
 int fencing_answer_readable(const FencingCall *f, const char *method, int write_error);
-/* `is_refused`: the storage refuses the node's writes. */
+/* Answers a fencing action. `is_refused` says that the storage refuses the node's writes. */
 int fencing_answer(const FencingCall *f, bool is_refused, const char *method, const char *fmt, ...)
         __attribute__((format(printf, 4, 5)));

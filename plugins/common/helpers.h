@@ -13,6 +13,6 @@ typedef struct Helpers {
 
 /* The number of useful helpers for work that is worth `n_threads`, including the caller. */
 unsigned helpers_count(size_t n_threads);
-/* Starts them with all signals blocked. The caller must cope if fewer, or none, can be started. */
+/* Starts `n` helper threads with all signals blocked. The caller must cope if fewer, or none, can be started. */
 void helpers_start(Helpers *h, unsigned n, void *(*fn)(void *), void *userdata);
 void helpers_join(Helpers *h);

@@ -17,11 +17,11 @@
 #define GROWTH 1024
 
 struct OpenInode {
-        uint64_t dev, inode; /* of a block device: its number, and 0 */
+        uint64_t dev, inode; /* for a block device: its device number and 0 */
         bool is_written;
 };
 
-/* Uses only what the kernel has cached: the descriptor may be on a dead NFS server. */
+/* Identifies a file or block device from the kernel's cache only, because the file may be on a dead NFS server. */
 static bool identify(int dir, const char *name, OpenInode *ret)
 {
         struct statx st;

@@ -7,7 +7,7 @@
 enum HolderState {
         HOLDER_NONE = 0,
         HOLDER_READER,
-        HOLDER_WRITER, /* and nobody else may write */
+        HOLDER_WRITER, /* a process writes to the file, and nobody else may write */
 };
 
 typedef struct OpenInode OpenInode;
@@ -17,13 +17,13 @@ typedef struct OpenFiles {
         size_t n;
 } OpenFiles;
 
-/* Without CAP_SYS_PTRACE it sees only some processes. */
+/* Collects the open files of other processes. Without CAP_SYS_PTRACE, only some processes are visible. */
 int open_files_read(OpenFiles *ret, STORAGED_ERR);
 void open_files_deinit(OpenFiles *o);
-/* Whether they have that disk or one of its partitions open. Sends it no command, so it may be dead. */
+/* Returns true if a process has the disk or one of its partitions open. Sends no command, so the disk may be dead. */
 bool open_files_has_disk(const OpenFiles *o, const char *path);
 /*
- * How they have the file at `path` open: enum HolderState, or a negative errno. What they wrote is flushed, so that a
- * header that is read afterwards is current and survives a crash.
+ * Returns how other processes have the file at `path` open (enum HolderState), or a negative errno. Flushes their
+ * writes, so that a header that is read afterwards is current and survives a crash.
  */
 int open_files_query(const OpenFiles *o, const char *path, STORAGED_ERR);

@@ -33,7 +33,7 @@ int scsi_command(int fd, uint8_t *cdb, uint8_t cdb_len, uint8_t *data, uint32_t 
                         return io.host_status == 3 ? -ETIMEDOUT : -ENOLINK;
                 if (io.status == 0)
                         return (int) (len - (uint32_t) (io.resid > 0 ? io.resid : 0));
-                /* fixed and descriptor format */
+                /* Sense data comes in descriptor format (from 0x72) or in fixed format. */
                 key = (sense[0] & 0x7f) >= 0x72 ? sense[1] & 15 : sense[2] & 15;
                 asc = (sense[0] & 0x7f) >= 0x72 ? sense[2] : sense[12];
                 if (key == SENSE_ILLEGAL_REQUEST && asc == ASC_NO_SUCH_LUN)
@@ -44,7 +44,7 @@ int scsi_command(int fd, uint8_t *cdb, uint8_t cdb_len, uint8_t *data, uint32_t 
         return -EAGAIN;
 }
 
-/* MODE SENSE(6), or (10) for arrays that lack it; the bit is in the header. */
+/* Sends MODE SENSE(6), or MODE SENSE(10) if the array lacks it. The write-protect bit is in the answer's header. */
 bool scsi_is_write_protected(int fd)
 {
         uint8_t data[192] = { 0 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* For exports and imports by the host's copy engine. */
+/* Helpers for exports and imports that use the host's copy engine. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -12,7 +12,7 @@
           .storage = (storage_id),                \
           .bytes = STORAGED_SIZE_UNKNOWN }
 
-/* -EIO unless all that the stream has announced was received. */
+/* Returns -EIO unless all bytes that the stream has announced were received. */
 static inline int stream_need_all(const struct storaged_stream *s, STORAGED_ERR)
 {
         if (s->received >= s->bytes)
@@ -22,7 +22,10 @@ static inline int stream_need_all(const struct storaged_stream *s, STORAGED_ERR)
                          s->storage, s->received, s->bytes);
 }
 
-/* The same, but Proxmox VE announces the size of qemu-img, which is rounded up to 512, and sends the file as it is. */
+/*
+ * Like stream_need_all(), but accepts an incomplete last sector. Proxmox VE announces the size from qemu-img, which is
+ * rounded up to 512, and sends the file as it is.
+ */
 static inline int stream_need_sectors(const struct storaged_stream *s, STORAGED_ERR)
 {
         return (s->received + 511) / 512 * 512 == s->bytes ? 0 : stream_need_all(s, err);

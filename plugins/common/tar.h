@@ -3,7 +3,7 @@
 /* A container's directory as a tar+size stream. */
 #include <storaged/plugin.h>
 
-/* Announces s->bytes. */
+/* Sends the directory as a tar stream, and announces s->bytes as its size. */
 int tar_send(const struct storaged_host *host, struct storaged_stream *s, const char *dir, STORAGED_ERR);
-/* After the host's stream_open. */
+/* Unpacks the stream into the directory. Call the host's stream_open first. */
 int tar_receive(const struct storaged_host *host, struct storaged_stream *s, const char *dir, STORAGED_ERR);

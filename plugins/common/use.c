@@ -17,7 +17,7 @@
 
 typedef struct Level {
         Use *use;
-        const char *place; /* below /sys */
+        const char *place; /* the device's directory, relative to /sys */
         const char *disk;  /* the disk whose partitions to check, or NULL */
 } Level;
 
@@ -48,9 +48,9 @@ static int on_holder(void *userdata, int dir, const char *name, uint64_t inode)
         (void) snprintf(path, sizeof(path), "block/%.31s/dm/uuid", name);
         (void) sysfs_text(l->use->sys, path, text, sizeof(text));
         if (strncmp(text, "mpath-", 6) == 0)
-                return 0; /* a path's own map */
+                return 0; /* a path's own multipath map is not a user */
         if (use_parse_partition_map(text)) {
-                l->use->n_open--; /* it holds the LUN open itself */
+                l->use->n_open--; /* the partition's map itself holds the LUN open */
                 (void) snprintf(path, sizeof(path), "block/%.31s", name);
                 add_device(l->use, path, NULL);
                 return 0;
@@ -75,7 +75,7 @@ static int on_partition(void *userdata, int dir, const char *name, uint64_t inod
         return 0;
 }
 
-/* Lines "id parent MAJ:MIN root MOUNTPOINT …". */
+/* Adds the device's mount points from mountinfo, whose lines are "id parent MAJ:MIN root MOUNTPOINT …". */
 static void add_mounts(Use *u, const char *place)
 {
         char path[160], number[32], line_number[32], where[512];
@@ -93,15 +93,18 @@ static void add_open_count(Use *u, const char *place)
         struct dm_info info = { 0 };
         struct dm_task *task;
         char path[160], name[256];
+        bool has_info;
 
         (void) snprintf(path, sizeof(path), "%s/dm/name", place);
         if (sysfs_text(u->sys, path, name, sizeof(name)) <= 0)
                 return;
         task = dm_task_create(DM_DEVICE_INFO);
-        if (task && dm_task_set_name(task, name) && dm_task_run(task) && dm_task_get_info(task, &info) && info.exists)
+        if (!task)
+                return;
+        has_info = dm_task_set_name(task, name) && dm_task_run(task) && dm_task_get_info(task, &info);
+        if (has_info && info.exists)
                 u->n_open += info.open_count;
-        if (task)
-                dm_task_destroy(task);
+        dm_task_destroy(task);
 }
 
 static void add_device(Use *u, const char *place, const char *disk)
