@@ -48,9 +48,9 @@ enum blocklist_owner blocklist_find_owner(const BlocklistRecord *record, int64_t
         if (names_entry(record, end_s))
                 return record->is_fence ? BLOCKLIST_FENCE : BLOCKLIST_TAKEOVER;
         /*
-         * Up to 0.4.0, `pvesm fence` recorded only the address, in the record of fenced nodes. Such an entry is known
-         * by its length, and only `unfence` lifts it, for the addresses that this record names. Each later fence leaves
-         * a record here, so this guess is never made for one of those.
+         * Up to 0.4.0, `pvesm fence` recorded only the address, in the list of fenced nodes. Such an entry is
+         * recognized by its duration, and only `unfence` lifts it, for the addresses in that list. Later releases write
+         * a blocklist record for each fence, so this guess never applies to their entries.
          */
         if (record->made_s == 0 && end_s > now_s + BLOCKLIST_FENCE_S / 2 &&
             end_s <= now_s + BLOCKLIST_FENCE_S + BLOCKLIST_TOLERANCE_S)
@@ -99,7 +99,7 @@ static int store_record(CephCluster *c, const char *address, const BlocklistReco
         make_record_path(c, address, path);
         directory = xasprintf("%s" RECORD_DIRECTORY, c->host->root);
         temporary = xasprintf("%s.tmp.%s.%d", path, c->host->node, getpid());
-        (void) mkdir(directory, 0700); /* if it is missing, open() fails */
+        (void) mkdir(directory, 0700); /* if the directory is still missing, open() fails */
         fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (fd < 0)
                 return -errno;
@@ -114,7 +114,7 @@ static int store_record(CephCluster *c, const char *address, const BlocklistReco
 
 /* --- the list */
 
-/* The answer of `osd blocklist ls` has changed its form after Ceph 20, but that of `osd dump` has not. */
+/* Uses `osd dump`, because the output of `osd blocklist ls` has changed its format after Ceph 20. */
 int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR)
 {
         AUTO_JSON *map = NULL;
@@ -168,7 +168,10 @@ int blocklist_command(CephCluster *c, const char *operation, const char *address
         return r < 0 ? error_set(err, r, "%s", why.text) : r;
 }
 
-/* A missing record only keeps the entry from being lifted, so the fence goes on without it. */
+/*
+ * Stores an entry's record, and only logs a failure. A missing record just keeps the entry from being lifted, so
+ * fencing continues.
+ */
 static void note_entry(CephCluster *c, const char *address, const BlocklistRecord *record)
 {
         int r = store_record(c, address, record);
@@ -192,18 +195,20 @@ static int rely_on_foreign_entry(CephCluster *c, const char *address, const Bloc
         return 0;
 }
 
-/* Ceph ignores the new end of an entry that exists. Removing that entry first would let the node write meanwhile. */
+/*
+ * An existing entry keeps its expiry time, as Ceph ignores a new one. Removing the entry first would let the node write
+ * meanwhile.
+ */
 int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR)
 {
         const bool is_fence = seconds == BLOCKLIST_FENCE_S;
         BlocklistEntry entry = { 0 };
-        int r = blocklist_find(c, address, &entry, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(blocklist_find(c, address, &entry, err));
         if (entry.owner != BLOCKLIST_ABSENT && entry.record.end_s == 0) {
                 r = rely_on_foreign_entry(c, address, &entry, err);
-                if (r >= 0 && is_fence) /* a record that names no entry */
+                if (r >= 0 && is_fence) /* record the fence without claiming the foreign entry */
                         note_entry(c, address, &(BlocklistRecord) { .made_s = time(NULL) });
                 return r;
         }
@@ -215,13 +220,14 @@ int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const ch
                 note_entry(c, address, &record);
                 return blocklist_command(c, "add", address, seconds, err);
         }
-        if (entry.record.boot[0] && !str_eq(entry.record.boot, boot)) { /* it now stops the clients of any boot */
+        /* An entry that was made for another boot must now stop the clients of any boot. */
+        if (entry.record.boot[0] && !str_eq(entry.record.boot, boot)) {
                 entry.record.boot[0] = '\0';
                 r = store_record(c, address, &entry.record);
                 if (r < 0)
                         return error_set(err, r, "can't write %s: %s", RECORD_DIRECTORY, strerror(-r));
         }
-        if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) { /* from now on, no reboot lifts it */
+        if (entry.owner == BLOCKLIST_TAKEOVER && is_fence) { /* from now on, no reboot lifts the entry */
                 entry.record.is_fence = true;
                 note_entry(c, address, &entry.record);
         }
@@ -234,6 +240,6 @@ int blocklist_lift(CephCluster *c, const char *address, STORAGED_ERR)
 
         TRY(blocklist_command(c, "rm", address, 0, err));
         make_record_path(c, address, path);
-        (void) unlink(path); /* a record that is left names no entry */
+        (void) unlink(path); /* a leftover record is harmless, as it matches no entry */
         return 0;
 }

@@ -2,7 +2,7 @@
 #pragma once
 /*
  * The entries of Ceph's blocklist, and the records that say which of them storaged has made. Ceph stores only an
- * address and its end, and its administrator uses the list, too. Times are in seconds since 1970.
+ * address and an expiry time, and Ceph's administrator uses the list, too. Times are in seconds since 1970.
  */
 #include "common-ceph/ceph-cluster.h"
 #include "wire/json.h"
@@ -10,48 +10,52 @@
 #define BLOCKLIST_DAY_S INT64_C(86400)
 #define BLOCKLIST_YEAR_S (365 * BLOCKLIST_DAY_S)
 #define BLOCKLIST_FENCE_S (10 * BLOCKLIST_YEAR_S)
-/* The monitors add a duration to their own clock when a command arrives, so an end differs from the intended one. */
+/*
+ * How far an entry's expiry time may differ from the intended time. The monitors add the duration to their own clock
+ * when the command arrives.
+ */
 #define BLOCKLIST_TOLERANCE_S 60
-#define BLOCKLIST_BOOT_SIZE 37 /* of the kernel's boot ID, including the NUL */
+#define BLOCKLIST_BOOT_SIZE 37 /* the size of the kernel's boot ID, including the NUL */
 
 enum blocklist_owner {
         BLOCKLIST_ABSENT,   /* the address is not on the list */
         BLOCKLIST_FOREIGN,  /* no record names the entry, so storaged never lifts it */
-        BLOCKLIST_TAKEOVER, /* the node lifts it after a reboot */
-        BLOCKLIST_FENCE,    /* `pvesm unfence` lifts it */
+        BLOCKLIST_TAKEOVER, /* the node lifts the entry after a reboot */
+        BLOCKLIST_FENCE,    /* `pvesm unfence` lifts the entry */
 };
 
-/* All zero if there is none. */
+/* storaged's record of a blocklist entry. All members are zero if there is no record. */
 typedef struct BlocklistRecord {
         int64_t made_s, end_s;
         bool is_fence;
-        char boot[BLOCKLIST_BOOT_SIZE]; /* only the clients of this boot had to be stopped; "": all up to `made_s` */
+        /* The ID of the boot whose clients had to be stopped, or "" for all clients up to `made_s`. */
+        char boot[BLOCKLIST_BOOT_SIZE];
 } BlocklistRecord;
 
 /* The entry for all clients of one address. */
 typedef struct BlocklistEntry {
         enum blocklist_owner owner;
         int64_t end_s;
-        char until[48]; /* the end, as Ceph prints it */
+        char until[48]; /* the expiry time, as Ceph prints it */
         BlocklistRecord record;
 } BlocklistEntry;
 
-/* Parses an end such as "2027-11-21T13:33:51.446204+0000". 0 or -EINVAL. Pure. */
+/* Parses an expiry time such as "2027-11-21T13:33:51.446204+0000". Returns 0 or -EINVAL, and does no I/O. */
 int blocklist_parse_time(const char *until, int64_t *ret);
-/* Who has made an entry that ends at `end_s`. Pure. */
+/* Decides who has made a blocklist entry that expires at `end_s`. Does no I/O. */
 enum blocklist_owner blocklist_find_owner(const BlocklistRecord *record, int64_t end_s, int64_t now_s);
 
 /* The following functions need a connection. */
 
-/* *ret, which the caller frees, is an object: {ADDRESS: END}. */
+/* Reads the blocklist into *ret, an object {ADDRESS: EXPIRY} that the caller frees. */
 int blocklist_read(CephCluster *c, json_object **ret, STORAGED_ERR);
 /* Looks an address up in the list and in the records. A record that can't be read counts as missing. */
 int blocklist_find(CephCluster *c, const char *address, BlocklistEntry *ret, STORAGED_ERR);
 /* Sends `osd blocklist add` or `rm`, and changes no record. `seconds` is 0 for the latter. */
 int blocklist_command(CephCluster *c, const char *operation, const char *address, int64_t seconds, STORAGED_ERR);
 /*
- * Records and adds an entry, unless the address has one. -EBUSY: that is somebody else's, and ends within a day.
- * `boot`: as in BlocklistRecord.
+ * Records and adds a blocklist entry, unless the address is listed already. Returns -EBUSY if the existing entry is
+ * foreign and expires within a day. `boot` is stored as BlocklistRecord.boot.
  */
 int blocklist_add(CephCluster *c, const char *address, int64_t seconds, const char *boot, STORAGED_ERR);
 /* Removes an entry of storaged's, and its record. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Whatever passes a login on, or tries one, gets it here. So a check tries what the guests will use. */
+/* All code that passes on or tests a Ceph login gets it here, so a check tests exactly what the guests will use. */
 #include "common-ceph/ceph-login.h"
 
 #include <errno.h>
@@ -23,7 +23,7 @@ CephLogin ceph_login_get(const CephCluster *c, enum ceph_consumer consumer)
         case CEPH_FOR_STORAGED:
         case CEPH_FOR_KERNEL:
                 break;
-        case CEPH_FOR_QEMU: /* it may read another cluster's ceph.conf */
+        case CEPH_FOR_QEMU: /* QEMU may read another cluster's ceph.conf */
                 if (c->monhost && c->keyring)
                         login.auth = "cephx";
                 break;
@@ -38,7 +38,7 @@ CephLogin ceph_login_get(const CephCluster *c, enum ceph_consumer consumer)
         return login;
 }
 
-/* From a keyring; without `user`, from a file with only the key. */
+/* Reads the user's key from a keyring. If `user` is NULL, the file contains only the key. */
 static int read_key(const char *path, const char *user, char text[static TEXT_MAX], char key[static CEPH_KEY_MAX])
 {
         AUTO(fclosep) FILE *f = fopen(path, "re");

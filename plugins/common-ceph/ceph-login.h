@@ -6,25 +6,34 @@
 
 enum ceph_consumer {
         CEPH_FOR_STORAGED,
-        CEPH_FOR_QEMU,     /* by the volume's path, from which libvirt's disks and secrets are made, too */
+        CEPH_FOR_QEMU,     /* QEMU, through the volume's path; also libvirt's disks and secrets */
         CEPH_FOR_KERNEL,   /* krbd, or a mount of CephFS */
         CEPH_FOR_PVE_QEMU, /* on Proxmox VE's own cluster: QEMU gets only the user and ceph.conf */
-        CEPH_FOR_PVE_RBD,  /* there, its `rbd` commands get the storage's keyring, or else don't authenticate */
+        /* Proxmox VE's `rbd` commands on its own cluster: they use the storage's keyring, or don't authenticate. */
+        CEPH_FOR_PVE_RBD,
 };
 
-/* The texts are borrowed from the cluster. NULL leaves that setting to `conf`, or to Ceph's default. */
+/*
+ * The settings for a login. The texts are borrowed from the CephCluster. NULL leaves a setting to `conf`, or to Ceph's
+ * default.
+ */
 struct CephLogin {
-        const char *user;       /* without "client."; never NULL */
-        const char *conf;       /* a ceph.conf */
-        const char *monhost;    /* separated by commas */
+        const char *user;       /* the user's name without "client."; never NULL */
+        const char *conf;       /* the path of a ceph.conf */
+        const char *monhost;    /* the monitors, separated by commas */
         const char *key_option; /* "keyring" or "keyfile"; never NULL */
         const char *key_file;
-        const char *auth; /* auth_client_required */
+        const char *auth; /* the value for auth_client_required */
 };
 
-/* Pure. Call ceph_cluster_find_key() first, unless the cluster has just connected. */
+/*
+ * Returns the consumer's login, without any I/O. Call ceph_cluster_find_key() first, unless the cluster has just
+ * connected.
+ */
 CephLogin ceph_login_get(const CephCluster *c, enum ceph_consumer consumer);
-/* The key that librados finds for that login, as text, which the caller wipes. `rados` need not be connected. */
+/* Reads the key that librados would use for the login, as text that the caller wipes. `rados` need not be connected. */
 int ceph_login_read_key(const CephLogin *login, rados_t rados, char ret[static CEPH_KEY_MAX]);
-/* After `reader` has rejected the key: -EKEYREJECTED and the remedy if the key has a newer type, else 0. */
+/*
+ * Explains why `reader` has rejected the key. Returns -EKEYREJECTED with a remedy if the key has a newer type, else 0.
+ */
 int ceph_login_check_key_type(const CephLogin *login, rados_t rados, const char *reader, STORAGED_ERR);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The space that a pool's quota leaves. Ceph's own "max_avail" ignores it. */
+/* The free space within a pool's quota. Ceph's own "max_avail" ignores the quota. */
 #include <storaged/plugin.h>
 
 #include "wire/json.h"
 
-/* `stats`: those of a pool in the answer to "df detail". Pure. */
+/* Limits the space in `status` to the quota. `stats` has a pool's statistics from "df detail". Does no I/O. */
 void ceph_quota_limit(json_object *stats, struct storaged_status *status);
