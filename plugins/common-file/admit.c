@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether a file from outside is safe to keep. Uploads, downloads and imported streams, and with those copies and
- * moves, all ask here. An image must not refer to other files: root converts it later, and would copy them into a
- * guest.
+ * Checks whether a file from outside is safe to keep. The check applies to uploads, downloads and imported streams, and
+ * thus to copies and moves. An image must not refer to other files: root converts the image later, and would copy those
+ * files into a guest.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 
+#include "base/str.h"
 #include "common-file/import.h"
 #include "common-file/layout.h"
 #include "common-file/notes.h"
@@ -15,7 +16,7 @@
 #include "common-file/store.h"
 #include "wire/image/image.h"
 
-#define HEAD_BYTES (8u << 20) /* ova_read() may stop at half of it; a qcow2 header lies within 2 MiB */
+#define HEAD_BYTES (8u << 20) /* ova_read() may stop at half this size; a qcow2 header lies within 2 MiB */
 #define APPLE_DOUBLE "\0\5\26\7"
 
 typedef struct Appliance {
@@ -32,14 +33,17 @@ static ssize_t read_fd(void *userdata, void *buf, size_t n, uint64_t offset)
         return k < 0 ? -errno : k;
 }
 
-/* A program may go by the file's content or by its name, so both readings count. */
+/*
+ * Refuses an image that refers to other files. A program may take the format from the content or from the name, so both
+ * are checked.
+ */
 static int check_references(FileStore *fs, int fd, const char *name, struct storaged_error *err)
 {
-        const char *dot = strrchr(name, '.');
+        const bool has_vmdk_name = str_eq(strrchr(name, '.'), ".vmdk");
         ImageInfo info;
         int r = image_probe(read_fd, &fd, &info);
 
-        if (r == 0 && !image_refers_to_files(&info) && dot && strcmp(dot, ".vmdk") == 0)
+        if (r == 0 && !image_refers_to_files(&info) && has_vmdk_name)
                 r = image_vmdk_read(read_fd, &fd, &info);
         if (r == -EBADMSG)
                 return error_set(err, -EINVAL, "\"%.128s\" is a disk image with an invalid header", name);
@@ -60,10 +64,11 @@ static int check_member(void *userdata, const char *name)
         char magic[4];
 
         a->has_description |= ova_is_description(name);
-        if (head >= 0 && ova_is_attributes(name) && pread(head, magic, 4, 0) == 4 &&
-            memcmp(magic, APPLE_DOUBLE, 4) == 0)
+        if (head < 0)
+                return head;
+        if (ova_is_attributes(name) && pread(head, magic, 4, 0) == 4 && memcmp(magic, APPLE_DOUBLE, 4) == 0)
                 return 0;
-        return head < 0 ? head : check_references(a->fs, head, name, a->err);
+        return check_references(a->fs, head, name, a->err);
 }
 
 static int check_appliance(FileStore *fs, int fd, struct storaged_error *err)

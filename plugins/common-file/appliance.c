@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The description of an appliance: an .ovf file, or the first one in an OVA. */
+/* Opens the description of an appliance: a plain .ovf file, or the first .ovf file in an OVA. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/try.h"
 #include "common-file/layout.h"
 #include "common-file/ova.h"
 #include "common-file/store.h"
@@ -43,9 +44,7 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, struct stora
         if (!is_archive && strcmp(vol->format, "ovf") != 0)
                 return error_set_param(err, -EINVAL, "volume", "\"%s\" is no appliance: name an .ova or .ovf file",
                                        vol->volname);
-        r = store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
-        if (r < 0)
-                return r;
+        TRY(store_reach_volume(fs, vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err));
         fd = tree_local_openat(fs->data, rel, O_RDONLY | O_NONBLOCK, 0);
         if (fd < 0)
                 return store_fail_volume(fs, err, fd, "read", vol, rel);
@@ -55,11 +54,10 @@ int filestore_open_appliance(void *self, STORAGED_VOL, int *ret_fd, struct stora
 
                 r = ova_list(fs->host, archive, take_description, &s, err);
                 fd = s.found;
-                if (r <= 0) {
-                        if (r < 0)
-                                return r;
+                if (r < 0)
+                        return r;
+                if (r == 0)
                         return error_set(err, -EINVAL, "the OVA has no .ovf file inside");
-                }
         }
         if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size > DESCRIPTION_MAX)
                 return error_set(err, -EINVAL, "the description of \"%s\" is not a file of at most %d MiB",

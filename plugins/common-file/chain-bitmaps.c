@@ -9,7 +9,7 @@
 
 #define DIR_OF(fs) (&(ImageDir) { (fs)->host, (fs)->kind->type, (fs)->storage, (fs)->path })
 
-/* *ret is its name for qemu-img, or stays NULL if it has no bitmaps. */
+/* Sets *ret to the image's name for qemu-img. *ret stays NULL if the image has no bitmaps. */
 static int open_if_tracked(FileStore *fs, STORAGED_VOL, const char *rel, char **ret, struct storaged_error *err)
 {
         ImageInfo info;
@@ -44,12 +44,12 @@ int file_copy_bitmaps(FileStore *fs, STORAGED_VOL, const char *from_rel, const c
 int chain_drop_bitmaps(FileStore *fs, STORAGED_VOL, const Chain *c, struct storaged_error *err)
 {
         char rel[TREE_PATH_MAX];
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && c->has_old_bitmaps && i < c->n; i++)
-                r = layout_image_path(fs, vol->vmid, c->links[i].file, rel, err)
-                            ?: file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, err);
-        return r;
+        for (size_t i = 0; c->has_old_bitmaps && i < c->n; i++) {
+                TRY(layout_image_path(fs, vol->vmid, c->links[i].file, rel, err));
+                TRY(file_drop_bitmaps(fs, vol, rel, BITMAPS_ALL, err));
+        }
+        return 0;
 }
 
 void file_warn_of_lost_bitmaps(FileStore *fs, STORAGED_VOL, const char *action)

@@ -24,21 +24,21 @@ static int image_path(FileStore *fs, STORAGED_VOL, const char *name, char ret[st
         return chain_is_top(name) ? layout_path(fs, vol, ret, err) : chain_reach(fs, vol, name, ret, err);
 }
 
-/* --- what there is */
+/* --- scanning the images of a chain */
 
-typedef struct Survey {
+typedef struct ChainScan {
         FileStore *fs;
         STORAGED_VOL;
         OpenFiles open;
         LiveChain *chain;
         struct storaged_error *err;
         int result;
-} Survey;
+} ChainScan;
 
-/* 1: failed, with s->result. */
-static int survey_file(void *userdata, const char *file, const TreeAttr *attr)
+/* Adds a file to the chain if it belongs to the volume. Returns 1 to stop the listing, with the error in s->result. */
+static int scan_file(void *userdata, const char *file, const TreeAttr *attr)
 {
-        Survey *s = userdata;
+        ChainScan *s = userdata;
         LiveImage image = { .name = STORAGED_CHAIN_TOP };
         char rel[TREE_PATH_MAX], path[TREE_PATH_MAX];
         ImageInfo info;
@@ -69,17 +69,17 @@ static int survey_file(void *userdata, const char *file, const TreeAttr *attr)
         return 0;
 }
 
-static int survey(FileStore *fs, STORAGED_VOL, LiveChain **ret, struct storaged_error *err)
+static int scan_chain(FileStore *fs, STORAGED_VOL, LiveChain **ret, struct storaged_error *err)
 {
         AUTO(freep) LiveChain *c = xcalloc(1, sizeof(*c));
-        Survey s = { .fs = fs, .vol = vol, .chain = c, .err = err };
+        ChainScan s = { .fs = fs, .vol = vol, .chain = c, .err = err };
         char dir[TREE_PATH_MAX];
         int r;
 
         TRY(layout_image_path(fs, vol->vmid, NULL, dir, err));
         TRY(open_files_read(&s.open, err));
         c->volume = vol->volname;
-        r = fs->data->ops->list(fs->data, dir, 0, survey_file, &s);
+        r = fs->data->ops->list(fs->data, dir, 0, scan_file, &s);
         open_files_deinit(&s.open);
         if (r != 0)
                 return r > 0 ? s.result : store_fail_volume(fs, err, r, "list the images of", vol, dir);
@@ -115,23 +115,18 @@ void chain_forget_rename(FileStore *fs, STORAGED_VOL)
         char rel[TREE_PATH_MAX];
 
         if (note_path(fs, vol, rel) == 0)
-                (void) fs->control->ops->unlink(fs->control, rel); /* usually there is none */
+                (void) fs->control->ops->unlink(fs->control, rel); /* usually there is no such file */
 }
 
-/* Changes only the header: the data is the same. */
+/* Makes the snapshot `snap` the backing file of `child`. Only the header changes, as the data is the same. */
 static int set_backing(FileStore *fs, STORAGED_VOL, const char *child, const char *snap, struct storaged_error *err)
 {
         char rel[TREE_PATH_MAX], path[TREE_PATH_MAX], snap_rel[TREE_PATH_MAX];
-        int r = image_path(fs, vol, child, rel, err);
 
-        if (r == 0)
-                r = store_absolute(fs, rel, path, err);
-        if (r == 0)
-                r = chain_path(fs, vol, snap, snap_rel, err);
-        if (r == 0)
-                r = store_may_commit(fs, err);
-        if (r < 0)
-                return r;
+        TRY(image_path(fs, vol, child, rel, err));
+        TRY(store_absolute(fs, rel, path, err));
+        TRY(chain_path(fs, vol, snap, snap_rel, err));
+        TRY(store_may_commit(fs, err));
         return store_qemu_img(fs,
                               (const char *const[]) { "qemu-img", "rebase", "-u", "-f", "qcow2", "-b",
                                                       strrchr(snap_rel, '/') + 1, "-F", "qcow2", path, NULL },
@@ -143,6 +138,7 @@ int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
         AUTO(freep) LiveChain *c = NULL;
         AUTO(freep) char *from = NULL;
         char rel[TREE_PATH_MAX], *to;
+        bool was_renamed;
         size_t n;
 
         if (note_path(fs, vol, rel) < 0 || tree_read_file(fs->control, rel, 2 * TREE_NAME_MAX, &from, &n) < 0)
@@ -151,12 +147,13 @@ int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
         to = strchr(from, ' ');
         if (to)
                 *to++ = '\0';
-        TRY(survey(fs, vol, &c, err));
-        for (size_t i = 0; to && chain_find_image(c, to) && !chain_find_image(c, from) && i < c->n; i++) {
+        TRY(scan_chain(fs, vol, &c, err));
+        was_renamed = to && chain_find_image(c, to) && !chain_find_image(c, from);
+        for (size_t i = 0; was_renamed && i < c->n; i++) {
                 if (!from[0] || strcmp(c->images[i].on, from) != 0)
                         continue;
                 if (c->images[i].holder != HOLDER_NONE)
-                        return 0; /* QEMU may still do it */
+                        return 0; /* QEMU may still rewrite the header */
                 TRY(set_backing(fs, vol, c->images[i].name, to, err));
         }
         chain_forget_rename(fs, vol);
@@ -177,22 +174,18 @@ static int add_overlay(FileStore *fs, STORAGED_VOL, const char *snap, struct sto
         return chain_snapshot(fs, vol, &c, snap, err);
 }
 
-/* Replaces the image `to`, if there is one. */
+/* Renames an image of the chain, and replaces the image `to` if it exists. */
 static int rename_image(FileStore *fs, STORAGED_VOL, const char *from, const char *to, struct storaged_error *err)
 {
         char from_rel[TREE_PATH_MAX], to_rel[TREE_PATH_MAX];
-        int r = image_path(fs, vol, from, from_rel, err);
+        int r;
 
-        if (r == 0)
-                r = image_path(fs, vol, to, to_rel, err);
-        if (r == 0 && !chain_is_top(to))
-                r = note_write(fs, vol, from, to, err);
-        if (r == 0)
-                r = store_fault(fs, "chain.renaming", err);
-        if (r == 0)
-                r = store_may_commit(fs, err);
-        if (r < 0)
-                return r;
+        TRY(image_path(fs, vol, from, from_rel, err));
+        TRY(image_path(fs, vol, to, to_rel, err));
+        if (!chain_is_top(to))
+                TRY(note_write(fs, vol, from, to, err));
+        TRY(store_fault(fs, "chain.renaming", err));
+        TRY(store_may_commit(fs, err));
         r = store_replace(fs, from_rel, to_rel);
         return r < 0 ? store_fail(fs, err, r, "rename", from_rel) : 0;
 }
@@ -232,21 +225,15 @@ int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_s
 {
         FileStore *fs = self;
         AUTO(freep) LiveChain *c = NULL;
-        int r;
 
-        r = begin(fs, vol, err);
-        if (r == 0 && vol->is_base)
+        TRY(begin(fs, vol, err));
+        if (vol->is_base)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't be changed", vol->volname);
-        if (r == 0)
-                r = need_chains(fs, err);
-        if (r == 0)
-                r = chain_settle_rename(fs, vol, err);
-        if (r == 0)
-                r = survey(fs, vol, &c, err);
-        if (r == 0)
-                r = chain_step_judge(c, spec, err);
-        if (r != 0)
-                return r == CHAIN_STEP_E_DONE ? 0 : r;
+        TRY(need_chains(fs, err));
+        TRY(chain_settle_rename(fs, vol, err));
+        TRY(scan_chain(fs, vol, &c, err));
+        if (TRY(chain_step_judge(c, spec, err)) == CHAIN_STEP_E_DONE)
+                return 0;
         TRY(store_fault(fs, "chain.before", err));
         TRY(take_step(fs, vol, c, spec, err));
         return store_fault(fs, "chain.done", err);
@@ -256,14 +243,14 @@ int filestore_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void
 {
         FileStore *fs = self;
         AUTO(chain_deinit) Chain c = { 0 };
-        int r = begin(fs, vol, err);
+        int r = 0;
 
-        if (r == 0) /* through the mount: what QEMU wrote on this node may not have reached the server yet */
-                r = chain_read_from(fs, fs->data, vol, &c, err);
-        if (r == 0)
-                r = chain_refuse_broken(vol, &c, err);
-        if (r == 0 && c.n > 0) /* the snapshots would have no paths */
-                r = need_chains(fs, err);
+        TRY(begin(fs, vol, err));
+        /* Read through the mount: what QEMU wrote on this node may not have reached the server yet. */
+        TRY(chain_read_from(fs, fs->data, vol, &c, err));
+        TRY(chain_refuse_broken(vol, &c, err));
+        if (c.n > 0) /* snapshots have paths only on a storage that uses volume chains */
+                TRY(need_chains(fs, err));
         for (size_t i = 0; r == 0 && i <= c.n; i++)
                 r = fn(userdata, &(struct storaged_snapshot) {
                                          .size = sizeof(struct storaged_snapshot),

@@ -13,7 +13,7 @@
 #include "common-file/filestore.h"
 
 #define DEADLINE_MS 20000u
-#define TRIAL_MS 90000 /* longer than storaged waits for one */
+#define TRIAL_MS 90000 /* longer than storaged waits for a trial */
 #define UNMOUNT_MS 1000
 
 static int add_words(StrList *argv, const char *const *words)
@@ -28,7 +28,7 @@ static int add_words(StrList *argv, const char *const *words)
 static int add_scope(StrList *argv, const FuseClient *c)
 {
         char unit[256];
-        /* At shutdown it then ends after storaged, and so after the guests. */
+        /* With these dependencies, the client ends after storaged at shutdown, and thus after the guests. */
         const char *const words[] = { "systemd-run",
                                       "--quiet",
                                       "--collect",
@@ -68,7 +68,7 @@ static int run_client(const struct storaged_host *host, const FuseClient *c, STO
 
 /* --- the client of a trial */
 
-/* 0: there is none. */
+/* Returns the ID of a child process, or 0 if there is none. */
 static pid_t find_child(void)
 {
         AUTO(closep) int fd = open("/proc/thread-self/children", O_RDONLY | O_CLOEXEC);
@@ -98,7 +98,7 @@ static _Noreturn void keep_client(const struct storaged_host *host, const FuseCl
 
                 if (why.code == 0 && storaged_fd >= 0)
                         (void) poll(ends, 2, TRIAL_MS);
-                (void) poll(ends, 1, UNMOUNT_MS); /* a healthy one closes its session */
+                (void) poll(ends, 1, UNMOUNT_MS); /* give a healthy client time to close its session */
                 if (kill(pid, SIGKILL) < 0 || waitpid(pid, NULL, 0) < 0)
                         break;
         }

@@ -4,10 +4,10 @@
 #include <storaged/plugin.h>
 
 typedef struct FuseClient {
-        const char *type, *storage; /* for the name of its scope */
-        const char *package;        /* that has the program */
-        const char *const *argv;    /* mounts, then goes into the background */
-        const char *path;           /* where */
+        const char *type, *storage; /* used in the name of the client's systemd scope */
+        const char *package;        /* the package that provides the program */
+        const char *const *argv;    /* a command that mounts and then goes into the background */
+        const char *path;           /* the mount point */
 } FuseClient;
 
 int fuse_client_start(const struct storaged_host *host, const FuseClient *c, STORAGED_ERR);

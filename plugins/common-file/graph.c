@@ -24,7 +24,7 @@ typedef struct Level {
 typedef struct Walk {
         FileStore *fs;
         STORAGED_VOL;
-        FILE *out; /* NULL: only check */
+        FILE *out; /* receives the file name; NULL to only check the files */
         bool is_alone, is_by_headers;
 } Walk;
 
@@ -74,7 +74,7 @@ static int check_format(const Walk *w, const Level *l, const ImageInfo *info, co
                          w->vol->volname, l->rel, layout_format_name(l->format), backing, format, w->fs->path, file);
 }
 
-/* Moves to the backing file: 1; 0: there is none. */
+/* Moves `l` to its backing file and returns 1. Returns 0 if there is no backing file. */
 static int descend(const Walk *w, Level *l, struct storaged_error *err)
 {
         const char *file;

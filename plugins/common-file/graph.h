@@ -8,13 +8,14 @@
 #include "common-file/filestore.h"
 
 /*
- * Checks the image and all its backing files. -EINVAL if one has its data in other files, if a backing file is neither
- * a template nor a snapshot file of this storage, or if the header and its name disagree about its format. `ret` (or
- * NULL) gets a file name for qemu-img and qemu-nbd, to be used without -f; free it.
+ * Checks the image and all its backing files. Returns -EINVAL if any of them keeps its data in other files, if a
+ * backing file is neither a template nor a snapshot file of this storage, or if the header and the file name disagree
+ * about a backing file's format. Unless `ret` is NULL, it gets a file name for qemu-img and qemu-nbd, to be used
+ * without -f. The caller frees that name.
  */
 int graph_open_chain(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, char **ret,
                      struct storaged_error *err);
-/* The same for the image alone, without its backing files. */
+/* Like graph_open_chain(), but for the image alone, without its backing files. */
 int graph_open_file(FileStore *fs, STORAGED_VOL, const char *rel, uint32_t format, char **ret,
                     struct storaged_error *err);
 /*

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether libvirt's QEMU could open a new disk. libvirt gives a disk to that user at each start, which a squashed root
- * may not do. The server may map both to one user, so only a trial tells.
+ * Tests whether libvirt's QEMU could open a new disk. At each start, libvirt makes QEMU's user the disk's owner, which
+ * a squashed root may not do. The server may map both users to one, so only a real attempt gives the answer.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,16 +21,23 @@ const struct passwd *filestore_find_guest_user(const char *root)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
         char name[64] = "libvirt-qemu";
+        const struct passwd *user;
 
         if (str_printf(&path, "%s/etc/libvirt/qemu.conf", root) < 0 || text_read(path, CONF_MAX, &text) < 0 || !text)
                 return NULL;
         for (char *rest = text; rest;)
                 if (sscanf(strsep(&rest, "\n"), " user = \"%63[^\"]", name) == 1)
                         break;
-        return getpwnam(name) ?: (strchr("+0123456789", name[0]) ? getpwuid((uid_t) strtoul(name, NULL, 10)) : NULL);
+        user = getpwnam(name);
+        if (!user && strchr("+0123456789", name[0]))
+                return getpwuid((uid_t) strtoul(name, NULL, 10));
+        return user;
 }
 
-/* The mount of a trial has no path, so the directory is passed as standard input. */
+/*
+ * Returns true if `user` may not write to `path`. A trial mount has no path, so its directory `dir` is passed as
+ * standard input.
+ */
 static bool is_denied(const FileStore *fs, const struct passwd *user, int dir, const char *path)
 {
         char gid[16];
@@ -49,7 +56,10 @@ static bool is_denied(const FileStore *fs, const struct passwd *user, int dir, c
         return r >= 0 && result.status == 1;
 }
 
-/* A storage that takes no file at all has other findings. */
+/*
+ * Returns true if `user` could not write to a new disk. Returns false if no file can be created at all, as other
+ * findings cover that case.
+ */
 static bool locks_out(FileStore *fs, const struct passwd *user)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -62,9 +72,9 @@ static bool locks_out(FileStore *fs, const struct passwd *user)
         dir = tree_local_openat(fs->data, filestore_get_disk_dir(fs), O_PATH | O_DIRECTORY, 0);
         if (dir < 0 || tree_local_is_local_fs(dir))
                 return false;
-        /* Not named as a temporary, which the other nodes would report. */
+        /* The test file is not named like a temporary file, because the other nodes would report it. */
         (void) snprintf(tmp.rel, sizeof(tmp.rel), "%s/.trial-of-%s", filestore_get_disk_dir(fs), fs->host->node);
-        (void) fs->data->ops->unlink(fs->data, tmp.rel); /* left by a crash */
+        (void) fs->data->ops->unlink(fs->data, tmp.rel); /* a crash may have left the file */
         fd = tree_local_openat(fs->data, tmp.rel, O_WRONLY | O_CREAT | O_EXCL, STORE_FILE_MODE);
         if (fd < 0)
                 return false;
@@ -93,7 +103,10 @@ int store_check_guest_user(FileStore *fs, storaged_finding_fn fn, void *userdata
                                                          .action = action });
 }
 
-/* A disk that moves there keeps its owner and mode if it can, and that mode may let the group write. */
+/*
+ * Warns if QEMU's user can't write to the file `rel`. A disk that moves to the storage keeps its owner and mode if
+ * possible, and that mode may let the group write.
+ */
 void store_try_guest_user(FileStore *fs, const char *rel, struct storaged_trial *ret)
 {
         const struct passwd *user =

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A new connection gets new file handles, so only the mount itself shows that the kernel's are stale. Its request may
- * queue behind the guests' writes, or wait for the kernel to reconnect, so a thread makes it.
+ * A new connection gets new file handles, so only a request through the mount shows that the kernel's handles are
+ * stale. A thread makes that request, because it may queue behind the guests' writes or wait for a reconnection.
  */
 #include "common-file/mount-probe.h"
 
@@ -24,12 +24,12 @@
 
 struct MountProbe {
         pthread_t thread;
-        atomic_int n_users; /* the thread may outlive the storage */
+        atomic_int n_users; /* a reference count, as the thread may outlive the storage */
         int error;
         bool wants_space, is_nested;
         MountAnswer answer;
         uint64_t begin_usec;
-        char below[PATH_MAX]; /* or "" */
+        char below[PATH_MAX]; /* a subdirectory that may be another file system, or "" */
         char path[];
 };
 

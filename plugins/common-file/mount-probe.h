@@ -11,17 +11,21 @@ typedef struct MountProbe MountProbe;
 
 typedef struct MountAnswer {
         struct statvfs space;
-        uint64_t usec; /* how long it took */
+        uint64_t usec; /* how long the server took to answer */
 } MountAnswer;
 
-/* -EINPROGRESS: there was no answer in time, and a later call takes it from *probe, which is NULL at first. */
+/*
+ * Queries the mount's space. Returns -EINPROGRESS if there is no answer in time; a later call then collects the answer
+ * from *probe. *probe is NULL at first.
+ */
 int mount_probe(MountProbe **probe, const char *path, unsigned wait_ms, MountAnswer *ret);
-/* Whether it began more than MOUNT_SILENCE_S ago. False for NULL. */
+/* Returns true if the probe began more than MOUNT_SILENCE_S ago, and false for NULL. */
 bool mount_probe_is_overdue(const MountProbe *probe);
 /*
- * Waits for a short time only. A mount that is busy or reconnects counts as good; -ETIMEDOUT: it has been so for
- * MOUNT_SILENCE_S; -ESTALE. An answer updates *is_nested: whether `dir` below it, or NULL, is another file system.
+ * Checks a mount, and waits only briefly. A mount that is busy or reconnecting counts as good, until the result becomes
+ * -ETIMEDOUT after MOUNT_SILENCE_S. Returns -ESTALE for a stale mount. An answer sets *is_nested to whether the
+ * optional subdirectory `dir` is another file system.
  */
 int mount_check(MountProbe **probe, const char *path, const char *dir, bool *is_nested);
-/* Call it when the mount changes, too. */
+/* Releases the probe. Also call this function when the mount changes. */
 void mount_probe_drop(MountProbe **probe);

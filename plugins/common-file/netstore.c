@@ -13,10 +13,11 @@
 
 #include "base/clock.h"
 #include "base/str.h"
+#include "base/try.h"
 #include "common-file/store.h"
 
-#define EXPLAIN_MS 500u /* with WAIT_SILENCE_MS, less than the daemon waits for a status */
-#define BUSY_MS 8000u   /* other operations can wait longer for a mount that guests keep busy */
+#define EXPLAIN_MS 500u /* this plus WAIT_SILENCE_MS is less than the daemon waits for a status */
+#define BUSY_MS 8000u   /* operations other than status can wait longer for a mount that guests keep busy */
 #define SLOW_MS 1000u
 #define MEASURE_MS 100u
 #define ANSWER_MS 300u
@@ -54,7 +55,10 @@ static int check_server(NetStore *n, unsigned wait_ms, STORAGED_ERR)
         return name_storage(n, kind_of(n)->ping(n, wait_now_ms() + wait_ms, &why), &why, err);
 }
 
-/* 1: n->mount is at the path; 0: nothing is. Any other mount is an error. */
+/*
+ * Looks up the mount at the storage's path. Returns 1 and sets n->mount, or 0 if nothing is mounted. A foreign mount is
+ * an error.
+ */
 static int find_mount(NetStore *n, bool may_trigger, STORAGED_ERR)
 {
         AUTO(mount_info_deinit) MountInfo m = { 0 };
@@ -75,7 +79,10 @@ static int find_mount(NetStore *n, bool may_trigger, STORAGED_ERR)
         return 1;
 }
 
-/* -ESTALE: it should be mounted again. The other codes make the storage unresponsive. */
+/*
+ * Explains why the mount has failed with `code`. Returns -ESTALE if the storage should be mounted again. The other
+ * errors make the storage unresponsive.
+ */
 static int explain_failure(NetStore *n, int code, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -98,13 +105,13 @@ static int explain_failure(NetStore *n, int code, STORAGED_ERR)
                          fs->storage, fs->path, strerror(-code));
 }
 
-/* A single late answer is the end of an outage. */
+/* Two late answers are required, because a single late answer may just be the end of an outage. */
 bool netstore_is_slow(const NetStore *n)
 {
         return n->n_slow >= 2;
 }
 
-/* For a slow mount, the previous answer counts until the next one is overdue. */
+/* Probes the mount and updates n->space. For a slow mount, the previous answer counts until the next is overdue. */
 static int probe(NetStore *n, unsigned wait_ms)
 {
         MountAnswer answer;
@@ -140,7 +147,7 @@ static int find_live_mount(NetStore *n, unsigned wait_ms, STORAGED_ERR)
         if (r <= 0)
                 return r;
         r = probe(n, wait_ms);
-        if (r < 0 && r != -EINPROGRESS) /* that request may date from an outage that is over */
+        if (r < 0 && r != -EINPROGRESS) /* retry: the failed request may date from an outage that is over */
                 r = probe(n, (unsigned) wait_left_ms(deadline_ms));
         if (r < 0) {
                 filestore_release_mount(&n->files);
@@ -151,22 +158,19 @@ static int find_live_mount(NetStore *n, unsigned wait_ms, STORAGED_ERR)
 
 static int fail_not_mounted(NetStore *n, STORAGED_ERR)
 {
-        return check_server(n, WAIT_SILENCE_MS, err)
-                       ?: error_set(err, -ENOTCONN, "storage '%s' is not mounted on '%s': `pvesm status` says why",
-                                    n->files.storage, n->files.path);
+        TRY(check_server(n, WAIT_SILENCE_MS, err));
+        return error_set(err, -ENOTCONN, "storage '%s' is not mounted on '%s': `pvesm status` says why",
+                         n->files.storage, n->files.path);
 }
 
 int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR)
 {
         NetStore *n = (NetStore *) fs;
-        int r = find_live_mount(n, BUSY_MS, err);
+        int r;
 
         (void) planes;
-        if (r <= 0) {
-                if (r != 0)
-                        return r;
+        if (TRY(find_live_mount(n, BUSY_MS, err)) == 0)
                 return fail_not_mounted(n, err);
-        }
         r = filestore_take_mount(fs, n->mount.id, err);
         fs->control = fs->data;
         return r;
@@ -178,8 +182,10 @@ int netstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         NetStore *n = self;
         int r;
 
-        filestore_release_mount(&n->files); /* or nobody else could unmount it */
-        r = find_live_mount(n, n->probe ? EXPLAIN_MS : WAIT_SILENCE_MS, &why) ?: check_server(n, WAIT_SILENCE_MS, &why);
+        filestore_release_mount(&n->files); /* our open descriptor would keep others from unmounting */
+        r = find_live_mount(n, n->probe ? EXPLAIN_MS : WAIT_SILENCE_MS, &why);
+        if (r == 0)
+                r = check_server(n, WAIT_SILENCE_MS, &why);
         if (r < 0 && r != -ESTALE && r != -EBUSY)
                 return error_set_param(err, r, why.param, "%s", why.text);
         ret->is_active = r > 0;
@@ -197,7 +203,10 @@ int netstore_status(void *self, struct storaged_status *ret, STORAGED_ERR)
 
 /* --- mounting */
 
-/* Tasks have workers of their own, and two of them would mount on top of each other. Returns a descriptor. */
+/*
+ * Takes the storage's mount lock, and returns its descriptor. Tasks have their own workers, and two workers would
+ * otherwise mount on top of each other.
+ */
 static int lock_mount(const FileStore *fs, STORAGED_ERR)
 {
         AUTO(closep) int fd = -EBADF;
@@ -210,7 +219,7 @@ static int lock_mount(const FileStore *fs, STORAGED_ERR)
         return TAKE_FD(fd);
 }
 
-/* As find_live_mount(), but unmounts a stale one that nothing uses, and triggers an automount. */
+/* Like find_live_mount(), but unmounts a stale mount that nothing uses, and triggers an automount. */
 static int find_fresh_mount(NetStore *n, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -222,7 +231,8 @@ static int find_fresh_mount(NetStore *n, STORAGED_ERR)
                               fs->path);
         else if (r != 0)
                 return r < 0 ? error_set_param(err, r, why.param, "%s", why.text) : r;
-        return check_server(n, WAIT_SILENCE_MS, err) ?: find_mount(n, true, err);
+        TRY(check_server(n, WAIT_SILENCE_MS, err));
+        return find_mount(n, true, err);
 }
 
 int netstore_activate(void *self, STORAGED_ERR)
@@ -231,15 +241,20 @@ int netstore_activate(void *self, STORAGED_ERR)
         NetStore *n = self;
         FileStore *fs = &n->files;
         AUTO(closep) int lock = lock_mount(fs, err);
-        int r = lock < 0 ? lock : find_fresh_mount(n, err);
-        bool is_new = r == 0, was_there = !is_new || access(fs->path, F_OK) == 0;
+        bool is_new, was_there;
+        int r;
 
-        if (is_new)
-                r = store_fault(fs, "activate.before-mount", err)
-                            ?: name_storage(n, kind_of(n)->mount(fs, fs->path, &why), &why, err);
-        if (r < 0)
-                return r;
-        r = netstore_reach(fs, FILESTORE_CONTROL, err) ?: filestore_activate(fs, err);
+        if (lock < 0)
+                return lock;
+        is_new = TRY(find_fresh_mount(n, err)) == 0;
+        was_there = !is_new || access(fs->path, F_OK) == 0;
+        if (is_new) {
+                TRY(store_fault(fs, "activate.before-mount", err));
+                TRY(name_storage(n, kind_of(n)->mount(fs, fs->path, &why), &why, err));
+        }
+        r = netstore_reach(fs, FILESTORE_CONTROL, err);
+        if (r == 0)
+                r = filestore_activate(fs, err);
         if (r < 0 && is_new)
                 store_mount_undo(fs, was_there);
         return r;
@@ -268,12 +283,14 @@ static int mount_for_trial(NetStore *n, STORAGED_ERR)
         int r;
 
         forget_mount(n);
-        r = check_server(n, WAIT_SILENCE_MS, err) ?: filestore_mount_for_trial(fs, kind_of(n)->mount, err);
+        r = check_server(n, WAIT_SILENCE_MS, err);
+        if (r == 0)
+                r = filestore_mount_for_trial(fs, kind_of(n)->mount, err);
         fs->control = fs->data;
         return r;
 }
 
-/* A mount shows no id that is the same on all nodes, so only a mark is proof. */
+/* Fills in the storage's identity. A mount shows no ID that is the same on all nodes, so only a probe file is proof. */
 static void describe(const NetStore *n, uint32_t mark, struct storaged_identity *ret)
 {
         *ret = (struct storaged_identity) { .size = ret->size, .mark = mark };
@@ -287,17 +304,15 @@ int netstore_identify(void *self, const struct storaged_identify_spec *spec, str
         struct storaged_error why = STORAGED_ERROR_INIT;
         uint32_t mark = STORAGED_MARK_NONE;
         NetStore *n = self;
-        int r = find_mount(n, false, err);
+        bool uses_mount = TRY(find_mount(n, false, err)) > 0;
+        int r;
 
-        if (r > 0 && spec->mark == STORAGED_MARK_WRITE && kind_of(n)->has_password && kind_of(n)->has_password(n))
-                r = 0;
-        if (r >= 0)
-                r = r > 0 ? netstore_reach(&n->files, FILESTORE_CONTROL, err) : mount_for_trial(n, err);
-        if (r < 0)
-                return r;
+        if (uses_mount && spec->mark == STORAGED_MARK_WRITE && kind_of(n)->has_password)
+                uses_mount = !kind_of(n)->has_password(n); /* only a new mount checks the password */
+        TRY(uses_mount ? netstore_reach(&n->files, FILESTORE_CONTROL, err) : mount_for_trial(n, err));
         r = filestore_mark(&n->files, spec, &mark, &why);
         filestore_release_mount(&n->files);
-        if (r < 0 && r != -EROFS) /* a read-only library of ISO images takes no mark */
+        if (r < 0 && r != -EROFS) /* a read-only library of ISO images can't take a probe file */
                 return error_set(err, r, "%s", why.text);
         describe(n, mark, ret);
         return 0;

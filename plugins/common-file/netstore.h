@@ -12,36 +12,39 @@ typedef struct NetStore NetStore;
 
 typedef struct NetStoreKind {
         FileStoreKind files;  /* must be first; its `reach` is netstore_reach */
-        const char *identity; /* storaged_identity.kind */
-        /* Whether a server answers, without the mount. */
+        const char *identity; /* the value for storaged_identity.kind */
+        /* Checks that a server answers, without using the mount. */
         int (*ping)(NetStore *n, uint64_t deadline_ms, STORAGED_ERR);
-        /* Must not access the mount. */
+        /* Returns true if the mount belongs to this storage. Must not access the mount. */
         bool (*is_ours)(NetStore *n, const MountInfo *m);
-        /* The mount has just failed with `code`, although a server answers. True if a new mount may help. */
+        /* Returns true if a new mount may help, after the mount has failed with `code` although a server answers. */
         bool (*is_stale)(NetStore *n, int code);
-        const char *if_failing; /* what to do in the other cases */
-        /* Called after `ping`. -EACCES, -ENOENT: the server has refused, which a separation takes as proof. */
+        const char *if_failing; /* advice for a mount that fails without being stale */
+        /*
+         * Mounts the storage, after `ping` has succeeded. Returns -EACCES or -ENOENT if the server refuses, which a
+         * node's separation takes as proof that access was revoked.
+         */
         int (*mount)(FileStore *fs, const char *path, STORAGED_ERR);
-        /* Whether it logs in with a password, which only a new mount checks. May be NULL. */
+        /* Returns true if the storage logs in with a password, which only a new mount checks. May be NULL. */
         bool (*has_password)(NetStore *n);
 } NetStoreKind;
 
 struct NetStore {
         FileStore files; /* must be first */
         char *source;    /* what is mounted; owned, set by the plugin */
-        MountInfo mount; /* the last one that was recognised as ours */
+        MountInfo mount; /* the last mount that was recognised as this storage's */
         MountProbe *probe;
-        TreeSpace space; /* from the last probe */
+        TreeSpace space; /* the space that the last probe has reported */
         unsigned n_slow; /* probes in a row that were answered late */
 };
 
 void netstore_deinit(NetStore *n);
 int netstore_reach(FileStore *fs, unsigned planes, STORAGED_ERR);
-/* Whether the mount keeps answering, but too late to wait for it in a status. */
+/* Returns true if the mount keeps answering, but too late for a status request to wait. */
 bool netstore_is_slow(const NetStore *n);
-/* For a type that has asked its server in another way, in vain: finds out over several calls if it is only slow. */
+/* Finds out over several calls whether the mount is merely slow. Use it if a direct query of the server has failed. */
 void netstore_measure(NetStore *n);
-/* Likewise: whether the mount answers right now. */
+/* Returns true if the mount answers right now. Use it if a direct query of the server has failed. */
 bool netstore_answers(NetStore *n);
 
 int netstore_activate(void *self, STORAGED_ERR);
@@ -52,7 +55,7 @@ int netstore_identify(void *self, const struct storaged_identify_spec *spec, str
 int netstore_try(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                  struct storaged_identity *ret_identity, STORAGED_ERR);
 
-/* Runs a scan's program, which is in the Debian package `package`. 0 if it has ended in time; free ret->out. */
+/* Runs a scan's program, from the Debian package `package`. Returns 0 if it ends in time. The caller frees ret->out. */
 int netstore_run_scan(const Remote *server, const char *const *argv, int stdin_fd, const char *package,
                       struct storaged_proc_result *ret, STORAGED_ERR);
 

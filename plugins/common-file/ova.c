@@ -9,11 +9,12 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/try.h"
 #include "base/untrusted.h"
 
 #define MEMBERS_MAX 256
 
-/* tar doesn't detect the compression of its standard input. */
+/* Returns tar's option for the archive's compression, which tar doesn't detect on its standard input. */
 static const char *compression_option(int fd)
 {
         static const char *const options[][2] = {
@@ -33,7 +34,7 @@ static const char *compression_option(int fd)
         return "--no-auto-compress";
 }
 
-/* A line for each member; tar escapes line breaks. */
+/* Lists the archive into *ret, with one line for each member. tar escapes line breaks in names. */
 static int list(const struct storaged_host *host, int fd, const char *command, char **ret, struct storaged_error *err)
 {
         const char *const argv[] = { "tar", command, "-", compression_option(fd), "--quoting-style=escape", NULL };
@@ -46,7 +47,7 @@ static int list(const struct storaged_host *host, int fd, const char *command, c
         return r;
 }
 
-/* Asking tar for this name must yield this member and no other. */
+/* Returns true if asking tar for this name yields this member and no other. */
 static bool is_unambiguous(const char *name, char *const *earlier, size_t n)
 {
         for (size_t i = 0; i < n; i++) {
@@ -64,12 +65,10 @@ int ova_list(const struct storaged_host *host, int fd, OvaMemberFn fn, void *use
         AUTO(freep) char *names = NULL, *details = NULL;
         char *members[MEMBERS_MAX], *name, *next_name, *next_detail;
         size_t n = 0;
-        int r = list(host, fd, "-tf", &names, err);
+        int r = 0;
 
-        if (r >= 0)
-                r = list(host, fd, "-tvf", &details, err);
-        if (r < 0)
-                return r;
+        TRY(list(host, fd, "-tf", &names, err));
+        TRY(list(host, fd, "-tvf", &details, err));
         next_name = names;
         next_detail = details;
         while ((name = strsep(&next_name, "\n")) && next_name) {

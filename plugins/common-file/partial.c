@@ -15,6 +15,7 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common-file/import.h"
@@ -28,7 +29,7 @@
 #define KEY_LENGTH 40
 #define LIFE_S (24 * 60 * 60)
 
-/* A visit to each hidden file in the directories that take uploads. */
+/* The state of a walk over the hidden files in the directories that take uploads. */
 typedef struct Walk {
         FileStore *fs;
         Tree *tree;
@@ -77,7 +78,7 @@ static int walk(Walk *w)
         return 0;
 }
 
-/* NULL if there is none. */
+/* Reads the record of an unfinished file. Returns NULL if there is none. */
 static json_object *read_record(const Walk *w, const char *key)
 {
         AUTO(freep) char *text = NULL;
@@ -97,17 +98,19 @@ static int discard(Tree *tree, const char *dir, const char *key)
 
         if (r < 0 && r != -ENOENT)
                 return r;
-        (void) tree->ops->unlink(tree, path_of(dir, RECORD_PREFIX, key, rel)); /* alone, it expires */
+        (void) tree->ops->unlink(tree, path_of(dir, RECORD_PREFIX, key, rel)); /* a leftover record expires */
         return 0;
 }
 
 void store_expire_partial(FileStore *fs, const char *dir, const char *name)
 {
-        const char *key = key_of(name, PREFIX) ?: key_of(name, RECORD_PREFIX);
+        const char *key = key_of(name, PREFIX);
         char rel[TREE_PATH_MAX];
         TreeAttr attr;
         int r;
 
+        if (!key)
+                key = key_of(name, RECORD_PREFIX);
         if (!key)
                 return;
         r = fs->control->ops->stat(fs->control, path_of(dir, PREFIX, key, rel), &attr);
@@ -126,8 +129,10 @@ static int open_file(FileStore *fs, const char *rel, int flags, int *ret, struct
                 return 0;
         if (fd < 0)
                 return store_fail(fs, err, fd, "open", rel);
-        /* A second name is left where publishing links and unlinks, and was interrupted: that file is a volume. */
-        if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || (flags != O_RDONLY && st.st_nlink > 1))
+        if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+                return store_fail(fs, err, -EINVAL, "open", rel);
+        /* Don't write to a file with a second name. It is a volume whose publishing stopped between link and unlink. */
+        if (flags != O_RDONLY && st.st_nlink > 1)
                 return store_fail(fs, err, -EINVAL, "open", rel);
         *ret = TAKE_FD(fd);
         return 0;
@@ -154,14 +159,11 @@ int filestore_partial(void *self, const struct storaged_partial_spec *spec, int 
         struct storaged_volname vol = { .size = sizeof(vol) };
         AUTO(freep) char *partial = NULL;
         char rel[TREE_PATH_MAX];
-        int r = upload_name_volume(fs, spec->content, spec->filename, &vol, err);
+        int r;
 
-        if (r == 0)
-                r = store_reach_volume(fs, &vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err);
-        if (r == 0)
-                r = str_printf(&partial, "%s/" PREFIX "%s", layout_dir(fs, spec->content), spec->key);
-        if (r < 0)
-                return r;
+        TRY(upload_name_volume(fs, spec->content, spec->filename, &vol, err));
+        TRY(store_reach_volume(fs, &vol, FILESTORE_CONTROL | FILESTORE_DATA, rel, err));
+        partial = xasprintf("%s/" PREFIX "%s", layout_dir(fs, spec->content), spec->key);
         memcpy(ret_volname, vol.volname, strlen(vol.volname) + 1);
         switch (spec->step) {
         case STORAGED_PARTIAL_OPEN:
@@ -193,10 +195,11 @@ static int add_claim(Walk *w, const char *name, const char *rel)
         uint64_t total, taken;
         TreeAttr attr;
 
-        if ((!key && !store_is_tmp(name)) || str_eq(rel, w->own) || w->tree->ops->stat(w->tree, rel, &attr) < 0 ||
-            attr.dev != w->dev)
+        if (!key && !store_is_tmp(name))
                 return 0;
-        /* A temporary has its final length from the start. */
+        if (str_eq(rel, w->own) || w->tree->ops->stat(w->tree, rel, &attr) < 0 || attr.dev != w->dev)
+                return 0;
+        /* A temporary file has its final length from the start, so it needs no record. */
         record = key ? read_record(w, key) : NULL;
         total = key ? json_get_uint(record, "size", 0) : attr.bytes;
         taken = key ? attr.bytes : attr.used_bytes;
@@ -205,34 +208,44 @@ static int add_claim(Walk *w, const char *name, const char *rel)
         return 0;
 }
 
-int partial_check_room(FileStore *fs, STORAGED_VOL, const char *own, uint64_t bytes, uint64_t *ret_room,
+/* Reads the space of the directory's file system, and adds up in w->claimed what unfinished files still need there. */
+static int measure_space(Walk *w, const char *dir, struct statvfs *ret)
+{
+        AUTO(closep) int fd = tree_local_openat(w->tree, dir, O_RDONLY | O_DIRECTORY, 0);
+        TreeAttr attr;
+
+        if (fd < 0)
+                return fd;
+        if (fstatvfs(fd, ret) < 0)
+                return -errno;
+        TRY(w->tree->ops->stat(w->tree, w->own, &attr));
+        w->dev = attr.dev;
+        return walk(w);
+}
+
+int partial_check_room(FileStore *fs, STORAGED_VOL, const char *own, uint64_t bytes, uint64_t *ret_free_bytes,
                        struct storaged_error *err)
 {
         const char *dir = layout_dir(fs, vol->content);
-        AUTO(closep) int fd = tree_local_openat(fs->data, dir, O_RDONLY | O_DIRECTORY, 0);
         Walk w = { .fs = fs, .tree = fs->data, .visit = add_claim, .own = own };
-        uint64_t avail, room;
+        uint64_t avail, free_bytes;
         struct statvfs space;
-        TreeAttr attr;
-        int r = fd < 0 ? fd : fstatvfs(fd, &space) < 0 ? -errno : fs->data->ops->stat(fs->data, own, &attr);
+        int r = measure_space(&w, dir, &space);
 
-        if (r == 0) {
-                w.dev = attr.dev;
-                r = walk(&w);
-        }
         if (r < 0)
                 return store_fail(fs, err, r, "find the free space of", dir);
-        avail = space.f_blocks > 0 ? (uint64_t) space.f_bavail * space.f_frsize : INT64_MAX; /* some don't tell */
-        room = avail - MIN(avail, w.claimed);
-        if (bytes > room)
+        /* Some file systems don't report their size, and count as unlimited. */
+        avail = space.f_blocks > 0 ? (uint64_t) space.f_bavail * space.f_frsize : INT64_MAX;
+        free_bytes = avail - MIN(avail, w.claimed);
+        if (bytes > free_bytes)
                 return error_set_param(
                         err, -ENOSPC, "size",
                         "No space for %s on storage '%s', which is %" PRIu64 " MiB short: the file needs %" PRIu64
                         " bytes, %" PRIu64 " are free%s",
-                        vol->volname, fs->storage, ((bytes - room - 1) >> 20) + 1, bytes, avail,
+                        vol->volname, fs->storage, ((bytes - free_bytes - 1) >> 20) + 1, bytes, avail,
                         w.claimed > 0 ? ", and unfinished uploads need some of them; see `pvesm transfer list`" : "");
-        if (ret_room)
-                *ret_room = room;
+        if (ret_free_bytes)
+                *ret_free_bytes = free_bytes;
         return 0;
 }
 
@@ -260,9 +273,9 @@ static int write_record(FileStore *fs, const char *rel, const struct storaged_pa
         return r < 0 ? store_fail(fs, err, r, "write", rel) : 0;
 }
 
-/* The record comes first: of two files that begin at the same time, at least one sees the other. */
+/* Writes the record before checking the space, so that of two simultaneous uploads at least one sees the other. */
 int filestore_reserve_partial(void *self, const struct storaged_partial_spec *spec, const char *user, uint64_t bytes,
-                              uint64_t *ret_room, struct storaged_error *err)
+                              uint64_t *ret_free_bytes, struct storaged_error *err)
 {
         FileStore *fs = self;
         struct storaged_volname vol = { .size = sizeof(vol) };
@@ -272,23 +285,22 @@ int filestore_reserve_partial(void *self, const struct storaged_partial_spec *sp
         char partial[TREE_PATH_MAX], record[TREE_PATH_MAX];
         AUTO_JSON *before = NULL;
         TreeAttr attr;
-        int r = upload_name_volume(fs, spec->content, spec->filename, &vol, err);
+        int r;
 
-        if (r == 0)
-                r = store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err);
-        if (r < 0)
-                return r;
+        TRY(upload_name_volume(fs, spec->content, spec->filename, &vol, err));
+        TRY(store_reach(fs, FILESTORE_CONTROL | FILESTORE_DATA, err));
         r = fs->data->ops->stat(fs->data, path_of(layout_dir(fs, vol.content), PREFIX, spec->key, partial), &attr);
         if (r < 0)
                 return store_fail(fs, err, r, "open", partial);
         before = read_record(&(Walk) { .tree = fs->data, .dir = layout_dir(fs, vol.content) }, spec->key);
         r = write_record(fs, path_of(layout_dir(fs, vol.content), RECORD_PREFIX, spec->key, record), &file, err);
         if (r == 0 || r == -ENOSPC) { /* on a full storage, say how much is missing */
-                int k = partial_check_room(fs, &vol, partial, bytes - MIN(bytes, attr.bytes), ret_room, err);
+                int k = partial_check_room(fs, &vol, partial, bytes - MIN(bytes, attr.bytes), ret_free_bytes, err);
 
-                r = k < 0 ? k : r;
+                if (k < 0)
+                        r = k;
         }
-        /* A size that was refused must not keep other uploads out. */
+        /* After a refusal, restore the previous size in the record, so that the refused size blocks no other upload. */
         file.total_bytes = json_get_uint(before, "size", 0);
         if (r < 0 && bytes > file.total_bytes && fs->data->ops->unlink(fs->data, record) == 0)
                 (void) write_record(fs, record, &file, &(struct storaged_error) STORAGED_ERROR_INIT);

@@ -4,8 +4,8 @@
 #include "common-file/filestore.h"
 
 /*
- * Whether `bytes` more fit into the directory of `content`, beside what other unfinished files will still take; else
- * -ENOSPC. `own`: the path of the file that needs them. `ret_room` may be NULL.
+ * Checks that `bytes` more fit into the volume's directory, after subtracting what other unfinished files will still
+ * take. Returns -ENOSPC otherwise. `own` is the path of the growing file. `ret_free_bytes` may be NULL.
  */
-int partial_check_room(FileStore *fs, STORAGED_VOL, const char *own, uint64_t bytes, uint64_t *ret_room,
+int partial_check_room(FileStore *fs, STORAGED_VOL, const char *own, uint64_t bytes, uint64_t *ret_free_bytes,
                        struct storaged_error *err);

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* On a file server, a name may lead to another file than the one that leases and guards know by it. */
+/* Finds a volume's file. On a file server, a name may lead to another file than the leases and safety checks assume. */
+#include "base/try.h"
 #include "common-file/layout.h"
 #include "common-file/store.h"
 
-/* Another node may have taken a snapshot: then the image that this node remembers is the snapshot's file. */
+/*
+ * Looks a file up again on the server. If another node has taken a snapshot, the image that this node has cached is now
+ * the snapshot's file.
+ */
 static int refresh(FileStore *fs, const char *rel, struct storaged_error *err)
 {
         int r = tree_local_refresh(fs->data, rel);
@@ -27,15 +31,17 @@ int store_check_spelling(FileStore *fs, Tree *tree, const char *rel, const char 
 int store_reach_volume(FileStore *fs, STORAGED_VOL, unsigned planes, char ret[static TREE_PATH_MAX],
                        struct storaged_error *err)
 {
-        int r = store_reach(fs, planes, err) ?: layout_path(fs, vol, ret, err);
-        bool uses_mount = fs->data && (fs->data == fs->control || (planes & (FILESTORE_DATA | FILESTORE_CHANGE)));
         char base[TREE_PATH_MAX];
+        bool uses_mount;
 
-        if (r == 0 && uses_mount && vol->basevmid)
-                r = layout_image_path(fs, vol->basevmid, vol->basename, base, err) ?: refresh(fs, base, err);
-        if (r == 0 && uses_mount && layout_is_image(vol))
-                r = refresh(fs, ret, err);
-        if (r != 0)
-                return r;
+        TRY(store_reach(fs, planes, err));
+        TRY(layout_path(fs, vol, ret, err));
+        uses_mount = fs->data && (fs->data == fs->control || (planes & (FILESTORE_DATA | FILESTORE_CHANGE)));
+        if (uses_mount && vol->basevmid) {
+                TRY(layout_image_path(fs, vol->basevmid, vol->basename, base, err));
+                TRY(refresh(fs, base, err));
+        }
+        if (uses_mount && layout_is_image(vol))
+                TRY(refresh(fs, ret, err));
         return store_check_spelling(fs, uses_mount ? fs->data : fs->control, ret, "volume", vol->volname, err);
 }

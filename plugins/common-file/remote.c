@@ -4,6 +4,7 @@
  * for a single call. Before a library or mount(2) connects to a port, which has no timeout either, we check with a
  * non-blocking connect that it answers. Invariant: every function here that uses the network ends at its deadline.
  */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common-file/remote.h"
 
@@ -33,6 +34,14 @@ int wait_left_ms(uint64_t deadline_ms)
         return deadline_ms - now > INT_MAX ? INT_MAX : (int) (deadline_ms - now);
 }
 
+static bool is_host_name(const char *name)
+{
+        size_t n = strlen(name);
+
+        return n > 0 && n <= 253 && name[0] != '-' &&
+               strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_") == n;
+}
+
 int remote_init(Remote *s, const struct storaged_host *host, const char *kind, const char *name, STORAGED_ERR)
 {
         size_t n = strlen(name);
@@ -40,23 +49,19 @@ int remote_init(Remote *s, const struct storaged_host *host, const char *kind, c
         struct in6_addr a6;
 
         *s = (Remote) { .host = host, .kind = kind, .family = AF_UNSPEC };
-        s->name = has_brackets ? strndup(name + 1, n - 2) : strdup(name);
-        if (!s->name)
-                return error_set(err, -ENOMEM, "out of memory");
+        s->name = has_brackets ? xstrndup(name + 1, n - 2) : xstrdup(name);
         if (strchr(s->name, ':') || has_brackets) {
                 if (inet_pton(AF_INET6, s->name, &a6) != 1)
                         return error_set_param(err, -EINVAL, "server",
                                                "invalid server '%s': use a host name or an IP address", name);
-                /* libnfs doesn't support the interface name that such an address needs. */
+                /* libnfs doesn't support the interface name that a link-local address needs. */
                 if (IN6_IS_ADDR_LINKLOCAL(&a6))
                         return error_set_param(
                                 err, -EINVAL, "server",
                                 "server '%s' is a link-local IPv6 address: use a global one or a host name", name);
                 return 0;
         }
-        if (n == 0 || n > 253 ||
-            strspn(s->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_") != n ||
-            s->name[0] == '-')
+        if (!is_host_name(s->name))
                 return error_set_param(err, -EINVAL, "server", "invalid server '%s': use a host name or an IP address",
                                        name);
         return 0;
@@ -88,7 +93,7 @@ static void add_addresses(Remote *s, const char *text)
         freeaddrinfo(list);
 }
 
-/* Lines "ADDRESS STREAM NAME": getent prints one per address and socket type. */
+/* Adds the addresses from getent's lines "ADDRESS STREAM NAME". There is a line for each address and socket type. */
 static void take_getent(Remote *s, char *out)
 {
         char *rest = NULL;
@@ -130,6 +135,13 @@ static int ask_resolver(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
         return 0;
 }
 
+static const char *describe_family(int family)
+{
+        if (family == AF_INET)
+                return " IPv4";
+        return family == AF_INET6 ? " IPv6" : "";
+}
+
 int remote_resolve(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
 {
         if (s->n_addrs > 0 && wait_now_ms() - s->resolved_ms < REMOTE_RESOLVED_MS)
@@ -140,10 +152,7 @@ int remote_resolve(Remote *s, uint64_t deadline_ms, STORAGED_ERR)
                 TRY(ask_resolver(s, deadline_ms, err));
         if (s->n_addrs == 0)
                 return error_set_param(err, -ENXIO, "server", "%s server '%s' has no%s address: check the name",
-                                       s->kind, s->name,
-                                       s->family == AF_INET    ? " IPv4"
-                                       : s->family == AF_INET6 ? " IPv6"
-                                                               : "");
+                                       s->kind, s->name, describe_family(s->family));
         s->resolved_ms = wait_now_ms();
         return 0;
 }
@@ -153,7 +162,7 @@ void remote_forget(Remote *s)
         s->n_addrs = 0;
 }
 
-/* Starts a connection; *ret: its descriptor. 1: connected; 0: in progress; or -errno. */
+/* Starts a connection, and stores its socket in *ret. Returns 1 if connected, 0 if in progress, or -errno. */
 static int begin_connect(const RemoteAddr *a, uint16_t port, int *ret)
 {
         AUTO(closep) int fd = socket(a->sa.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP);
@@ -173,7 +182,7 @@ static int begin_connect(const RemoteAddr *a, uint16_t port, int *ret)
         return r == 0;
 }
 
-/* The index of the first established connection, -ETIMEDOUT, or the error of the last one. */
+/* Returns the index of the first established connection, -ETIMEDOUT, or the error of the last failed connection. */
 static int wait_first(struct pollfd *fds, size_t n, uint64_t deadline_ms, int last)
 {
         for (size_t n_open = n; n_open > 0;) {
@@ -229,9 +238,7 @@ static int open_socket(Remote *s, uint16_t port, const char *what, uint64_t dead
         struct pollfd fds[REMOTE_ADDRS_MAX];
         int r, best = -EHOSTUNREACH;
 
-        r = remote_resolve(s, deadline_ms, err);
-        if (r < 0)
-                return r;
+        TRY(remote_resolve(s, deadline_ms, err));
         for (size_t i = 0; i < s->n_addrs; i++)
                 fds[i] = (struct pollfd) { .fd = -1, .events = POLLOUT };
         for (size_t i = 0; i < s->n_addrs; i++) {
@@ -262,7 +269,8 @@ int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline
 {
         AUTO(closep) int fd = open_socket(s, port, what, deadline_ms, ret, err);
 
-        return fd < 0 ? fd : 0;
+        TRY(fd);
+        return 0;
 }
 
 int remote_ping(Remote *s, const RemotePing *ping, uint64_t deadline_ms, STORAGED_ERR)
@@ -281,7 +289,7 @@ int remote_ping(Remote *s, const RemotePing *ping, uint64_t deadline_ms, STORAGE
         while (n < 0 && errno == EINTR);
         if (n <= 0)
                 return connect_error(s, -ETIMEDOUT, ping->port, ping->service, err);
-        (void) recv(fd, answer, sizeof(answer), 0); /* or the server would log a reset */
+        (void) recv(fd, answer, sizeof(answer), 0); /* with an unread answer, the server would log a reset */
         return 0;
 }
 
@@ -289,7 +297,7 @@ bool remote_is_called(Remote *s, const char *name)
 {
         if (strcasecmp(s->name, name) == 0)
                 return true;
-        (void) remote_resolve(s, wait_now_ms() + WAIT_SILENCE_MS, NULL); /* on failure it has no addresses */
+        (void) remote_resolve(s, wait_now_ms() + WAIT_SILENCE_MS, NULL); /* a failure leaves no addresses */
         for (size_t i = 0; i < s->n_addrs; i++)
                 if (strcmp(s->addrs[i].text, name) == 0)
                         return true;

@@ -23,7 +23,7 @@ typedef struct RemoteAddr {
 typedef struct Remote {
         const struct storaged_host *host; /* borrowed; runs the resolver */
         char *name;                       /* as configured, without the brackets of an IPv6 address */
-        const char *kind;                 /* for messages: "NFS" */
+        const char *kind;                 /* the protocol's name for messages, such as "NFS" */
         int family;                       /* AF_INET or AF_INET6, or AF_UNSPEC */
         RemoteAddr addrs[REMOTE_ADDRS_MAX];
         size_t n_addrs;
@@ -31,20 +31,23 @@ typedef struct Remote {
 } Remote;
 
 uint64_t wait_now_ms(void);
-/* Milliseconds left, for poll(2); 0 after the deadline. */
+/* Returns the milliseconds until the deadline, for poll(2), or 0 after it. */
 int wait_left_ms(uint64_t deadline_ms);
 
-/* Doesn't use the network. -EINVAL. Call remote_deinit() after a failure, too. */
+/*
+ * Initializes `s` without using the network. Returns -EINVAL for an invalid name. Call remote_deinit() after a failure,
+ * too.
+ */
 int remote_init(Remote *s, const struct storaged_host *host, const char *kind, const char *name, STORAGED_ERR);
 void remote_deinit(Remote *s);
-/* Resolves the name unless its addresses are cached. -ENXIO: no such name; -ETIMEDOUT. */
+/* Resolves the name unless its addresses are cached. Returns -ENXIO for an unknown name, or -ETIMEDOUT. */
 int remote_resolve(Remote *s, uint64_t deadline_ms, STORAGED_ERR);
 /* Drops the cached addresses: after an error the server may have moved. */
 void remote_forget(Remote *s);
 /*
  * Checks with a timeout that the server accepts TCP connections, before any call that could hang. Tries all addresses
- * in parallel; *ret is the first that answered. `what`: the service, for error messages. -ETIMEDOUT, -ECONNREFUSED,
- * -EHOSTUNREACH, …
+ * in parallel, and sets *ret to the first that answers. `what` names the service in messages. Typical errors are
+ * -ETIMEDOUT, -ECONNREFUSED and -EHOSTUNREACH.
  */
 int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline_ms, const RemoteAddr **ret,
                    STORAGED_ERR);
@@ -52,7 +55,7 @@ int remote_connect(Remote *s, uint16_t port, const char *what, uint64_t deadline
 /* A harmless request that needs no login. */
 typedef struct RemotePing {
         uint16_t port;
-        const char *service; /* for messages */
+        const char *service; /* the service's name for messages */
         const void *request;
         size_t size;
 } RemotePing;
@@ -62,5 +65,5 @@ typedef struct RemotePing {
  * accepts connections even while it hangs.
  */
 int remote_ping(Remote *s, const RemotePing *ping, uint64_t deadline_ms, STORAGED_ERR);
-/* Whether `name` is its name or one of its addresses. */
+/* Returns true if `name` is the server's name or one of its addresses. */
 bool remote_is_called(Remote *s, const char *name);

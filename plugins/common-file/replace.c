@@ -15,7 +15,7 @@
 #include "common-file/layout.h"
 #include "common-file/store.h"
 
-#define ASIDE "old-" /* the hash and a number follow */
+#define ASIDE "old-" /* names a file that was moved aside; a hash and a number follow */
 #define ACL_NAME "system.posix_acl_access"
 #define ACL_MAX 8192
 
@@ -51,13 +51,18 @@ int store_replace(FileStore *fs, const char *from, const char *to)
                      hash_name(basename(from)), arc4random(), basename(to)) >= TREE_PATH_MAX)
                 return -ENAMETOOLONG;
         TRY(t->ops->rename(t, to, aside, TREE_NO_REPLACE));
-        r = store_fault(fs, "replace.aside", NULL) ?: t->ops->rename(t, from, to, TREE_NO_REPLACE);
-        /* If either fails, it is a leftover. */
+        r = store_fault(fs, "replace.aside", NULL);
+        if (r == 0)
+                r = t->ops->rename(t, from, to, TREE_NO_REPLACE);
+        /* Restore or remove the old file. If this fails, the file remains as a leftover. */
         (void) (r < 0 ? t->ops->rename(t, aside, to, TREE_NO_REPLACE) : t->ops->unlink(t, aside));
         return r;
 }
 
-/* An owner is taken to be in the file's group. */
+/*
+ * Returns true if the users who could write to the old file can write to the new file. The owner is assumed to be in
+ * the file's group.
+ */
 static bool keeps_writers(const struct stat *old, const struct stat *new)
 {
         if (new->st_mode & S_IWOTH)
@@ -67,23 +72,28 @@ static bool keeps_writers(const struct stat *old, const struct stat *new)
         return new->st_uid == old->st_uid || (old->st_uid == 0 && !(old->st_mode & S_IWGRP));
 }
 
-int store_inherit_access(FileStore *fs, const char *rel, const char *heir, struct storaged_error *err)
+int store_inherit_access(FileStore *fs, const char *rel, const char *replacement, struct storaged_error *err)
 {
         AUTO(closep) int from = tree_local_openat(fs->data, rel, O_PATH, 0);
-        AUTO(closep) int to = from < 0 ? from : tree_local_openat(fs->data, heir, O_RDONLY | O_NONBLOCK, 0);
+        AUTO(closep) int to = -EBADF;
         char path[32], acl[ACL_MAX];
         struct stat old, new;
         ssize_t n;
 
-        if (to < 0 || fstat(from, &old) < 0)
-                return store_fail(fs, err, to < 0 ? to : -errno, "set the mode of", rel);
+        if (from < 0)
+                return store_fail(fs, err, from, "set the mode of", rel);
+        to = tree_local_openat(fs->data, replacement, O_RDONLY | O_NONBLOCK, 0);
+        if (to < 0)
+                return store_fail(fs, err, to, "set the mode of", rel);
+        if (fstat(from, &old) < 0)
+                return store_fail(fs, err, -errno, "set the mode of", rel);
         if (fchmod(to, (old.st_mode & DEFFILEMODE) | S_IWUSR) < 0 && !tree_forbids_chmod(-errno))
                 return store_fail(fs, err, -errno, "set the mode of", rel);
         (void) snprintf(path, sizeof(path), "/proc/self/fd/%d", from);
         n = getxattr(path, ACL_NAME, acl, sizeof(acl));
         if (n > 0 && fsetxattr(to, ACL_NAME, acl, (size_t) n, 0) < 0)
                 return store_fail(fs, err, -errno, "set the mode of", rel);
-        /* Some shares accept a change and ignore it, so only the result counts. */
+        /* Some shares accept a change of owner and ignore it, so read the owner back. */
         if ((fchown(to, old.st_uid, old.st_gid) < 0 && errno == EDQUOT) || fstat(to, &new) < 0)
                 return store_fail(fs, err, -errno, "set the mode of", rel);
         if (keeps_writers(&old, &new))
@@ -94,7 +104,7 @@ int store_inherit_access(FileStore *fs, const char *rel, const char *heir, struc
                          fs->path, rel, old.st_uid);
 }
 
-/* The name that a temporary stands for; "" if it is none. *ret_hash is 0 unless it was moved aside. */
+/* Returns the final name of a temporary file, or "" for other files. *ret_hash is 0 unless the file was moved aside. */
 static const char *get_final_name(const char *name, unsigned *ret_hash)
 {
         const char *rest = store_is_tmp(name) ? strchr(name, '~') : NULL;
@@ -106,15 +116,20 @@ static const char *get_final_name(const char *name, unsigned *ret_hash)
         return n > 0 ? rest + n : "";
 }
 
-/* A snapshot has renamed the image, but has not put this overlay in its place. */
+/*
+ * Returns true if `rel` is the overlay of an interrupted snapshot, which has renamed the image `name` but has not put
+ * the overlay in its place.
+ */
 static bool is_overlay_for(FileStore *fs, const char *rel, const char *name)
 {
         char below[2 * TREE_PATH_MAX];
         ImageInfo info;
         TreeAttr attr;
 
-        if (image_read(fs->control, rel, STORAGED_FORMAT_QCOW2, &info) < 0 || !layout_is_snapshot_file(info.backing) ||
-            layout_is_snapshot_file(name) || !str_ends_with(info.backing, name))
+        if (image_read(fs->control, rel, STORAGED_FORMAT_QCOW2, &info) < 0)
+                return false;
+        if (!layout_is_snapshot_file(info.backing) || layout_is_snapshot_file(name) ||
+            !str_ends_with(info.backing, name))
                 return false;
         (void) snprintf(below, sizeof(below), "%.*s%.255s", dir_length(rel), rel, info.backing);
         return fs->control->ops->stat(fs->control, below, &attr) == 0;
@@ -143,7 +158,10 @@ static int take_source(void *userdata, const char *name, const TreeAttr *attr)
         return hash_name(name) == s->hash && snprintf(s->rel + n, sizeof(s->rel) - n, "%s", name) > 0;
 }
 
-/* If the new file was a temporary and is gone, nobody has used it, and the old one returns. */
+/*
+ * Finishes an interrupted replacement. If the new file was temporary and is gone, nobody has used it, so the old file
+ * is restored.
+ */
 bool store_restore_leftover(FileStore *fs, const char *rel)
 {
         Source source;
@@ -151,7 +169,9 @@ bool store_restore_leftover(FileStore *fs, const char *rel)
         char to[TREE_PATH_MAX];
         int r;
 
-        if (!fs->kind->loses_open_targets || !*name || (!source.hash && !is_overlay_for(fs, rel, name)))
+        if (!fs->kind->loses_open_targets || !*name)
+                return false;
+        if (!source.hash && !is_overlay_for(fs, rel, name))
                 return false;
         (void) snprintf(to, sizeof(to), "%.*s%s", dir_length(rel), rel, name);
         (void) snprintf(source.rel, sizeof(source.rel), "%s", rel);
@@ -180,7 +200,7 @@ static int restore_entry(void *userdata, const char *name, const TreeAttr *attr)
 
         (void) attr;
         (void) snprintf(rel, sizeof(rel), "%.*s%s", dir_length(s->rel), s->rel, name);
-        if (str_ends_with(get_final_name(name, &hash), basename(s->rel))) /* its snapshots, too */
+        if (str_ends_with(get_final_name(name, &hash), basename(s->rel))) /* also matches the image's snapshots */
                 (void) store_restore_leftover(s->fs, rel);
         return 0;
 }

@@ -5,8 +5,8 @@
 #include "common-file/mountpoint.h"
 
 /*
- * An automount only mounts on access. `may_trigger`: the server has answered, so accessing it won't hang. Returns 1 and
- * the mount in *m; 0: nothing is mounted.
+ * Returns 1 and the storage's mount in *m, or 0 if nothing is mounted. An automount only mounts on access. Set
+ * `may_trigger` to allow that access after the server has answered, when it won't hang.
  */
 int store_mount_find(const FileStore *fs, bool may_trigger, MountInfo *m, STORAGED_ERR);
 /* After a failed activation: unmounts, and removes the mount point if we have created it. */

@@ -15,8 +15,8 @@
 #include "common/qemu-img.h"
 
 #define NEW_IMAGE_BYTES (1u << 20)
-#define TMP_MARK ".storaged-"
-#define TMP_NAME_PART 64 /* of the final name, to keep the whole below 255 */
+#define TMP_PREFIX ".storaged-"
+#define TMP_NAME_PART 64 /* how much of the final name a temporary name includes, to stay below 255 bytes */
 
 int store_may_commit(FileStore *fs, struct storaged_error *err)
 {
@@ -61,7 +61,10 @@ int store_fail_volume(FileStore *fs, struct storaged_error *err, int r, const ch
         return error_set(err, r, "%s storage \"%s\" has no volume \"%s\"", fs->kind->type, fs->storage, vol->volname);
 }
 
-/* NFS reports a failed write late, so qemu-img reads the new image back and says that it is invalid. */
+/*
+ * Returns true if the storage has no space for a new image. NFS reports a failed write late, so qemu-img only says that
+ * the image is invalid when it reads it back.
+ */
 static bool is_full(FileStore *fs)
 {
         TreeSpace space;
@@ -76,7 +79,9 @@ int store_qemu_img(FileStore *fs, const char *const *argv, const char *action, c
 
         TRY(store_check_locks(fs, err));
         r = qemu_img_run(&(ImageDir) { fs->host, fs->kind->type, fs->storage, fs->path }, argv, action, rel, err);
-        if (r == -ENOSPC || (r == -EIO && strcmp(argv[1], "create") == 0 && is_full(fs)))
+        if (r == -EIO && strcmp(argv[1], "create") == 0 && is_full(fs))
+                r = -ENOSPC;
+        if (r == -ENOSPC)
                 return store_fail(fs, err, -ENOSPC, action, rel);
         return r;
 }
@@ -96,7 +101,7 @@ int store_absolute(const FileStore *fs, const char *rel, char ret[static TREE_PA
         return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
 } /* --- temporaries */
 
-/* Start time of a process, in clock ticks since boot; -ESRCH: no such process. */
+/* Reads the start time of a process, in clock ticks since boot. Returns -ESRCH if there is no such process. */
 static int process_start(const char *pid, uint64_t *ret)
 {
         char path[64], buf[1024];
@@ -112,11 +117,12 @@ static int process_start(const char *pid, uint64_t *ret)
         if (n <= 0)
                 return n < 0 ? -errno : -ESRCH;
         buf[n] = '\0';
-        p = strrchr(
-                buf,
-                ')'); /* the process name may contain blanks and ')'; field 3 follows it, the start time is field 22 */
-        if (p && (p[1] == ' ') && (p[2] == 'Z' || p[2] == 'X'))
-                return -ESRCH; /* dead, but not reaped yet */
+        /* The process name may contain blanks and ')'. Field 3 follows the name, and the start time is field 22. */
+        p = strrchr(buf, ')');
+        if (!p)
+                return -EPROTO;
+        if (p[1] == ' ' && (p[2] == 'Z' || p[2] == 'X'))
+                return -ESRCH; /* the process is dead, but not reaped yet */
         for (int field = 2; p && field < 22; field++)
                 p = strchr(p + 1, ' ');
         if (!p || sscanf(p, "%" SCNu64, ret) != 1)
@@ -124,7 +130,7 @@ static int process_start(const char *pid, uint64_t *ret)
         return 0;
 }
 
-/* Belongs to the process, not to a storage: one that is started here again must not repeat a temporary's name. */
+/* The state for naming temporary files. It is per process, so that a restarted storage never repeats a name. */
 static struct {
         pid_t pid;
         uint64_t start;
@@ -134,12 +140,12 @@ static struct {
 int store_tmp_init(FileStore *fs)
 {
         pid_t pid = getpid();
-        int r = pid == process.pid ? 0 : process_start("self", &process.start), n;
+        int n;
 
-        if (r < 0)
-                return r;
+        if (pid != process.pid)
+                TRY(process_start("self", &process.start));
         process.pid = pid;
-        n = snprintf(fs->tmp_prefix, sizeof(fs->tmp_prefix), "%s%s~%ld-%" PRIu64 "-", TMP_MARK, fs->host->node,
+        n = snprintf(fs->tmp_prefix, sizeof(fs->tmp_prefix), "%s%s~%ld-%" PRIu64 "-", TMP_PREFIX, fs->host->node,
                      (long) pid, process.start);
         return n < 0 || (size_t) n >= sizeof(fs->tmp_prefix) ? -ENAMETOOLONG : 0;
 }
@@ -154,7 +160,7 @@ int store_tmp_name(FileStore *fs, const char *rel, char ret[static TREE_PATH_MAX
         return n < 0 || n >= TREE_PATH_MAX ? error_set(err, -ENAMETOOLONG, "path of %s is too long", rel) : 0;
 }
 
-/* Whether the process that created a temporary on this node is still running; if that can't be read: true. */
+/* Returns true if the local process that created a temporary file is still running, or if that is unknown. */
 static bool is_maker_alive(const char *name_after_node)
 {
         char pid[16];
@@ -169,12 +175,12 @@ static bool is_maker_alive(const char *name_after_node)
 
 bool store_is_tmp(const char *name)
 {
-        return str_skip(name, TMP_MARK);
+        return str_skip(name, TMP_PREFIX);
 }
 
 bool store_tmp_is_left(const FileStore *fs, const char *name, bool *ret_is_ours)
 {
-        const char *node = str_skip(name, TMP_MARK), *maker = node ? str_skip(node, fs->host->node) : NULL;
+        const char *node = str_skip(name, TMP_PREFIX), *maker = node ? str_skip(node, fs->host->node) : NULL;
         bool is_ours = maker && *maker == '~';
 
         if (!node || (is_ours && is_maker_alive(maker + 1)))

@@ -26,6 +26,11 @@ static int remove_place(const char *path, STORAGED_ERR)
         return r;
 }
 
+static bool is_process_gone(pid_t pid)
+{
+        return kill(pid, 0) < 0 && errno == ESRCH;
+}
+
 static void remove_leftovers(const char *run_dir)
 {
         DIR *dir = opendir(run_dir);
@@ -37,9 +42,10 @@ static void remove_leftovers(const char *run_dir)
                 pid_t pid = number ? (pid_t) strtol(number, NULL, 10) : 0;
                 AUTO(freep) char *path = NULL;
 
-                if (pid > 0 && (pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH)) &&
-                    str_printf(&path, "%s/%s", run_dir, e->d_name) >= 0)
+                if (pid > 0 && (pid == getpid() || is_process_gone(pid))) {
+                        path = xasprintf("%s/%s", run_dir, e->d_name);
                         (void) remove_place(path, NULL);
+                }
         }
         (void) closedir(dir);
 }
