@@ -11,7 +11,7 @@
 #include "common-san/dirs.h"
 #include "common/sysfs.h"
 
-#define DEADLINE_S 120 /* each step has a shorter one of its own */
+#define DEADLINE_S 120 /* the limit for a whole attempt; each step has its own shorter limit */
 #define RESULT_FD 3
 
 static int open_file(const Target *t, const char *prefix, const Portal *p, int flags)
@@ -31,7 +31,7 @@ static int lock(int fd, int command)
         return fcntl(fd, command, &(struct flock) { .l_type = F_WRLCK }) < 0 ? -errno : 0;
 }
 
-/* Without a result, the last one would stand, however good it was. */
+/* Records a timeout and exits. Without a new result, the previous result would remain, even if it was a success. */
 static void on_deadline(int number)
 {
         const Attempt result = { .code = -ETIMEDOUT, .end_usec = now_usec(), .cause = "the server does not answer" };
@@ -40,7 +40,10 @@ static void on_deadline(int number)
         _exit(pwrite(RESULT_FD, &result, sizeof(result), 0) < 0);
 }
 
-/* The daemon takes the end of the worker's socket for the end of the worker, so nothing else may stay open. */
+/*
+ * Closes the descriptors inherited from the worker, and starts the deadline. The daemon detects a worker's end by the
+ * closing of its socket, so that socket must not stay open here.
+ */
 static bool detach(Target *t, int fd)
 {
         int sys = fcntl(t->sys, F_DUPFD, RESULT_FD + 2), null = open("/dev/null", O_RDWR);
@@ -123,7 +126,11 @@ void attempt_wait_all(const Target *t)
 int attempt_lock_portal(const Target *t, const Portal *p, STORAGED_ERR)
 {
         AUTO(closep) int fd = open_file(t, "../", p, O_RDWR | O_CREAT);
-        int r = fd < 0 ? fd : lock(fd, F_OFD_SETLKW);
+        int r = fd;
 
-        return r < 0 ? error_set(err, r, "can't lock a file beside %s: %s", t->run_dir, strerror(-r)) : TAKE_FD(fd);
+        if (fd >= 0)
+                r = lock(fd, F_OFD_SETLKW);
+        if (r < 0)
+                return error_set(err, r, "can't lock a file beside %s: %s", t->run_dir, strerror(-r));
+        return TAKE_FD(fd);
 }

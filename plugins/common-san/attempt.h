@@ -9,18 +9,18 @@
 
 typedef struct Attempt {
         bool is_running;
-        uint64_t end_usec; /* of the last one that has ended; 0: none has */
+        uint64_t end_usec; /* when the last attempt has ended; 0 if none has */
         int code;
         char cause[STORAGED_ERROR_TEXT];
 } Attempt;
 
-/* Must not call the host's functions. */
+/* Does the work of an attempt, in its own process. Must not call the host's functions. */
 typedef int (*attempt_fn)(const Target *t, const Portal *p, STORAGED_ERR);
 
-/* Does nothing while one is running. */
+/* Starts an attempt on the portal, unless an attempt is running already. */
 int attempt_begin(const Target *t, const Portal *p, attempt_fn fn, STORAGED_ERR);
 void attempt_read(const Target *t, const Portal *p, Attempt *ret);
-/* Waits until none is running. */
+/* Waits until none of the target's attempts is running. */
 void attempt_wait_all(const Target *t);
 /* Waits for other storages that log in at this portal. Returns a descriptor to close, or an error. */
 int attempt_lock_portal(const Target *t, const Portal *p, STORAGED_ERR);

@@ -8,7 +8,10 @@
 
 #define TRIAL_MS 6500 /* the daemon waits 8 s for `identify` */
 
-/* Some targets announce all their addresses, also those that mean something else on this node. */
+/*
+ * Returns false for an announced address that means something else on this node, such as a loopback address. Some
+ * targets announce all their addresses.
+ */
 static bool is_usable(const Portal *announced, const Portal *asked)
 {
         const char *host = announced->host;
@@ -43,8 +46,9 @@ int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here
 static int compare_offers(const void *a, const void *b)
 {
         const Offer *x = a, *y = b;
+        int order = strcmp(x->target, y->target);
 
-        return strcmp(x->target, y->target) ?: strverscmp(x->portal.text, y->portal.text);
+        return order != 0 ? order : strverscmp(x->portal.text, y->portal.text);
 }
 
 static int give_rows(const Target *t, Offers *offers, storaged_scan_fn fn, void *userdata)
@@ -59,11 +63,10 @@ static int give_rows(const Target *t, Offers *offers, storaged_scan_fn fn, void 
 
                 for (; i < offers->n && str_eq(offers->items[i].target, target); i++)
                         strbuf_addf(&portals, "%s%s", portals.len ? "," : "", offers->items[i].portal.text);
-                r = strbuf_error(&portals)
-                            ?: fn(userdata,
-                                  (struct storaged_pair[]) { { target_get_name_key(t), target },
-                                                             { portals_key, portals.data } },
-                                  2);
+                TRY(strbuf_error(&portals));
+                r = fn(userdata,
+                       (struct storaged_pair[]) { { target_get_name_key(t), target }, { portals_key, portals.data } },
+                       2);
         }
         return r;
 }
@@ -105,6 +108,16 @@ static bool has_portal(const Offers *offers, const Portal *p)
         return false;
 }
 
+static int discover_and_log_in(const Trial *trial, Portal *address, Offers *offers, STORAGED_ERR)
+{
+        const Target *t = trial->target;
+        Offer here;
+
+        TRY(portal_resolve(trial->portal, address, err));
+        TRY(discovery_ask(t, address, offers, &here, err));
+        return t->transport->try_login(t, &here, err);
+}
+
 static int try_portal(void *arg, int fd)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -112,11 +125,10 @@ static int try_portal(void *arg, int fd)
         const Trial *trial = arg;
         const Target *t = trial->target;
         Portal address;
-        Offer here;
-        int r = portal_resolve(trial->portal, &address, &why) ?: discovery_ask(t, &address, &offers, &here, &why);
+        int r = discover_and_log_in(trial, &address, &offers, &why);
 
-        r = r ?: t->transport->try_login(t, &here, &why);
-        if (r == -EKEYREJECTED && offers.n > 0 && !has_portal(&offers, &address)) /* it serves only discovery */
+        /* If the portal serves only discovery, try the portals that it announces. */
+        if (r == -EKEYREJECTED && offers.n > 0 && !has_portal(&offers, &address))
                 VEC_EACH (o, &offers)
                         if (t->transport->try_login(t, o, NULL) == 0)
                                 return 0;
@@ -146,19 +158,25 @@ static int try_routes(const Target *t, Routes *routes)
         return 0;
 }
 
-/* A session of our own is no proof: the secret may have been changed since. Those of others have their own secrets. */
+/*
+ * Checks that the target accepts this node. Our own session is no proof, as the secret may have changed since the
+ * login. A foreign session is accepted, because it has its own secret.
+ */
 static int check_access(const Target *t, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         AUTO(routes_deinit) Routes routes = { 0 };
         char text[STORAGED_ERROR_TEXT];
-        int r = target_list_sessions(t, &sessions, err);
-        const Session *s = sessions_find(&sessions, NULL);
+        const Session *s;
+        int r;
 
-        if (r < 0 || (s && s->is_live && !s->is_ours))
-                return r;
+        TRY(target_list_sessions(t, &sessions, err));
+        s = sessions_find(&sessions, NULL);
+        if (s && s->is_live && !s->is_ours)
+                return 0;
         r = s && s->is_live ? VEC_PUSH(&routes, (Route) { s->portal }) : routes_read(t, &routes, err);
-        r = r ?: try_routes(t, &routes);
+        if (r == 0)
+                r = try_routes(t, &routes);
         if (r < 0)
                 return r == -ENOMEM ? error_oom(err) : r;
         r = routes_explain(&routes, text, sizeof(text));
@@ -172,7 +190,8 @@ int discovery_identify(void *self, const struct storaged_identify_spec *spec, st
         char initiator[TARGET_NAME_MAX];
 
         (void) spec;
-        TRY(t->transport->get_initiator(t->host, initiator, err) ?: check_access(t, err));
+        TRY(t->transport->get_initiator(t->host, initiator, err));
+        TRY(check_access(t, err));
         (void) snprintf(ret->kind, sizeof(ret->kind), "%s-target", t->transport->type);
         (void) snprintf(ret->id, sizeof(ret->id), "%s", t->name);
         (void) snprintf(ret->detail, sizeof(ret->detail), "%s",

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What can be asked of a target without a lasting session. */
+/* Queries to a target that need no lasting session. */
 #include "common-san/target.h"
 
 /*
- * Asks a portal, given by its address, for the portals of the storage's target. *ret_here is how to log in at this
- * one. Fails only if the portal does not answer: a target may refuse discovery and still accept a login.
+ * Asks a portal, given by its address, for the portals of the storage's target. *ret_here describes how to log in at
+ * `p` itself. Fails only if the portal does not answer: a target may refuse discovery and still accept a login.
  */
 int discovery_ask(const Target *t, const Portal *p, Offers *ret, Offer *ret_here, STORAGED_ERR);
 

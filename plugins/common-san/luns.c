@@ -13,6 +13,7 @@
 #include "common/stream.h"
 #include "common/sysfs.h"
 #include "common/use.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define ARRIVAL_USEC (20 * USEC_PER_SEC)
@@ -29,7 +30,7 @@ const struct storaged_feature_row luns_features[] = {
         { 0 },
 };
 
-/* --- finding them */
+/* --- finding LUNs */
 
 static int take_map(void *userdata, int dir, const char *name, uint64_t inode)
 {
@@ -70,23 +71,25 @@ int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORA
         return 0;
 }
 
-/* A map ("dm-0") comes before a path that is not in it yet. */
+/* Orders disks by volume name. A multipath map ("dm-0") comes before a path that is not in the map yet. */
 static int compare_disks(const void *a, const void *b)
 {
         const Disk *x = a, *y = b;
+        int order = strcmp(x->volname, y->volname);
 
-        return strcmp(x->volname, y->volname) ?: strcmp(x->block, y->block);
+        return order != 0 ? order : strcmp(x->block, y->block);
 }
 
-/* Each volume once. */
+/* Lists the target's disks with one entry for each volume, however many paths it has. */
 static int read_volumes(const Target *t, Disks *ret, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
-        int r = target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, ret, err);
         size_t n = 0;
 
-        if (r < 0 || ret->n == 0)
-                return r;
+        TRY(target_list_sessions(t, &sessions, err));
+        TRY(luns_read_disks(t, &sessions, ret, err));
+        if (ret->n == 0)
+                return 0;
         qsort(ret->items, ret->n, sizeof(Disk), compare_disks);
         VEC_EACH (d, ret)
                 if (d->volname[0] && (n == 0 || !str_eq(ret->items[n - 1].volname, d->volname)))
@@ -95,7 +98,10 @@ static int read_volumes(const Target *t, Disks *ret, STORAGED_ERR)
         return 0;
 }
 
-/* Proxmox VE takes any of a LUN's names in /dev/disk/by-id. We don't, as each name would have its own lease. */
+/*
+ * Sets the error for a missing LUN, and suggests its likely name. Proxmox VE accepts any of a LUN's names in
+ * /dev/disk/by-id. We don't, as each name would have its own lease.
+ */
 static void explain_missing(const Target *t, const char *name, const Disks *disks, STORAGED_ERR)
 {
         size_t n = strspn(name, "0123456789.");
@@ -145,7 +151,10 @@ static bool awaits_map(const Disk *d)
                result.status == 0;
 }
 
-/* After a boot, guests start as soon as there is a session: before the kernel, udev and multipathd are done with it. */
+/*
+ * Waits for the volume's device while a session is new. After a boot, guests start as soon as there is a session,
+ * before the kernel, udev and multipathd have set up its disks.
+ */
 static void wait_for_volume(const Target *t, STORAGED_VOL)
 {
         uint64_t end = now_usec() + ARRIVAL_USEC; /* a portal that flaps always has a new session */
@@ -169,7 +178,7 @@ typedef struct Paths {
         const char *volname;
 } Paths;
 
-/* 1 unless the target has this device for the volume. */
+/* Returns 0 if the device `name` is one of this target's devices for the volume, else 1. */
 static int is_foreign(void *userdata, int dir, const char *name, uint64_t inode)
 {
         const Paths *own = userdata;
@@ -182,9 +191,9 @@ static int is_foreign(void *userdata, int dir, const char *name, uint64_t inode)
 }
 
 /*
- * udev and multipathd take two LUNs with one WWID for the same. An array may well offer a LUN through several targets,
- * so a device of another target counts against the link only if its size differs, or if the WWID is one of tgt's
- * defaults.
+ * Checks that udev's link leads to this target's LUN. udev and multipathd treat two LUNs with one WWID as identical. An
+ * array may well offer a LUN through several targets, so a device of another target is a conflict only if its size
+ * differs, or if the WWID is one of tgt's defaults.
  */
 static int check_link(const Target *t, const Disk *d, STORAGED_ERR)
 {
@@ -195,15 +204,15 @@ static int check_link(const Target *t, const Disk *d, STORAGED_ERR)
         const bool is_default = strstr(d->volname, TGT_DEFAULT_WWID);
         Paths own = { &all, d->volname };
         char path[PATH_MAX];
-        int r;
 
         (void) snprintf(path, sizeof(path), "block/%s/size", name);
         if (!is_default && sysfs_number(t->sys, path, d->bytes / SECTOR) * SECTOR == d->bytes)
                 return 0;
-        r = target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, &all, err);
+        TRY(target_list_sessions(t, &sessions, err));
+        TRY(luns_read_disks(t, &sessions, &all, err));
         (void) snprintf(path, sizeof(path), "block/%s/slaves", name);
-        if (r < 0 || !(is_foreign(&own, -1, name, 0) || (is_default && sysfs_each(t->sys, path, is_foreign, &own) > 0)))
-                return r;
+        if (!is_foreign(&own, -1, name, 0) && (!is_default || sysfs_each(t->sys, path, is_foreign, &own) <= 0))
+                return 0;
         return error_set(err, -EBUSY,
                          "storage '%s': a LUN of another target has the same WWID as %s, so %s may lead to the wrong "
                          "data: give one of them another id on its server",
@@ -222,7 +231,10 @@ int luns_make_link(const Target *t, const Disk *d)
         return symlink(d->link, temporary) < 0 || rename(temporary, path) < 0 ? -errno : 0;
 }
 
-/* An activation may have found a map after the disks were read. */
+/*
+ * Returns true if the volume's link leads to a multipath map. An activation may have found the map after the disks were
+ * read.
+ */
 static bool is_linked_to_map(const Target *t, const Disk *d)
 {
         char path[PATH_MAX], old[sizeof(d->link)] = "";
@@ -258,34 +270,35 @@ static void request_map(const Target *t, const Disk *d)
 static int make_links(const Target *t, const Portal *unused, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
-        int r = read_volumes(t, &disks, err);
 
         (void) unused;
-        for (size_t i = 0; r >= 0 && wants_maps(t) && i < disks.n; i++)
+        TRY(read_volumes(t, &disks, err));
+        for (size_t i = 0; wants_maps(t) && i < disks.n; i++)
                 request_map(t, &disks.items[i]);
         if (str_eq(target_get(t, "content"), "none"))
-                return r;
-        for (size_t i = 0; r >= 0 && i < disks.n; i++)
-                if ((disk_has_map(&disks.items[i]) || !is_linked_to_map(t, &disks.items[i])) &&
-                    check_link(t, &disks.items[i], NULL) >= 0)
-                        (void) luns_make_link(t, &disks.items[i]); /* luns_activate() reports a failure */
-        return r;
+                return 0;
+        VEC_EACH (d, &disks)
+                if ((disk_has_map(d) || !is_linked_to_map(t, d)) && check_link(t, d, NULL) >= 0)
+                        (void) luns_make_link(t, d); /* luns_activate() reports a failure */
+        return 0;
 }
 
-/* In a process of its own: reading thousands of paths can take longer than `status` may. */
+/* Updates the links in a separate process, because reading thousands of paths can exceed the time limit of `status`. */
 void luns_keep_links(Target *t)
 {
-        static const Portal name = { .text = "@links" }; /* of the attempt; no portal can have it */
+        static const Portal name = { .text = "@links" }; /* names the attempt; no real portal has this name */
         uint64_t stamp, now = now_usec();
+        bool is_up_to_date;
         Attempt last;
 
-        if (t->lun_owner || (str_eq(target_get(t, "content"), "none") && !wants_maps(t)) ||
-            now < t->linked_usec + RELINK_USEC)
+        if (t->lun_owner || (str_eq(target_get(t, "content"), "none") && !wants_maps(t)))
+                return;
+        if (now < t->linked_usec + RELINK_USEC)
                 return;
         (void) luns_list_stamp(t, &stamp, NULL);
         attempt_read(t, &name, &last);
-        if (last.is_running || (stamp == t->linked_stamp && last.code == 0 && last.end_usec >= t->linked_usec) ||
-            attempt_begin(t, &name, make_links, NULL) < 0)
+        is_up_to_date = stamp == t->linked_stamp && last.code == 0 && last.end_usec >= t->linked_usec;
+        if (last.is_running || is_up_to_date || attempt_begin(t, &name, make_links, NULL) < 0)
                 return;
         t->linked_stamp = stamp;
         t->linked_usec = now;
@@ -295,18 +308,16 @@ void luns_keep_links(Target *t)
         } while (last.is_running && now_usec() < now + LINK_WAIT_USEC);
 }
 
-/* --- who uses them */
+/* --- users of LUNs */
 
 /* Only device-mapper counts its users. Other disks are claimed by mounts, swap and RAID, or opened by processes. */
 bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files)
 {
-        AUTO_JSON *holders = json_object_new_array();
+        AUTO_JSON *holders = json_array();
         AUTO(closep) int fd = -EBADF;
         Use use = { t->sys, .holders = holders };
         char path[PATH_MAX];
 
-        if (!holders)
-                return true;
         use_add(&use, d->block);
         if (use.n_open > 0 || json_count_rows(holders) > 0)
                 return true;
@@ -319,21 +330,21 @@ bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files)
         return fd < 0 && errno != ENXIO && errno != ENOENT;
 }
 
-/* Returns 1 if there is one. */
+/* Looks for a LUN that is in use. Returns 1 and the LUN in *ret, or 0. */
 static int find_used(const Target *t, const Sessions *sessions, bool with_maps, Disk *ret, STORAGED_ERR)
 {
         AUTO(open_files_deinit) OpenFiles files = { 0 };
         AUTO(disks_deinit) Disks disks = { 0 };
-        int r = luns_read_disks(t, sessions, &disks, err);
 
-        if (r >= 0 && disks.n > 0)
-                r = open_files_read(&files, err);
+        TRY(luns_read_disks(t, sessions, &disks, err));
+        if (disks.n > 0)
+                TRY(open_files_read(&files, err));
         VEC_EACH (d, &disks)
-                if (r >= 0 && (with_maps || !disk_has_map(d)) && luns_is_used(t, d, &files)) {
+                if ((with_maps || !disk_has_map(d)) && luns_is_used(t, d, &files)) {
                         *ret = *d;
                         return 1;
                 }
-        return r;
+        return 0;
 }
 
 int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR)
@@ -382,7 +393,7 @@ int luns_list(void *self, const struct storaged_list_filter *filter, storaged_vo
         return r;
 }
 
-/* The kernel sends an event for each disk that comes, goes or changes its size. */
+/* The stamp is the kernel's count of uevents, which grows whenever a disk appears, disappears or changes its size. */
 int luns_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
 {
         const Target *t = self;
@@ -420,9 +431,10 @@ int luns_activate(void *self, STORAGED_VOL, const char *snap, uint32_t mode, STO
 
         (void) mode;
         wait_for_volume(self, vol);
-        r = r ?: find_volume(self, vol, &d, err) ?: check_link(self, &d, err);
         if (r < 0)
                 return r;
+        TRY(find_volume(self, vol, &d, err));
+        TRY(check_link(self, &d, err));
         if (access(d.link, F_OK) < 0)
                 return error_set(err, -ENOENT, "udev has not created %s; run `udevadm settle` and try again", d.link);
         r = luns_make_link(self, &d);

@@ -4,17 +4,20 @@
 #include "common-san/target.h"
 #include "common/open-files.h"
 
-/* Adds the block device `dev`, or the multipath map that has it as a path. `d` has its name and its own link. */
+/*
+ * Adds the block device `dev`, or the multipath map that contains it. The caller fills in the volume name and the
+ * device's own link in `d`.
+ */
 int luns_add_disk(const Target *t, const char *dev, Disk *d, Disks *disks);
 /* Appends a disk for each path. */
 int luns_read_disks(const Target *t, const Sessions *sessions, Disks *ret, STORAGED_ERR);
 int luns_make_link(const Target *t, const Disk *d);
 bool luns_is_used(const Target *t, const Disk *d, const OpenFiles *files);
-/* The daemon finds out by these links which volume a guest's device is. */
+/* Updates the links to the LUNs, by which the daemon finds out which volume a guest's device is. */
 void luns_keep_links(Target *t);
-/* -EBUSY if anything on this node uses a LUN of these sessions. */
+/* Returns -EBUSY if anything on this node uses a LUN of these sessions. */
 int luns_check_unused(const Target *t, const Sessions *sessions, STORAGED_ERR);
-/* -EBUSY if a new session in the place of this one would leave a user with a dead device. */
+/* Returns -EBUSY if replacing the session would leave a user of its LUNs with a dead device. */
 int luns_check_replaceable(const Target *t, const Session *s, STORAGED_ERR);
 
 /* Operations of the plugin contract; `self` is a Target. */

@@ -37,7 +37,8 @@ int portal_parse(const char *text, unsigned port, Portal *ret)
 {
         bool has_brackets = text[0] == '[', is_bare_ipv6 = strchr(text, ':') != strrchr(text, ':');
         const char *host = text + has_brackets, *rest;
-        size_t n = strcspn(host, has_brackets ? "]" : is_bare_ipv6 ? "" : ":");
+        const char *port_separator = is_bare_ipv6 ? "" : ":";
+        size_t n = strcspn(host, has_brackets ? "]" : port_separator);
         Portal p = { .port = port };
 
         if (n >= sizeof(p.host) || (has_brackets && !host[n]))

@@ -11,10 +11,13 @@ typedef struct Portal {
         char text[PORTAL_HOST_MAX + 16];
         char host[PORTAL_HOST_MAX];
         unsigned port;
-        bool is_name; /* not an address */
+        bool is_name; /* `host` is a host name, not an address */
 } Portal;
 
-/* `port` applies if the text has none. Pure; fuzzed, as targets announce portals. -EINVAL. */
+/*
+ * Parses a portal, with `port` as the default port. Returns -EINVAL if it is invalid. The parser does no I/O, and is
+ * fuzzed because targets announce portals.
+ */
 int portal_parse(const char *text, unsigned port, Portal *ret);
-/* The portal's first address. May wait for a name server. */
+/* Resolves the portal to its first address. May wait for a name server. */
 int portal_resolve(const Portal *p, Portal *ret, struct storaged_error *err);

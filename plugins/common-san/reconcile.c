@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The kernel or iscsid restores a session that exists. We make those that are missing, and find out why one is down. */
+/* Creates missing sessions, and finds out why a session is down. The kernel or iscsid restores existing sessions. */
 #include "common-san/reconcile.h"
 
 #include <poll.h>
@@ -12,10 +12,10 @@
 #include "common-san/routes.h"
 
 #define ACTIVATE_USEC (25 * USEC_PER_SEC)
-#define GRACE_USEC (2 * USEC_PER_SEC) /* for the other portals, once the first is up */
+#define GRACE_USEC (2 * USEC_PER_SEC) /* how long to wait for the other portals once the first is up */
 #define POLL_MS 50
 
-enum { TENDED_WITHOUT_DISCOVERY = 1 };
+enum { PORTAL_E_NO_DISCOVERY = 1 };
 
 /* --- in the background */
 
@@ -23,33 +23,35 @@ static int log_in(const Target *t, const Offer *here, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         AUTO(closep) int lock = attempt_lock_portal(t, &here->portal, err);
-        int r = lock < 0 ? lock : target_list_sessions(t, &sessions, err);
-        const Session *s = sessions_find(&sessions, here->portal.text);
+        const Session *s;
+        int r;
+
+        if (lock < 0)
+                return lock;
+        r = target_list_sessions(t, &sessions, err);
+        s = sessions_find(&sessions, here->portal.text);
 
         if (s && t->transport->update)
                 t->transport->update(t, s, here);
         if (r < 0 || (s && s->is_live))
                 return r;
         if (!s && target_is_left_to_pve(t)) {
-                r = t->transport->try_login(t, here, err);
-                if (r < 0)
-                        return r;
+                TRY(t->transport->try_login(t, here, err));
                 return error_set(err, -EINPROGRESS, "Proxmox VE has not connected it yet");
         }
         if (t->host->root[0])
                 return error_set(err, -EOPNOTSUPP, "a storaged with --root makes no sessions");
         if (s) {
-                r = t->transport->try_login(t, here, err);
-                if (r < 0 || !s->is_ours || !t->transport->is_outdated || !t->transport->is_outdated(t, s))
+                r = TRY(t->transport->try_login(t, here, err));
+                if (!s->is_ours || !t->transport->is_outdated || !t->transport->is_outdated(t, s))
                         return r;
-                r = luns_check_replaceable(t, s, err) ?: t->transport->logout(t, s, err);
+                TRY(luns_check_replaceable(t, s, err));
+                TRY(t->transport->logout(t, s, err));
         }
-        if (r != 0)
-                return r;
         return t->transport->login(t, here, err);
 }
 
-static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
+static int reconcile_portal(const Target *t, const Portal *p, STORAGED_ERR)
 {
         AUTO(offers_deinit) Offers offers = { 0 };
         Offer here = { 0 };
@@ -62,7 +64,7 @@ static int tend_portal(const Target *t, const Portal *p, STORAGED_ERR)
         if (p->is_name)
                 return 0;
         TRY(log_in(t, &here, err));
-        return offers.n == 0 ? TENDED_WITHOUT_DISCOVERY : 0;
+        return offers.n == 0 ? PORTAL_E_NO_DISCOVERY : 0;
 }
 
 /* --- in the worker */
@@ -75,7 +77,7 @@ static int fail(const Target *t, const Routes *routes, STORAGED_ERR)
         return error_set(err, code ?: -EHOSTUNREACH, "storage '%s': %s", t->storage, text);
 }
 
-/* Tries each portal that is down once. Returns the number of those whose result is missing. */
+/* Starts one attempt on each portal that is down. Returns the number of portals whose result is still missing. */
 static int try_once(const Target *t, const Routes *routes, uint64_t since_usec, STORAGED_ERR)
 {
         int n = 0;
@@ -84,13 +86,16 @@ static int try_once(const Target *t, const Routes *routes, uint64_t since_usec, 
                 bool is_untried = route->state == ROUTE_DOWN && route->last.end_usec < since_usec;
 
                 if (is_untried)
-                        TRY(attempt_begin(t, &route->portal, tend_portal, err));
+                        TRY(attempt_begin(t, &route->portal, reconcile_portal, err));
                 n += is_untried || route->last.is_running || (route->state == ROUTE_DOWN && route->last.code >= 0);
         }
         return n;
 }
 
-/* A new storage is activated before it is in storage.cfg, and only then will Proxmox VE connect it. */
+/*
+ * Returns true if a portal waits for Proxmox VE to connect it. A new storage is activated before it is in storage.cfg,
+ * and Proxmox VE connects it only afterwards.
+ */
 static bool awaits_pve(const Routes *routes)
 {
         VEC_EACH (route, routes)
@@ -111,7 +116,9 @@ int reconcile_activate(void *self, STORAGED_ERR)
                 uint64_t now = now_usec();
                 bool is_up;
 
-                r = routes_read(t, &routes, err) ?: try_once(t, &routes, begin, err);
+                r = routes_read(t, &routes, err);
+                if (r == 0)
+                        r = try_once(t, &routes, begin, err);
                 is_up = routes_count(&routes, ROUTE_UP) > 0;
                 if (is_up && end > now + GRACE_USEC)
                         end = is_first ? now : now + GRACE_USEC;
@@ -122,13 +129,14 @@ int reconcile_activate(void *self, STORAGED_ERR)
         return r;
 }
 
-/* The other portals were never learnt, so the guests would stop when this one's controller reboots. */
+/* Warns if discovery has revealed no other portal. The guests would stop when the only portal's controller reboots. */
 static void explain_single_path(const Target *t, const Routes *routes, struct storaged_status *ret)
 {
         const Route *only = &routes->items[routes->n - 1];
         bool is_single = routes->n == 1 || (routes->n == 2 && routes->items[0].portal.is_name);
+        bool relies_on_discovery = !target_get(t, "portals") && !t->lun_owner;
 
-        if (is_single && only->last.code == TENDED_WITHOUT_DISCOVERY && !target_get(t, "portals") && !t->lun_owner)
+        if (is_single && only->last.code == PORTAL_E_NO_DISCOVERY && relies_on_discovery)
                 (void) snprintf(ret->reason, sizeof(ret->reason),
                                 "discovery at %.100s does not list the target, so no other path is known: allow it, or "
                                 "set 'portals'",
@@ -141,9 +149,10 @@ int reconcile_status(void *self, struct storaged_status *ret, STORAGED_ERR)
         Target *t = self;
         char initiator[TARGET_NAME_MAX];
 
-        TRY(t->transport->get_initiator(t->host, initiator, err) ?: routes_read(t, &routes, err));
+        TRY(t->transport->get_initiator(t->host, initiator, err));
+        TRY(routes_read(t, &routes, err));
         VEC_EACH (route, &routes)
-                if (route_is_due(route, now_usec()) && attempt_begin(t, &route->portal, tend_portal, err) < 0)
+                if (route_is_due(route, now_usec()) && attempt_begin(t, &route->portal, reconcile_portal, err) < 0)
                         t->host->log(t->host->handle, STORAGED_LOG_WARNING, "%s", err->text);
         if (routes_count(&routes, ROUTE_UP) == 0)
                 return fail(t, &routes, err);
@@ -159,16 +168,14 @@ int reconcile_deactivate(void *self, STORAGED_ERR)
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         struct storaged_error why = STORAGED_ERROR_INIT;
         const Target *t = self;
-        int r;
+        int r = 0;
 
         attempt_wait_all(t);
-        r = target_list_sessions(t, &sessions, err);
+        TRY(target_list_sessions(t, &sessions, err));
         for (size_t i = sessions.n; i-- > 0;)
                 if (!sessions.items[i].is_ours)
                         VEC_REMOVE(&sessions, i);
-        r = r ?: luns_check_unused(t, &sessions, err);
-        if (r < 0)
-                return r;
+        TRY(luns_check_unused(t, &sessions, err));
         VEC_EACH (s, &sessions)
                 if (t->transport->logout(t, s, &why) < 0)
                         r = error_set(err, -EBUSY, "storage '%s': can't log out of portal %s: %s", t->storage,

@@ -3,9 +3,9 @@
 /* Keeps a session to every portal. These are operations of the plugin contract; `self` is a Target. */
 #include "common-san/target.h"
 
-/* Waits for the first session. */
+/* Starts the logins, and waits for the first session. */
 int reconcile_activate(void *self, STORAGED_ERR);
-/* Ends the storage's own sessions. -EBUSY while this node uses one of their LUNs. */
+/* Ends the storage's own sessions. Returns -EBUSY while this node uses one of their LUNs. */
 int reconcile_deactivate(void *self, STORAGED_ERR);
-/* Also begins the attempts that are due: the daemon calls it about once a second. */
+/* Reports the status, and begins the login attempts that are due. The daemon calls this about once a second. */
 int reconcile_status(void *self, struct storaged_status *ret, STORAGED_ERR);

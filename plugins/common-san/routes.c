@@ -4,11 +4,12 @@
 #include <limits.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-san/dirs.h"
 #include "common/text.h"
 
 #define RETRY_USEC (3 * USEC_PER_SEC)
-#define REFUSED_RETRY_USEC (10 * USEC_PER_SEC) /* arrays log each refusal */
+#define REFUSED_RETRY_USEC (10 * USEC_PER_SEC) /* retry less often, as arrays log each refusal */
 #define DISCOVERY_USEC (30 * USEC_PER_SEC)
 #define LIST_MAX (ROUTES_MAX * sizeof(Portal))
 
@@ -27,7 +28,9 @@ void routes_remember(const Target *t, const Portal *from, const Offers *offers)
                 strbuf_addf(&text, "%s\n", offers->items[i].portal.text);
         (void) snprintf(path, sizeof(path), "%s/%s", t->state_dir, from->text);
         (void) text_read(path, LIST_MAX, &old);
-        if (text.len > 0 && !text.error && !str_eq(old, text.data) && dirs_make(t->state_dir, 0700) == 0)
+        if (text.len == 0 || text.error || str_eq(old, text.data))
+                return;
+        if (dirs_make(t->state_dir, 0700) == 0)
                 (void) text_write(path, text.data); /* the next discovery tries again */
 }
 
@@ -50,13 +53,14 @@ static int add_announced(const Target *t, Routes *routes, size_t i)
         AUTO(freep) char *text = NULL;
         Route *from = &routes->items[i];
         char path[PATH_MAX];
+        bool announces_only_others, may_be_referral = from->portal.is_name || from->last.code == -EKEYREJECTED;
         int r;
 
         (void) snprintf(path, sizeof(path), "%s/%s", t->state_dir, from->portal.text);
         (void) text_read(path, LIST_MAX, &text);
         r = strlist_split(&lines, text ?: "", "\n");
-        if (from->state == ROUTE_DOWN && lines.n > 0 && !strlist_has(&lines, from->portal.text) &&
-            (from->portal.is_name || from->last.code == -EKEYREJECTED))
+        announces_only_others = lines.n > 0 && !strlist_has(&lines, from->portal.text);
+        if (from->state == ROUTE_DOWN && announces_only_others && may_be_referral)
                 from->state = ROUTE_REFERRAL;
         if (!from->portal.is_name && target_get(t, "portals"))
                 return r;
@@ -68,10 +72,9 @@ static int add_announced(const Target *t, Routes *routes, size_t i)
 int routes_read(const Target *t, Routes *ret, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
-        int r = target_list_sessions(t, &sessions, err);
+        int r = 0;
 
-        if (r < 0)
-                return r;
+        TRY(target_list_sessions(t, &sessions, err));
         for (size_t i = 0; r >= 0 && i < t->portals.n; i++)
                 r = add(t, ret, t->portals.items[i]);
         for (size_t i = 0; r >= 0 && i < sessions.n; i++)
@@ -115,19 +118,17 @@ static bool fail_alike(const Route *a, const Route *b)
         return a->state == ROUTE_DOWN && b->state == ROUTE_DOWN && str_eq(route_get_cause(a), route_get_cause(b));
 }
 
-/* Adds nothing unless the route is the first with its cause. */
+/* Appends all portals that fail like `route`, and the cause. Adds nothing unless `route` is the first of that group. */
 static void add_group(StrBuf *text, const Routes *routes, const Route *route)
 {
+        const char *opening = text->len ? "; portal " : "portal ";
+
         VEC_EACH (other, routes) {
                 if (!fail_alike(route, other))
                         continue;
                 if (other < route)
                         return;
-                strbuf_addf(text, "%s%s",
-                            other > route ? ", "
-                            : text->len   ? "; portal "
-                                          : "portal ",
-                            other->portal.text);
+                strbuf_addf(text, "%s%s", other > route ? ", " : opening, other->portal.text);
         }
         strbuf_addf(text, ": %s", route_get_cause(route));
 }

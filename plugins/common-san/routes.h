@@ -8,7 +8,7 @@
 enum route_state {
         ROUTE_DOWN,
         ROUTE_UP,
-        ROUTE_REFERRAL, /* it only leads to other routes: a host name, or a portal for discovery */
+        ROUTE_REFERRAL, /* a host name or a discovery portal, which only leads to other routes */
 };
 
 typedef struct Route {
@@ -20,14 +20,17 @@ typedef struct Route {
 typedef VEC(Route) Routes;
 
 void routes_deinit(Routes *routes);
-/* Never waits for the network. */
+/* Lists the storage's portals with their states. Never waits for the network. */
 int routes_read(const Target *t, Routes *ret, STORAGED_ERR);
 /* Stores the portals that `from` announces, so that the node finds them after a boot while `from` is down. */
 void routes_remember(const Target *t, const Portal *from, const Offers *offers);
 
-/* These are pure. */
+/* The following functions do no I/O. */
 size_t routes_count(const Routes *routes, enum route_state state);
 bool route_is_due(const Route *route, uint64_t now);
 const char *route_get_cause(const Route *route);
-/* Names those that are down, grouped by cause. Returns the most telling error, or 0 if no attempt has failed. */
+/*
+ * Describes the portals that are down, grouped by cause. Returns the most informative error, or 0 if no attempt has
+ * failed.
+ */
 int routes_explain(const Routes *routes, char *ret, size_t size);

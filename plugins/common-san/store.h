@@ -5,7 +5,7 @@
 #include "common-san/luns.h"
 #include "common-san/reconcile.h"
 
-/* The plugin defines it. */
+/* Each plugin defines its transport under this name. */
 extern const Transport san_transport;
 
 extern const struct storaged_action san_store_actions[];
@@ -20,7 +20,7 @@ int san_store_act(const struct storaged_host *host, void *self, const char *acti
                   storaged_json_fn fn, void *userdata, STORAGED_ERR);
 
 #define SAN_STORE_TRAITS(type, ...) SAN_STORE_TRAITS_BY("target", type, __VA_ARGS__)
-/* `key`: the property with the target's name. */
+/* The traits of a SAN storage. `key` is the property that has the target's name. */
 #define SAN_STORE_TRAITS_BY(key, type, ...)                                                                       \
         { .size = sizeof(struct storaged_traits),                                                                 \
           .flags = STORAGED_TRAIT_HOST_STREAMS,                                                                   \
@@ -38,7 +38,10 @@ int san_store_act(const struct storaged_host *host, void *self, const char *acti
           .description = "More portals, in place of those that the target announces." }, \
                 { .name = "bwlimit" }, { .name = "content" }, { .name = "disable" }, { .name = "nodes" }
 
-/* The capabilities are for the transport's module and its secrets in sysfs, and to see who has a disk open. */
+/*
+ * The common members of a SAN plugin. It needs the capabilities to load the transport's kernel module, to access
+ * secrets in sysfs, and to see who has a disk open.
+ */
 #define SAN_STORE_MEMBERS SAN_STORE_MEMBERS_CHECKED_BY(san_store_check_config)
 #define SAN_STORE_MEMBERS_CHECKED_BY(check)                                                                           \
         .flags = STORAGED_PLUGIN_PROBED, .sharing = STORAGED_SHARED_ALWAYS,                                           \

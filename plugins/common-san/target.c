@@ -22,7 +22,7 @@ bool target_name_is_valid(const char *name)
         return isalnum((unsigned char) name[0]) && strlen(name) < TARGET_NAME_MAX;
 }
 
-/* FNV-1a, including the NUL. */
+/* Adds `text`, including its NUL, to an FNV-1a hash. */
 static uint32_t hash_add(uint32_t hash, const char *text)
 {
         do
@@ -80,33 +80,33 @@ static int add_portals(Target *t, const char *key, STORAGED_ERR)
         return 0;
 }
 
-/* With the hash, a storage does not inherit the portals of an earlier one with the same id. */
-static int set_directories(Target *t)
+/*
+ * Sets the target's directories. The hash keeps a storage from inheriting the portals of an earlier storage with the
+ * same ID.
+ */
+static void set_directories(Target *t)
 {
         uint32_t hash = target_hash(t, t->name ?: "");
         const char *root = t->host->root;
 
         t->run_dir = xasprintf("%s/portals/%s.%08x", t->host->run_dir, t->storage, hash);
         t->state_dir = xasprintf("%s/var/lib/storaged/portals/%s.%08x", root, t->storage, hash);
-        return str_printf(&t->link_dir, "%s/dev/storaged/%s/%s", root, t->transport->type, t->storage);
+        t->link_dir = xasprintf("%s/dev/storaged/%s/%s", root, t->transport->type, t->storage);
 }
 
 int target_new(const struct storaged_host *host, const Transport *transport, const struct storaged_config *config,
                Target **ret, STORAGED_ERR)
 {
-        AUTO(target_freep) Target *t = malloc(sizeof(*t));
-        AUTO(freep) char *sys = NULL;
-        int r;
+        AUTO(target_freep) Target *t = xcalloc(1, sizeof(*t));
+        AUTO(freep) char *sys = xasprintf("%s/sys", host->root);
 
-        if (!t)
-                return error_oom(err);
-        *t = (Target) { host, transport, .sys = -EBADF };
-        r = str_set(&t->storage, config->storage) ?: str_printf(&sys, "%s/sys", host->root);
-        for (size_t i = 0; r >= 0 && i < config->n_pairs; i++)
-                r = strlist_adds(&t->config, config->pairs[i].key) ?: strlist_adds(&t->config, config->pairs[i].value);
+        *t = (Target) { host, transport, .storage = xstrdup(config->storage), .sys = -EBADF };
+        for (size_t i = 0; i < config->n_pairs; i++) {
+                strlist_append(&t->config, config->pairs[i].key);
+                strlist_append(&t->config, config->pairs[i].value);
+        }
         t->name = target_get(t, target_get_name_key(t));
-        if (r < 0 || set_directories(t) < 0)
-                return error_oom(err);
+        set_directories(t);
         if (t->name && !target_name_is_valid(t->name))
                 return error_set_param(err, -EINVAL, target_get_name_key(t),
                                        "invalid target '%.230s': use a name that `pvesm scan %s` prints", t->name,
@@ -152,11 +152,11 @@ int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR)
 {
         int r = t->sys < 0 ? 0 : t->transport->list_sessions(t, ret);
 
-        /* -ENOENT: the transport's module is not loaded yet. */
+        /* -ENOENT only means that the transport's kernel module is not loaded yet. */
         return r < 0 && r != -ENOENT ? error_set(err, r, "can't read the sessions in /sys: %s", strerror(-r)) : 0;
 }
 
-/* sysfs dates an entry when it is first looked up, so a session is never newer than that. */
+/* sysfs dates an entry when it is first looked up, so a session is at least as old as its entry. */
 bool session_entry_is_new(const Target *t, int dir, const char *name)
 {
         struct stat st;
@@ -168,8 +168,11 @@ const Session *sessions_find(const Sessions *sessions, const char *portal)
 {
         const Session *found = NULL;
 
-        VEC_EACH (s, sessions)
-                if ((!portal || str_eq(s->portal.text, portal)) && (!found || s->is_live))
+        VEC_EACH (s, sessions) {
+                bool is_match = !portal || str_eq(s->portal.text, portal);
+
+                if (is_match && (!found || s->is_live))
                         found = s;
+        }
         return found;
 }

@@ -13,26 +13,26 @@
 
 /* The kernel's connection to one portal: an iSCSI session or an NVMe controller. */
 typedef struct Session {
-        char name[32]; /* in sysfs */
+        char name[32]; /* the session's name in sysfs */
         Portal portal;
         bool is_live;
-        bool is_new;  /* its disks may still be on their way */
-        bool is_ours; /* made for this storage; no other is ever ended */
+        bool is_new;  /* some of the session's disks may not have appeared yet */
+        bool is_ours; /* made for this storage; storaged never ends other sessions */
 } Session;
 
-/* What a portal announces. */
+/* A target and one of its portals, as announced by discovery. */
 typedef struct Offer {
         char target[TARGET_NAME_MAX];
         Portal portal;
         unsigned group; /* iSCSI's portal group tag */
 } Offer;
 
-/* A LUN, as one session has it. */
+/* A LUN as seen through one session. */
 typedef struct Disk {
         char volname[256];
-        char path[32];  /* its own device */
-        char block[32]; /* the device to use: its multipath map, if it has one */
-        char link[320]; /* udev's link to that; it follows the WWID */
+        char path[32];  /* the block device of this path */
+        char block[32]; /* the device to use: the multipath map, if there is one */
+        char link[320]; /* udev's link to `block`, which follows the WWID */
         uint64_t bytes;
 } Disk;
 
@@ -41,34 +41,37 @@ typedef VEC(Offer) Offers;
 typedef VEC(Disk) Disks;
 typedef struct Target Target;
 
-/* Errors give only the cause; the caller names the portal. -EHOSTUNREACH: no answer; -EKEYREJECTED: refused. */
+/*
+ * The operations of iSCSI or NVMe. Their messages give only the cause, and the caller names the portal. They return
+ * -EHOSTUNREACH if the portal doesn't answer, and -EKEYREJECTED if it refuses the node.
+ */
 typedef struct Transport {
         const char *type;
         unsigned port;
-        const char *name_key;      /* the property with the target's name; NULL: "target" */
-        const char *portals_key;   /* the column of a scan with its portals; NULL: "portal" */
-        const char *volume_prefix; /* before the WWID of an NVMe namespace; or NULL */
+        const char *name_key;      /* the property with the target's name; NULL means "target" */
+        const char *portals_key;   /* the scan column with the portals; NULL means "portal" */
+        const char *volume_prefix; /* optional: precedes an NVMe namespace's WWID in a volume name */
         const char *initiator_file, *id_file;
-        /* Whether Proxmox VE makes the storage's sessions, so that storaged only uses them; or NULL. */
+        /* Optional: returns true if Proxmox VE makes the storage's sessions, so that storaged only uses them. */
         bool (*is_left_to_pve)(const Target *t);
         int (*compare_names)(const char *a, const char *b);
-        /* These never wait for the network. */
+        /* The next four operations never wait for the network. */
         int (*get_initiator)(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
-        /* A second name that must be unique, from `id_file`; or NULL. */
+        /* Optional: reads the node's second unique identifier from `id_file`. */
         int (*get_id)(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
         int (*list_sessions)(const Target *t, Sessions *ret);
         int (*list_disks)(const Target *t, const Session *s, Disks *ret);
-        /* These may. */
+        /* The remaining operations may wait for the network. */
         int (*discover)(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR);
-        /* Whether the target would accept this node. Leaves no session. */
+        /* Tests whether the target would accept this node. Leaves no session. */
         int (*try_login)(const Target *t, const Offer *o, STORAGED_ERR);
         int (*login)(const Target *t, const Offer *o, STORAGED_ERR);
         int (*logout)(const Target *t, const Session *s, STORAGED_ERR);
-        /* Whether the session reconnects with a secret that the storage no longer has; or NULL. */
+        /* Optional: returns true if the session reconnects with a secret that the storage no longer has. */
         bool (*is_outdated)(const Target *t, const Session *s);
-        /* Upkeep of a portal that has a session; or NULL. */
+        /* Optional: does the periodic maintenance of a portal that has a session. */
         void (*update)(const Target *t, const Session *s, const Offer *o);
-        /* Removes what logins have stored on the node; or NULL. */
+        /* Optional: removes what logins have stored on the node. */
         void (*forget)(const Target *t);
 } Transport;
 
@@ -76,13 +79,13 @@ struct Target {
         const struct storaged_host *host;
         const Transport *transport;
         char *storage;
-        StrList config;                     /* key, value, key, … */
-        const char *name;                   /* NULL in a scan */
-        StrList portals;                    /* the configured ones */
-        char *run_dir;                      /* the last attempt on each portal */
-        char *state_dir;                    /* what each portal has announced */
-        char *link_dir;                     /* a link for each volume */
-        int sys;                            /* /sys */
+        StrList config;                     /* the properties, as alternating keys and values */
+        const char *name;                   /* the target's name; NULL in a scan */
+        StrList portals;                    /* the configured portals */
+        char *run_dir;                      /* holds the result of the last attempt on each portal */
+        char *state_dir;                    /* holds what each portal has announced */
+        char *link_dir;                     /* holds a link for each volume */
+        int sys;                            /* a descriptor of /sys */
         uint64_t linked_stamp, linked_usec; /* when the links were last updated */
         void *lun_owner;                    /* a plugin that scans and links single LUNs itself; or NULL */
 };
@@ -98,17 +101,17 @@ const char *target_get_name_key(const Target *t);
 /* Whether the node has that Perl module of Proxmox VE, such as "Multipath/Config.pm". */
 bool target_has_pve_module(const Target *t, const char *module);
 bool target_is_left_to_pve(const Target *t);
-/* A secret of one line; "" if the storage has none. */
+/* Reads a secret of one line. The result is "" if the storage has no such secret. */
 int target_read_secret(const Target *t, const char *key, char *ret, size_t size, STORAGED_ERR);
 int target_list_sessions(const Target *t, Sessions *ret, STORAGED_ERR);
-/* Such a name is safe as a file name, an argument, and a value in a list of options. */
+/* Returns true if the name is safe as a file name, an argument, and a value in a list of options. */
 bool target_name_is_valid(const char *name);
-/* Stands for the storage and `text` in names of limited length. */
+/* Returns a hash of the storage's ID and `text`, for use in names of limited length. */
 uint32_t target_hash(const Target *t, const char *text);
 
-/* For Session.is_new, from its entry in sysfs. */
+/* Returns true if the session's entry in sysfs is recent. The result is for Session.is_new. */
 bool session_entry_is_new(const Target *t, int dir, const char *name);
-/* Prefers a live one. `portal` NULL: to any portal. */
+/* Finds a session to `portal`, or to any portal if that is NULL. Prefers a live session. */
 const Session *sessions_find(const Sessions *sessions, const char *portal);
 
 static inline bool disk_has_map(const Disk *d)
