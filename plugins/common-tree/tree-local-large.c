@@ -12,7 +12,7 @@
 #include "common/helpers.h"
 
 #define BATCH_MAX 1024u
-#define ENTRIES_PER_THREAD 64u /* for fewer a thread doesn't pay */
+#define ENTRIES_PER_THREAD 64u /* fewer entries are not worth a thread */
 
 typedef struct Entry {
         const char *name;
@@ -28,7 +28,10 @@ typedef struct Batch {
         char names[BATCH_MAX * 48];
 } Batch;
 
-/* 1: there may be more; 0: the end; -errno, after the entries in the batch. */
+/*
+ * Fills the batch with names. Returns 1 if there may be more, 0 at the end, or -errno. After an error, the names that
+ * were read are still valid.
+ */
 static int batch_read(Batch *b, LocalDir *d)
 {
         size_t used = 0;
@@ -61,7 +64,7 @@ static void *batch_stat(void *userdata)
         return NULL;
 }
 
-/* Empties the batch. */
+/* Passes the batch's entries to `fn`, and empties the batch. */
 static int batch_give(Batch *b, TreeEntryFn fn, void *userdata, int *error)
 {
         int r = 0;
@@ -71,7 +74,7 @@ static int batch_give(Batch *b, TreeEntryFn fn, void *userdata, int *error)
 
                 if (e->error == 0)
                         r = fn(userdata, e->name, &e->attr);
-                else if (e->error != -ENOENT) /* else it was removed meanwhile */
+                else if (e->error != -ENOENT) /* skip an entry that was removed meanwhile */
                         *error = e->error;
         }
         b->n = 0;
@@ -99,6 +102,8 @@ int tree_local_dir_finish(LocalDir *d, TreeEntryFn fn, void *userdata, int *ret_
                 (void) batch_stat(current);
                 helpers_join(&helpers);
         }
-        *ret_error = error == 0 && more < 0 ? more : error;
+        if (error == 0 && more < 0)
+                error = more;
+        *ret_error = error;
         return r;
 }

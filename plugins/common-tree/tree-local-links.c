@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
-/* linux/magic.h lacks some of them. */
+/* Magic numbers of file systems that linux/magic.h may lack. */
 #define CIFS_MAGIC 0xff534d42u
 #define GFS2_MAGIC 0x01161970u
 
