@@ -59,9 +59,15 @@ uint64_t zfs_parse_block_size(const char *text)
 {
         char *unit;
         uint64_t n = strtoull(text, &unit, 10);
-        unsigned shift = strcasecmp(unit, "k") == 0 ? 10 : strcasecmp(unit, "m") == 0 ? 20 : 0;
+        unsigned shift = 0;
 
-        return (shift || !*unit) && n <= 16 * MIB >> shift && n << shift >= 512 && powerof2(n) ? n << shift : 0;
+        if (strcasecmp(unit, "k") == 0)
+                shift = 10;
+        else if (strcasecmp(unit, "m") == 0)
+                shift = 20;
+        else if (*unit)
+                return 0;
+        return n <= 16 * MIB >> shift && n << shift >= 512 && powerof2(n) ? n << shift : 0;
 }
 
 /* --- datasets */
@@ -88,13 +94,15 @@ static int add_row(Datasets *all, char *line, const char *pool)
                         .snapshot = at ? at + 1 : NULL,
                         .origin = skip_pool(f[ORIGIN], pool),
                         .clones = f[CLONES][0] && !str_eq(f[CLONES], "-") ? f[CLONES] : NULL,
-                        .bytes = strtoull(f[VOLSIZE], NULL, 10) ?: strtoull(f[REFQUOTA], NULL, 10),
+                        .bytes = strtoull(f[VOLSIZE], NULL, 10),
                         .data_bytes = strtoull(f[DATA], NULL, 10),
                         .block_bytes = strtoull(f[BLOCK], NULL, 10),
                         .ctime = strtoull(f[CREATION], NULL, 10),
                         .id = strtoull(f[ID], NULL, 10),
                         .is_filesystem = str_eq(f[TYPE], "filesystem"),
                         .is_held = at && !str_eq(f[USERREFS], "0") };
+        if (d.bytes == 0)
+                d.bytes = strtoull(f[REFQUOTA], NULL, 10);
         return d.name ? VEC_PUSH(all, d) : 0;
 }
 
@@ -104,7 +112,10 @@ int datasets_parse(Datasets *d, const char *pool)
 
         for (char *rest = d->text; r == 0 && rest && *rest;)
                 r = add_row(d, strsep(&rest, "\n"), pool);
-        /* A received volume may be younger than its snapshots, and a renamed child older than its parent. */
+        /*
+         * Move the volume to the front. A received volume may be younger than its snapshots, and a renamed child older
+         * than its parent.
+         */
         for (size_t i = 1; r == 0 && i < d->n; i++) {
                 Dataset row = d->items[i];
 
@@ -190,16 +201,17 @@ void pool_parse_status(const char *text, PoolHealth *ret)
 {
         char line[512], name[ZFS_NAME_MAX], state[16];
         uint64_t reads, writes, checksums;
-        bool is_cache = false; /* only the spares follow, and they have no counters */
+        bool is_cache = false; /* stays set: only spares follow the caches, and spares have no counters */
 
         *ret = (PoolHealth) { 0 };
         while (take_line(&text, line, sizeof(line))) {
                 int n = sscanf(line, "%255s %15[A-Z] %" SCNu64 " %" SCNu64 " %" SCNu64, name, state, &reads, &writes,
                                &checksums);
+                bool has_errors = n == 5 && (reads || writes || checksums);
 
                 if (n == 1 && str_eq(name, "cache"))
                         is_cache = true;
-                if (n == 5 && (!str_eq(state, "ONLINE") || reads || writes || checksums))
+                if (has_errors || (n == 5 && !str_eq(state, "ONLINE")))
                         memcpy(ret->device, name, strlen(name) + 1);
                 if (n == 5 && !str_eq(state, "ONLINE") && !is_cache)
                         ret->is_degraded = true;

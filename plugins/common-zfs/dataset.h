@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What ZFS prints, and what follows from it. Pure; fuzzed. */
+/* Parses and evaluates the output of ZFS commands. These functions do no I/O, and are fuzzed. */
 #include <storaged/plugin.h>
 
 #include "base/macro.h"
@@ -8,24 +8,24 @@
 #include "base/vec.h"
 
 #define ZFS_NAME_MAX 256
-#define ZFS_BASE_SNAPSHOT "__base__"  /* of a template; its clones start there */
-#define ZFS_TEMPORARY "storaged-tmp-" /* NODE-PID follows */
+#define ZFS_BASE_SNAPSHOT "__base__"  /* the snapshot of a template from which clones are made */
+#define ZFS_TEMPORARY "storaged-tmp-" /* the prefix of temporary names; NODE-PID follows */
 #define DATASET_COLUMNS \
         "name,type,volsize,refquota,logicalreferenced,creation,origin,volblocksize,userrefs,objsetid,clones"
 
 typedef struct Dataset {
-        const char *full;     /* tank/data/vm-100-disk-0@one */
-        const char *name;     /* vm-100-disk-0@one */
-        const char *snapshot; /* one; or NULL */
-        const char *origin;   /* like `name`; NULL unless it is in the same storage */
-        const char *clones;   /* full names; or NULL */
-        uint64_t bytes;       /* of a file system: its quota, or 0 */
-        uint64_t data_bytes;  /* before compression */
+        const char *full;     /* the full name, such as tank/data/vm-100-disk-0@one */
+        const char *name;     /* the name within the storage, such as vm-100-disk-0@one */
+        const char *snapshot; /* the part after the @, or NULL */
+        const char *origin;   /* a clone's origin, in the form of `name`; NULL unless in the same storage */
+        const char *clones;   /* the full names of a snapshot's clones, or NULL */
+        uint64_t bytes;       /* the size; for a file system, its quota or 0 */
+        uint64_t data_bytes;  /* the amount of data before compression */
         uint64_t block_bytes, ctime, id;
         bool is_filesystem, is_held;
 } Dataset;
 
-/* In the order of creation. A family is a volume, followed by its snapshots and children. */
+/* A list of datasets in the order of creation. A "family" is a volume, followed by its snapshots and children. */
 typedef struct Datasets {
         Dataset *items;
         size_t n, size;
@@ -33,32 +33,32 @@ typedef struct Datasets {
 } Datasets;
 
 typedef struct PoolHealth {
-        char device[ZFS_NAME_MAX]; /* the last one that is not online or has errors; or "" */
+        char device[ZFS_NAME_MAX]; /* the last device that is not online or has errors, or "" */
         bool is_degraded;          /* a device is not online, not counting caches and spares */
         bool has_lost_data;
 } PoolHealth;
 
-/* Such a name means nothing to a shell or to ZFS. `more`: other characters to accept. */
+/* Returns true if no character of the name is special to a shell or to ZFS. `more` lists other characters to accept. */
 bool zfs_name_is_valid(const char *name, const char *more);
-/* The process that a temporary name belongs to; 0 if it is another node's, or not temporary. */
+/* Returns the process ID in a temporary name, or 0 if the name is another node's or not temporary. */
 int zfs_name_get_owner(const char *name, const char *node);
 int zfs_code_from_message(const char *message);
-/* Up to whole MiB and whole blocks. */
+/* Rounds a size up to whole MiB and whole blocks. */
 uint64_t zfs_round_size(uint64_t bytes, uint64_t block_bytes);
-/* 0 if ZFS has no such block size. */
+/* Parses a block size such as "16k". Returns 0 if ZFS has no such block size. */
 uint64_t zfs_parse_block_size(const char *text);
 
-/* Parses d->text in place, and keeps the rows below `pool`. -EBADMSG. */
+/* Parses d->text in place, and keeps the rows below `pool`. Returns -EBADMSG for a malformed row. */
 int datasets_parse(Datasets *d, const char *pool);
 void datasets_deinit(Datasets *d);
 const Dataset *family_find_snapshot(const Datasets *family, const char *snap);
-/* -EBUSY if anything but its own snapshots depends on the volume. */
+/* Returns -EBUSY if anything but its own snapshots depends on the volume. */
 int family_check_free(const Datasets *family, STORAGED_ERR);
 int family_check_childless(const Datasets *family, STORAGED_ERR);
 int family_check_latest(const Datasets *family, const Dataset *snapshot, STORAGED_ERR);
 int dataset_check_unneeded(const Dataset *snapshot, STORAGED_ERR);
-/* The template of a linked clone; or "". */
+/* Copies the name of a linked clone's template to `ret`, or "" for other datasets. */
 void dataset_get_base(const Dataset *d, char ret[static ZFS_NAME_MAX]);
 
-/* The output of `zpool status -p`. */
+/* Parses the output of `zpool status -p`. */
 void pool_parse_status(const char *text, PoolHealth *ret);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The operations of the plugin contract that both types share; `self` begins with a Zfs. */
+/* The plugin operations that the types zfs and zfspool share. `self` begins with a Zfs. */
 #include "common-zfs/store.h"
 
 #define ZFS_RET char ret_volname[static STORAGED_VOLNAME_MAX]
@@ -25,11 +25,11 @@ int zfs_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR);
 int zfs_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, ZFS_RET, STORAGED_ERR);
 int zfs_template(void *self, STORAGED_VOL, ZFS_RET, STORAGED_ERR);
 int zfs_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, ZFS_RET, STORAGED_ERR);
-/* `wanted` if it is free, or the guest's next name if that is NULL. -EEXIST. */
+/* Picks the name `wanted`, or the guest's next free name if `wanted` is NULL. Returns -EEXIST if the name is taken. */
 int zfs_pick_name(Zfs *z, uint32_t vmid, bool is_filesystem, const char *wanted, ZFS_RET, STORAGED_ERR);
 int zfs_create(Zfs *z, const char *name, bool is_filesystem, uint64_t bytes, STORAGED_ERR);
 int zfs_create_clone(Zfs *z, const Dataset *d, const char *snap, const char *name, STORAGED_ERR);
-/* With `is_template`, it also gets the snapshot for clones. */
+/* Renames a volume. With `is_template`, the volume also gets the snapshot for clones. */
 int zfs_give_name(Zfs *z, const Datasets *family, const char *name, bool is_template, STORAGED_ERR);
 /* Publishes a withdrawn volume again. Returns `r`, the result of what was done meanwhile, if that is an error. */
 int zfs_put_back(Zfs *z, const Dataset *d, int state, int r, STORAGED_ERR);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Space and health. Commands hang on a suspended pool, so its state comes from the kernel's file, which never does. */
+/* A pool's space and health. Commands hang on a suspended pool, so its state is read from a kernel file instead. */
 #include <inttypes.h>
 
 #include "base/try.h"
@@ -24,11 +24,10 @@ static int check_state(Zfs *z, STORAGED_ERR)
 int zfs_need_active(Zfs *z, struct storaged_status *ret, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
-        int r = check_state(z, err);
+        bool is_degraded = TRY(check_state(z, err)) > 0;
+        int r;
 
-        if (r < 0)
-                return r;
-        if (r > 0)
+        if (is_degraded)
                 (void) snprintf(ret->reason, sizeof(ret->reason), "%.255s", err->text);
         r = ZFS_READ(z, &text, err, "list", "-Hpo", "type,available,used,keystatus,readonly", z->dataset);
         if (r < 0 && r != -ENOENT)
@@ -63,7 +62,9 @@ void zfs_check_devices(Zfs *z, struct storaged_status *status)
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* the pool works, and zfs_health() reports the error */
         PoolHealth h;
 
-        if (status->is_active && !status->reason[0] && read_health(z, &h, &ignored) >= 0 && h.is_degraded)
+        if (!status->is_active || status->reason[0])
+                return;
+        if (read_health(z, &h, &ignored) >= 0 && h.is_degraded)
                 (void) snprintf(status->reason, sizeof(status->reason),
                                 "ZFS pool '%.190s' is DEGRADED: one of its devices is not online", z->pool);
 }
@@ -90,12 +91,10 @@ int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 {
         Zfs *z = self;
         PoolHealth h;
-        int r = check_state(z, err);
+        int r = 0;
 
-        if (r >= 0)
-                r = read_health(z, &h, err);
-        if (r < 0)
-                return r;
+        TRY(check_state(z, err));
+        TRY(read_health(z, &h, err));
         if (h.device[0])
                 r = report(fn, userdata, "ZFS_DEVICE_FAULT", "warning",
                            ZFS_WORD("device %s of ZFS pool '%s' is not online, or has had errors", h.device, z->pool),
@@ -108,8 +107,9 @@ int zfs_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_ERR)
 }
 
 /*
- * `zfs list` opens every dataset. ZFS posts an event for each change that a list shows, except for a disk's new size,
- * which its device has. Without any event, they may have been cleared.
+ * Hashes ZFS's events and the devices' sizes, which is cheaper than `zfs list` opening every dataset. ZFS posts an
+ * event for each change that a list shows, except for a disk's new size. If there are no events, they may have been
+ * cleared, so the stamp is 0.
  */
 int zfs_list_stamp(void *self, uint64_t *ret, STORAGED_ERR)
 {

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A rollback in ZFS destroys all later snapshots, so only the latest one is accepted. */
+/* Snapshots of ZFS volumes. A rollback destroys all later snapshots, so it is only allowed to the latest snapshot. */
 #include <fcntl.h>
 #include <inttypes.h>
 
+#include "base/try.h"
 #include "common-zfs/operations.h"
 #include "common/text.h"
 
 #define JOBS_MAX (1u << 20)
-#define SAVED_QUOTA "pve-storage:refquota" /* snapshots have no quota of their own */
+#define SAVED_QUOTA "pve-storage:refquota" /* saves the quota, which a snapshot doesn't keep */
 
 static bool is_internal(const char *snap)
 {
@@ -27,7 +28,7 @@ int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR)
 
         if (d->is_filesystem)
                 return ZFS_RUN(z, err, "snapshot", "-o", ZFS_WORD(SAVED_QUOTA "=%" PRIu64, d->bytes), full.text);
-        /* ZFS knows nothing of the device's page cache. */
+        /* Flush the device's page cache, which ZFS knows nothing about. */
         fd = open(ZFS_WORD("%s/%s", z->device_dir, d->name), O_RDONLY | O_CLOEXEC);
         if (fd >= 0 && fsync(fd) < 0)
                 return error_set(err, -errno, "can't flush %s: %m", d->full);
@@ -37,11 +38,10 @@ int zfs_take_snapshot(Zfs *z, const Dataset *d, const char *snap, STORAGED_ERR)
 int zfs_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
-        int r = refuse_internal(snap, err) ?: zfs_find_to_change(self, vol, NULL, &family, err);
 
-        r = r ?: zfs_commit(self, "snapshot.before", err);
-        if (r != 0)
-                return r;
+        TRY(refuse_internal(snap, err));
+        TRY(zfs_find_to_change(self, vol, NULL, &family, err));
+        TRY(zfs_commit(self, "snapshot.before", err));
         return zfs_take_snapshot(self, family.items, snap, err);
 }
 
@@ -49,24 +49,21 @@ static int restore_size(Zfs *z, const Dataset *d, const Dataset *snapshot, STORA
 {
         AUTO(freep) char *text = NULL;
         uint64_t quota;
-        int r;
 
-        if (!d->is_filesystem) /* or its device keeps the later size */
+        if (!d->is_filesystem) /* set volsize, or the device would keep its size from before the rollback */
                 return d->bytes == snapshot->bytes
                                ? 0
                                : ZFS_RUN(z, err, "set", ZFS_WORD("volsize=%" PRIu64, snapshot->bytes), d->full);
-        r = ZFS_READ(z, &text, err, "get", "-Hpo", "value", SAVED_QUOTA, snapshot->full);
-        if (r < 0 || sscanf(text, "%" SCNu64, &quota) != 1)
-                return r;
+        TRY(ZFS_READ(z, &text, err, "get", "-Hpo", "value", SAVED_QUOTA, snapshot->full));
+        if (sscanf(text, "%" SCNu64, &quota) != 1)
+                return 0;
         return ZFS_RUN(z, err, "set", zfs_quota(quota).text, d->full);
 }
 
 static int begin_rollback(Zfs *z, STORAGED_VOL, const char *snap, Datasets *family, STORAGED_ERR)
 {
-        int r = refuse_internal(snap, err) ?: zfs_find_to_change(z, vol, snap, family, err);
-
-        if (r != 0)
-                return r;
+        TRY(refuse_internal(snap, err));
+        TRY(zfs_find_to_change(z, vol, snap, family, err));
         return family_check_latest(family, family_find_snapshot(family, snap), err);
 }
 
@@ -77,22 +74,29 @@ int zfs_check_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
         return begin_rollback(self, vol, snap, &family, err);
 }
 
+static int roll_back_withdrawn(Zfs *z, const Dataset *d, const Dataset *snapshot, STORAGED_ERR)
+{
+        TRY(zfs_commit(z, "rollback.withdrawn", err));
+        TRY(ZFS_RUN(z, err, "rollback", snapshot->full));
+        return restore_size(z, d, snapshot, err);
+}
+
 int zfs_rollback(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        int r = begin_rollback(z, vol, snap, &family, err);
-        const Dataset *s = family_find_snapshot(&family, snap);
-        int state = r ?: z->access->withdraw(z, family.items, err);
+        int state, r;
 
-        if (state < 0)
-                return state;
-        r = zfs_commit(z, "rollback.withdrawn", err) ?: ZFS_RUN(z, err, "rollback", s->full);
-        r = r ?: restore_size(z, family.items, s, err);
+        TRY(begin_rollback(z, vol, snap, &family, err));
+        state = TRY(z->access->withdraw(z, family.items, err));
+        r = roll_back_withdrawn(z, family.items, family_find_snapshot(&family, snap), err);
         return zfs_put_back(z, family.items, state, r, err);
 }
 
-/* Without its last snapshot, __replicate_JOB_TIME__, a job of Proxmox VE can't continue. */
+/*
+ * Refuses to delete a snapshot __replicate_JOB_TIME__ while its Proxmox VE replication job exists. The job can't
+ * continue without its last snapshot.
+ */
 static int refuse_replicated(const Zfs *z, const char *snap, STORAGED_ERR)
 {
         const char *rest = str_skip(snap, "__replicate_");
@@ -112,12 +116,15 @@ int zfs_delete_snapshot(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        int r = (vol->is_base ? refuse_internal(snap, err) : 0) ?: refuse_replicated(z, snap, err) ?: zfs_find_to_change(z, vol, snap, &family, err);
-        const Dataset *s = family_find_snapshot(&family, snap);
+        const Dataset *s;
 
-        r = r ?: dataset_check_unneeded(s, err) ?: zfs_commit(z, "delete-snapshot.before", err);
-        if (r != 0)
-                return r;
+        if (vol->is_base)
+                TRY(refuse_internal(snap, err));
+        TRY(refuse_replicated(z, snap, err));
+        TRY(zfs_find_to_change(z, vol, snap, &family, err));
+        s = family_find_snapshot(&family, snap);
+        TRY(dataset_check_unneeded(s, err));
+        TRY(zfs_commit(z, "delete-snapshot.before", err));
         return ZFS_RUN(z, err, "destroy", s->full);
 }
 

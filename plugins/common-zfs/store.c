@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ZFS makes each change atomically. What takes several is built under a temporary name, which says whose it is, and is
- * then renamed. The licence of its libraries does not let us link them, so we run its commands.
+ * ZFS makes each change atomically. A dataset that takes several changes is built under a temporary name, which
+ * identifies its creator, and is then renamed. We run the commands of ZFS, because its licence does not let us link its
+ * libraries.
  */
 #include "common-zfs/store.h"
 
 #include <poll.h>
 #include <signal.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/proc.h"
 #include "base/try.h"
@@ -66,8 +68,8 @@ int zfs_exec(const char *const *argv, char **ret, STORAGED_ERR)
         if (p.status != 0)
                 return error_set(err, zfs_code_from_message(message.text), "%s: %s", argv[0], message.text);
         if (ret)
-                *ret = TAKE(p.out) ?: strdup("");
-        return ret && !*ret ? error_oom(err) : 0;
+                *ret = p.out ? TAKE(p.out) : xstrdup("");
+        return 0;
 }
 
 int zfs_check_name(const Zfs *z, const char *name, STORAGED_ERR)
@@ -93,13 +95,15 @@ bool zfs_pause(uint64_t end_usec)
 
 static int read_datasets(Zfs *z, const char *full, const char *types, Datasets *ret, STORAGED_ERR)
 {
+        bool is_family = !str_eq(full, z->dataset), begins_with_volume;
         int r;
 
         datasets_deinit(ret);
         TRY(ZFS_READ(z, &ret->text, err, "list", "-Hp", "-d1", "-screatetxg", "-t", types, "-o", DATASET_COLUMNS,
                      full));
         r = datasets_parse(ret, z->dataset);
-        if (r == 0 && !str_eq(full, z->dataset) && (ret->n == 0 || !str_eq(ret->items[0].full, full)))
+        begins_with_volume = ret->n > 0 && str_eq(ret->items[0].full, full);
+        if (r == 0 && is_family && !begins_with_volume)
                 r = -EBADMSG;
         return r < 0 ? error_set(err, r, "can't read %s: %s", full, strerror(-r)) : 0;
 }
@@ -108,7 +112,7 @@ int zfs_read_children(Zfs *z, Datasets *ret, STORAGED_ERR)
 {
         int r = read_datasets(z, z->dataset, "filesystem,volume", ret, err);
 
-        if (r == -ENOENT) /* that would say that a volume is gone */
+        if (r == -ENOENT) /* callers would take -ENOENT to mean that a volume is gone */
                 return error_set_param(err, -ENODEV, "pool", "ZFS has no dataset '%s': import its pool, or create it",
                                        z->dataset);
         return r;
@@ -150,7 +154,7 @@ int zfs_destroy(Zfs *z, const char *full, STORAGED_ERR)
         uint64_t end = now_usec() + BUSY_USEC;
         int r;
 
-        do /* udev reads a device after each writer has closed it */
+        do /* retry, because udev opens a device after each writer has closed it */
                 r = ZFS_RUN(z, err, "destroy", "-r", full);
         while (r == -EBUSY && zfs_pause(end));
         return r;
@@ -188,17 +192,17 @@ int zfs_sweep(Zfs *z, STORAGED_ERR)
 
 int zfs_find_to_change(Zfs *z, STORAGED_VOL, const char *snap, Datasets *ret, STORAGED_ERR)
 {
-        int r = zfs_find(z, vol, snap, ret, err);
         bool has_changed = false;
 
+        TRY(zfs_find(z, vol, snap, ret, err));
         VEC_EACH (d, ret) {
-                if (r == 0 && d->clones && strstr(d->clones, "/" ZFS_TEMPORARY))
-                        r = zfs_sweep(z, err);
-                else if (r == 0 && d->snapshot && is_left_over(z, d->snapshot))
-                        r = ZFS_RUN(z, err, "destroy", d->full);
+                if (d->clones && strstr(d->clones, "/" ZFS_TEMPORARY))
+                        TRY(zfs_sweep(z, err));
+                else if (d->snapshot && is_left_over(z, d->snapshot))
+                        TRY(ZFS_RUN(z, err, "destroy", d->full));
                 else
                         continue;
                 has_changed = true;
         }
-        return r == 0 && has_changed ? zfs_find(z, vol, snap, ret, err) : r;
+        return has_changed ? zfs_find(z, vol, snap, ret, err) : 0;
 }

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The streams that other types understand. A snapshot is read through a temporary clone, so no property has to change.
+/*
+ * Exports and imports in the stream formats that other storage types understand. A snapshot is read through a temporary
+ * clone, so no property has to change.
  */
 #include <fcntl.h>
 
@@ -28,17 +30,17 @@ static int copy_device(const Zfs *z, const char *path, struct storaged_stream *s
         if (!is_import)
                 return z->host->stream_send(z->host->handle, s, &disk, err);
         disk.flags = STORAGED_DISK_ZEROED;
-        return z->host->stream_receive(z->host->handle, s, &disk, err) ?: stream_need_sectors(s, err);
+        TRY(z->host->stream_receive(z->host->handle, s, &disk, err));
+        return stream_need_sectors(s, err);
 }
 
 static int copy_data(Zfs *z, const char *name, bool is_filesystem, struct storaged_stream *s, bool is_import,
                      STORAGED_ERR)
 {
         char path[PATH_MAX];
-        int r = z->access->attach(z, name, is_filesystem, path, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(z->access->attach(z, name, is_filesystem, path, err));
         if (is_filesystem)
                 r = (is_import ? tar_receive : tar_send)(z->host, s, path, err);
         else
@@ -58,13 +60,14 @@ int zfs_export(void *self, STORAGED_VOL, const char *stream_format, const char *
 
         TRY(check_format(vol, stream_format, with_snapshots, err));
         TRY(zfs_find(z, vol, snap, &family, err));
-        TRY(family_check_childless(&family, err)); /* tar would leave them out */
+        TRY(family_check_childless(&family, err)); /* tar would leave child datasets out */
         if (zfs_is_subvol(vol))
                 s.bytes = family.items->bytes;
         if (!snap)
                 return copy_data(z, vol->name, zfs_is_subvol(vol), &s, false, err);
         r = zfs_create_clone(z, family.items, snap, z->temporary, err);
-        r = r ?: copy_data(z, z->temporary, zfs_is_subvol(vol), &s, false, err);
+        if (r == 0)
+                r = copy_data(z, z->temporary, zfs_is_subvol(vol), &s, false, err);
         zfs_discard(z, z->temporary);
         return r;
 }
@@ -81,11 +84,11 @@ static int pick_name(Zfs *z, const struct storaged_import_spec *spec, STORAGED_V
 static int finish_import(Zfs *z, const struct storaged_import_spec *spec, STORAGED_VOL, ZFS_RET, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
-        int r = z->host->lock(z->host->handle, true, err) ?: zfs_commit(z, "import.written", err);
 
-        r = r ?: pick_name(z, spec, vol, ret_volname, err) ?: zfs_read_family(z, z->temporary, &family, err);
-        if (r < 0)
-                return r;
+        TRY(z->host->lock(z->host->handle, true, err));
+        TRY(zfs_commit(z, "import.written", err));
+        TRY(pick_name(z, spec, vol, ret_volname, err));
+        TRY(zfs_read_family(z, z->temporary, &family, err));
         return zfs_give_name(z, &family, ret_volname,
                              str_skip(ret_volname, "base") && !family_find_snapshot(&family, ZFS_BASE_SNAPSHOT), err);
 }
@@ -96,7 +99,9 @@ int zfs_import_with(Zfs *z, zfs_fill_fn fill, const struct storaged_import_spec 
         int r;
 
         TRY(pick_name(z, spec, vol, ret_volname, err));
-        r = fill(z, vol, fd, err) ?: finish_import(z, spec, vol, ret_volname, err);
+        r = fill(z, vol, fd, err);
+        if (r == 0)
+                r = finish_import(z, spec, vol, ret_volname, err);
         if (r < 0)
                 zfs_discard(z, z->temporary);
         return r;
@@ -105,11 +110,9 @@ int zfs_import_with(Zfs *z, zfs_fill_fn fill, const struct storaged_import_spec 
 static int fill_plain(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR)
 {
         struct storaged_stream s = STREAM_OF(z->storage, fd);
-        int r = z->host->stream_open(z->host->handle, &s, err);
 
-        r = r ?: zfs_create(z, z->temporary, zfs_is_subvol(vol), s.bytes, err);
-        if (r != 0)
-                return r;
+        TRY(z->host->stream_open(z->host->handle, &s, err));
+        TRY(zfs_create(z, z->temporary, zfs_is_subvol(vol), s.bytes, err));
         return copy_data(z, z->temporary, zfs_is_subvol(vol), &s, true, err);
 }
 

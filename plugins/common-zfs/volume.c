@@ -32,7 +32,7 @@ static int give_row(const Dataset *d, STORAGED_VOL, uint32_t content, bool with_
                                        .ctime = (int64_t) d->ctime,
                                        .vmid = vol->vmid };
 
-        if (!with_used) /* a list is reused while guests write */
+        if (!with_used) /* a listing is cached while guests write, so the used size would be outdated */
                 row.used_bytes = STORAGED_SIZE_UNKNOWN;
         make_volname(d, d->name, volname);
         return fn(userdata, &row);
@@ -135,7 +135,7 @@ int zfs_create(Zfs *z, const char *name, bool is_filesystem, uint64_t bytes, STO
         return ZFS_RUN(z, err, "create", size.text, ZFS_FULL(z, name));
 }
 
-/* A clone inherits from its parent, not from its origin. */
+/* Sets a file system's properties again, because a clone inherits them from its parent and not from its origin. */
 int zfs_create_clone(Zfs *z, const Dataset *d, const char *snap, const char *name, STORAGED_ERR)
 {
         ZfsWord origin = zfs_word("%s@%s", d->full, snap);
@@ -148,9 +148,12 @@ int zfs_create_clone(Zfs *z, const Dataset *d, const char *snap, const char *nam
 
 static int publish_new(Zfs *z, const char *name, bool is_filesystem, STORAGED_ERR)
 {
-        int r = zfs_commit(z, "alloc.created", err) ?: z->access->publish(z, name, is_filesystem, 0, err);
+        int r = zfs_commit(z, "alloc.created", err);
 
-        if (r < 0 && z->host->may_commit(z->host->handle, NULL) == 0) /* so nobody else has used it */
+        if (r == 0)
+                r = z->access->publish(z, name, is_filesystem, 0, err);
+        /* Discard the volume only while we hold the cluster lock, which proves that nobody else has used it. */
+        if (r < 0 && z->host->may_commit(z->host->handle, NULL) == 0)
                 zfs_discard(z, name);
         return r;
 }
@@ -158,12 +161,10 @@ static int publish_new(Zfs *z, const char *name, bool is_filesystem, STORAGED_ER
 int zfs_alloc(void *self, const struct storaged_alloc_spec *spec, ZFS_RET, STORAGED_ERR)
 {
         bool is_filesystem = spec->format == STORAGED_FORMAT_SUBVOL;
-        int r = pick_own_name(self, spec->vmid, is_filesystem, spec->name, ret_volname, err);
 
-        r = r ?: zfs_commit(self, "alloc.before", err);
-        r = r ?: zfs_create(self, ret_volname, is_filesystem, spec->bytes, err);
-        if (r != 0)
-                return r;
+        TRY(pick_own_name(self, spec->vmid, is_filesystem, spec->name, ret_volname, err));
+        TRY(zfs_commit(self, "alloc.before", err));
+        TRY(zfs_create(self, ret_volname, is_filesystem, spec->bytes, err));
         return publish_new(self, ret_volname, is_filesystem, err);
 }
 
@@ -171,18 +172,16 @@ int zfs_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, ZFS_RET
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         char name[STORAGED_VOLNAME_MAX];
-        int r;
 
         if (!vol->is_base || (snap && !str_eq(snap, ZFS_BASE_SNAPSHOT)))
                 return error_set(err, -EOPNOTSUPP, "on ZFS, only a template can have linked clones");
-        r = zfs_find(self, vol, ZFS_BASE_SNAPSHOT, &family, err);
-        r = r ?: zfs_pick_name(self, vmid, zfs_is_subvol(vol), NULL, name, err);
-        r = r ?: zfs_commit(self, "clone.before", err);
-        r = r ?: zfs_create_clone(self, family.items, ZFS_BASE_SNAPSHOT, name, err);
-        r = r ?: publish_new(self, name, zfs_is_subvol(vol), err);
-        if (r == 0)
-                (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%.255s/%.255s", vol->name, name);
-        return r;
+        TRY(zfs_find(self, vol, ZFS_BASE_SNAPSHOT, &family, err));
+        TRY(zfs_pick_name(self, vmid, zfs_is_subvol(vol), NULL, name, err));
+        TRY(zfs_commit(self, "clone.before", err));
+        TRY(zfs_create_clone(self, family.items, ZFS_BASE_SNAPSHOT, name, err));
+        TRY(publish_new(self, name, zfs_is_subvol(vol), err));
+        (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%.255s/%.255s", vol->name, name);
+        return 0;
 }
 
 /* --- changing */
@@ -198,17 +197,19 @@ int zfs_put_back(Zfs *z, const Dataset *d, int state, int r, STORAGED_ERR)
         return published;
 }
 
-/* ZFS would destroy the snapshots first, and only then find that the volume is busy. */
+/* Proves first that the volume is unused. ZFS would destroy the snapshots before it finds that the volume is busy. */
 int zfs_free(void *self, STORAGED_VOL, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        int state, r = zfs_find_to_change(z, vol, NULL, &family, err) ?: family_check_free(&family, err);
+        int state, r;
 
-        state = r ?: z->access->withdraw(z, family.items, err);
-        if (state < 0)
-                return state;
-        r = zfs_commit(z, "free.withdrawn", err) ?: zfs_destroy(z, family.items->full, err);
+        TRY(zfs_find_to_change(z, vol, NULL, &family, err));
+        TRY(family_check_free(&family, err));
+        state = TRY(z->access->withdraw(z, family.items, err));
+        r = zfs_commit(z, "free.withdrawn", err);
+        if (r == 0)
+                r = zfs_destroy(z, family.items->full, err);
         return r < 0 ? zfs_put_back(z, family.items, state, r, err) : 0;
 }
 
@@ -216,11 +217,11 @@ int zfs_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         Zfs *z = self;
-        int r = zfs_find(z, vol, NULL, &family, err) ?: zfs_commit(z, "resize.before", err);
-        const Dataset *d = family.items;
+        const Dataset *d;
 
-        if (r < 0)
-                return r;
+        TRY(zfs_find(z, vol, NULL, &family, err));
+        TRY(zfs_commit(z, "resize.before", err));
+        d = family.items;
         if (!d->is_filesystem)
                 bytes = zfs_round_size(bytes, d->block_bytes);
         if (bytes < d->bytes)
@@ -230,31 +231,37 @@ int zfs_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
                        d->full);
 }
 
-/* An interrupted attempt may have left one with older data. */
+/* Takes a template's base snapshot. Replaces a base snapshot with older data that an interrupted attempt has left. */
 static int take_base_snapshot(Zfs *z, const Datasets *family, STORAGED_ERR)
 {
         const Dataset *old = family_find_snapshot(family, ZFS_BASE_SNAPSHOT);
-        int r = old ? dataset_check_unneeded(old, err) ?: ZFS_RUN(z, err, "destroy", old->full) : 0;
 
-        if (r != 0)
-                return r;
+        if (old) {
+                TRY(dataset_check_unneeded(old, err));
+                TRY(ZFS_RUN(z, err, "destroy", old->full));
+        }
         return zfs_take_snapshot(z, family->items, ZFS_BASE_SNAPSHOT, err);
+}
+
+static int rename_withdrawn(Zfs *z, const Datasets *family, const char *name, bool is_template, STORAGED_ERR)
+{
+        if (is_template)
+                TRY(take_base_snapshot(z, family, err));
+        TRY(zfs_commit(z, "rename.withdrawn", err));
+        return ZFS_RUN(z, err, "rename", family->items->full, ZFS_FULL(z, name));
 }
 
 int zfs_give_name(Zfs *z, const Datasets *family, const char *name, bool is_template, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         const Dataset *d = family->items;
-        int r, state = z->access->withdraw(z, d, err);
+        int state, r;
 
-        if (state < 0)
-                return state;
-        r = is_template ? take_base_snapshot(z, family, err) : 0;
-        r = r ?: zfs_commit(z, "rename.withdrawn", err);
-        r = r ?: ZFS_RUN(z, err, "rename", d->full, ZFS_FULL(z, name));
+        state = TRY(z->access->withdraw(z, d, err));
+        r = rename_withdrawn(z, family, name, is_template, err);
         if (r < 0)
                 return zfs_put_back(z, d, state, r, err);
-        /* The caller must learn the new name. An activation tries again. */
+        /* Only log a failure to publish, as the caller must learn the new name. An activation tries again. */
         if (z->access->publish(z, name, d->is_filesystem, 0, &why) < 0)
                 z->host->log(z->host->handle, STORAGED_LOG_WARNING, "%s", why.text);
         return 0;
@@ -263,11 +270,11 @@ int zfs_give_name(Zfs *z, const Datasets *family, const char *name, bool is_temp
 static int rename_volume(Zfs *z, STORAGED_VOL, const char *name, bool is_template, ZFS_RET, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
-        int r = zfs_find_to_change(z, vol, NULL, &family, err) ?: zfs_give_name(z, &family, name, is_template, err);
 
-        if (r == 0)
-                make_volname(family.items, name, ret_volname);
-        return r;
+        TRY(zfs_find_to_change(z, vol, NULL, &family, err));
+        TRY(zfs_give_name(z, &family, name, is_template, err));
+        make_volname(family.items, name, ret_volname);
+        return 0;
 }
 
 static int refuse_template(STORAGED_VOL, STORAGED_ERR)
@@ -278,10 +285,9 @@ static int refuse_template(STORAGED_VOL, STORAGED_ERR)
 int zfs_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, ZFS_RET, STORAGED_ERR)
 {
         char picked[STORAGED_VOLNAME_MAX];
-        int r = refuse_template(vol, err) ?: pick_own_name(self, vmid, zfs_is_subvol(vol), name, picked, err);
 
-        if (r != 0)
-                return r;
+        TRY(refuse_template(vol, err));
+        TRY(pick_own_name(self, vmid, zfs_is_subvol(vol), name, picked, err));
         return rename_volume(self, vol, picked, false, ret_volname, err);
 }
 
@@ -289,9 +295,8 @@ int zfs_template(void *self, STORAGED_VOL, ZFS_RET, STORAGED_ERR)
 {
         ZfsWord wanted = zfs_word("%s%s", zfs_is_subvol(vol) ? "basevol" : "base", strchr(vol->name, '-'));
         char name[STORAGED_VOLNAME_MAX];
-        int r = refuse_template(vol, err) ?: zfs_pick_name(self, vol->vmid, zfs_is_subvol(vol), wanted.text, name, err);
 
-        if (r != 0)
-                return r;
+        TRY(refuse_template(vol, err));
+        TRY(zfs_pick_name(self, vol->vmid, zfs_is_subvol(vol), wanted.text, name, err));
         return rename_volume(self, vol, name, true, ret_volname, err);
 }
