@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Storage type glusterfs: a volume that all nodes mount with the FUSE client. The configured servers only hand out the
- * volume's layout. The client then talks to the bricks itself, so a mount can be well while both are down.
+ * volume's layout. The client then talks to the bricks itself, so a mount can work while both servers are down.
  */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common-file/fuse-client.h"
@@ -22,7 +23,7 @@
 typedef struct Gluster {
         NetStore store; /* must be first */
         Remote servers[2];
-        size_t n_servers, answering; /* the index of the one that has answered last */
+        size_t n_servers, answering; /* `answering` is the index of the server that has answered last */
         char *volume;
 } Gluster;
 
@@ -36,7 +37,7 @@ typedef struct GlusterPlan {
 static int ping_glusterd(Remote *server, uint64_t deadline_ms, STORAGED_ERR)
 {
         enum { RPC_VERSION = 2, DUMP_PROGRAM = 123451501, DUMP_VERSION = 1, DUMP_PING = 2 };
-        /* One record of 40 bytes: an id, "call", the procedure, and no credentials. */
+        /* One RPC record of 40 bytes: an ID, the type "call", the procedure, and no credentials. */
         const uint32_t call[11] = {
                 htonl(0x80000000u | 40), htonl(1),        0, htonl(RPC_VERSION), htonl(DUMP_PROGRAM),
                 htonl(DUMP_VERSION),     htonl(DUMP_PING)
@@ -66,7 +67,10 @@ static int gluster_ping(NetStore *n, uint64_t deadline_ms, STORAGED_ERR)
 
 /* --- the mount */
 
-/* The client says why it has failed only in its log, which `log` is positioned in. */
+/*
+ * Explains a failed mount from the client's log, the only place that has the cause. `log` is positioned where this
+ * attempt's messages begin.
+ */
 static int explain_mount(int log, const char *log_path, const char *said, STORAGED_ERR)
 {
         AUTO(freep) char *text = calloc(1, LOG_READ_MAX + 1);
@@ -84,7 +88,7 @@ static int start_client(const Gluster *g, const char *path, const char *log_path
         };
         size_t n = 6;
 
-        /* The client would wait for a first server that hangs. */
+        /* Name the answering server first, because the client would wait for a first server that hangs. */
         for (size_t i = 0; i < g->n_servers; i++) {
                 argv[n++] = "--volfile-server";
                 argv[n++] = g->servers[(g->answering + i) % g->n_servers].name;
@@ -109,7 +113,7 @@ static int run_mount(const MountPlan *plan, const char *path, STORAGED_ERR)
         if (log < 0 || lseek(log, 0, SEEK_END) < 0)
                 return error_set(err, -EIO, "can't open %s: %s", log_path, strerror(errno));
         r = start_client(g, path, log_path, &why);
-        /* It reports success before it has reached a brick. */
+        /* Test the mount, because the client reports success before it has reached a brick. */
         if (r >= 0 && statvfs(path, &unused) < 0)
                 r = error_set(&why, -errno, "%s", strerror(errno));
         if (r >= 0) {
@@ -119,7 +123,7 @@ static int run_mount(const MountPlan *plan, const char *path, STORAGED_ERR)
                         return 0;
                 (void) error_set(&why, -EIO, "the client has ended");
         }
-        (void) mount_detach(path, NULL); /* it has never worked, so nothing uses it */
+        (void) mount_detach(path, NULL); /* the mount has never worked, so nothing uses it */
         return explain_mount(log, log_path, why.text, err);
 }
 
@@ -131,7 +135,10 @@ static int gluster_mount(FileStore *fs, const char *path, STORAGED_ERR)
         return mount_make(path, &p.plan, fs->is_creating_base, err);
 }
 
-/* Any server of the pool may have been named, and `server` can be changed. `health` reports an unknown one. */
+/*
+ * Recognizes the mount by its volume alone. It may name any server of the pool, and `server` can be changed. `health`
+ * reports an unknown server.
+ */
 static bool gluster_is_ours(NetStore *n, const MountInfo *m)
 {
         char server[GLUSTER_HOST_MAX];
@@ -139,7 +146,9 @@ static bool gluster_is_ours(NetStore *n, const MountInfo *m)
         return str_eq(m->type, "fuse.glusterfs") && gluster_parse_source(m->source, ((Gluster *) n)->volume, server);
 }
 
-/* A client that has lost its bricks fails like a dead one, but it recovers, and it answers for this attribute itself.
+/*
+ * Returns true if the FUSE client has died. A client that has only lost its bricks gives the same error, but recovers.
+ * Such a client still answers for the attribute security.selinux itself.
  */
 static bool gluster_is_stale(NetStore *n, int code)
 {
@@ -219,21 +228,15 @@ static int gluster_start(const struct storaged_host *host, const struct storaged
 {
         const char *const names[] = { storaged_config_get(config, "server") ?: "localhost",
                                       storaged_config_get(config, "server2") };
-        AUTO(gluster_stopp) Gluster *g = calloc(1, sizeof(*g));
-        int r;
+        AUTO(gluster_stopp) Gluster *g = xcalloc(1, sizeof(*g));
 
-        if (!g)
-                return error_set(err, -ENOMEM, "out of memory");
-        r = gluster_check_config(host, config, err)
-                    ?: filestore_init(&g->store.files, &gluster_kind.files, host, config, err);
         g->n_servers = names[1] ? 2 : 1;
-        for (size_t i = 0; r >= 0 && i < g->n_servers; i++)
-                r = remote_init(&g->servers[i], host, KIND, names[i], err);
-        if (r < 0)
-                return r;
-        g->volume = strdup(storaged_config_get(config, "volume") ?: "");
-        if (!g->volume || str_printf(&g->store.source, "%s:%s", names[0], g->volume) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        TRY(gluster_check_config(host, config, err));
+        TRY(filestore_init(&g->store.files, &gluster_kind.files, host, config, err));
+        for (size_t i = 0; i < g->n_servers; i++)
+                TRY(remote_init(&g->servers[i], host, KIND, names[i], err));
+        g->volume = xstrdup(storaged_config_get(config, "volume") ?: "");
+        g->store.source = xasprintf("%s:%s", names[0], g->volume);
         *ret_self = TAKE(g);
         return 0;
 }
@@ -255,17 +258,16 @@ static int gluster_scan(const struct storaged_host *host, const struct storaged_
         (void) snprintf(option, sizeof(option), "--remote-host=%s", server.name);
         r = netstore_run_scan(&server, argv, -1, "glusterfs-cli", &result, err);
         out = result.out;
-        if (r < 0 || result.status == 0) {
-                if (r != 0)
-                        return r;
+        if (r < 0)
+                return r;
+        if (result.status == 0)
                 return gluster_parse_list(out, fn, userdata);
-        }
         return error_set(err, -EIO,
                          "GlusterFS server '%s' does not list its volumes (%s): run `gluster volume list` there",
                          server.name, result.last_error[0] ? result.last_error : "no reason given");
 }
 
-/* --- what it is */
+/* --- the plugin's description */
 
 #define FIXED STORAGED_PROPERTY_FIXED
 #define MOUNT STORAGED_PROPERTY_MOUNT

@@ -15,8 +15,10 @@ bool gluster_parse_source(const char *source, const char *volume, char ret_serve
         const char *colon = strrchr(source, ':');
         const char *rest = colon ? str_skip(colon + 1 + (colon[1] == '/'), volume) : NULL;
 
-        /* mount.glusterfs appends its option `transport`. */
-        if (!rest || (rest[0] && !str_eq(rest, ".tcp") && !str_eq(rest, ".rdma")))
+        if (!rest)
+                return false;
+        /* mount.glusterfs appends its option `transport` to the volume's name. */
+        if (rest[0] && !str_eq(rest, ".tcp") && !str_eq(rest, ".rdma"))
                 return false;
         (void) snprintf(ret_server, GLUSTER_HOST_MAX, "%.*s", (int) (colon - source), source);
         return true;
