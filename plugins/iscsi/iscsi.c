@@ -6,7 +6,7 @@
 
 #define SLOW_FAILOVER_S 30
 
-/* open-iscsi can't give a session another secret. */
+/* Warns of a session that has an old secret and is too busy to be replaced. open-iscsi can't change its secret. */
 static int check_secret(const Target *t, const Session *s, storaged_finding_fn fn, void *userdata)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -29,8 +29,8 @@ static int health(void *self, storaged_finding_fn fn, void *userdata, STORAGED_E
                                             "node.session.timeo.replacement_timeout and log in again" };
         int r = target_list_sessions(self, &sessions, err);
 
-        VEC_EACH (s, &sessions)
-                r = r ?: check_secret(self, s, fn, userdata);
+        for (size_t i = 0; r == 0 && i < sessions.n; i++)
+                r = check_secret(self, &sessions.items[i], fn, userdata);
         for (size_t i = 0; r == 0 && sessions.n > 1 && i < sessions.n; i++) {
                 unsigned long seconds = session_get_timeout(self, &sessions.items[i]);
 

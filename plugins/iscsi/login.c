@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each login has an interface of its own, so it neither reads nor changes the records of others. We write its record
- * ourselves, as iscsiadm takes secrets only on its command line. The interface's file names no transport, or
- * somebody else's discovery would bind its targets to it. Both stay: a logout and a restart of iscsid need them.
+ * Each login has its own open-iscsi interface, so it neither reads nor changes the records of others. We write the node
+ * record ourselves, as iscsiadm takes secrets only on its command line. The interface's file names no transport, or
+ * somebody else's discovery would bind its targets to the interface. Both files stay, because a logout and a restart of
+ * iscsid need them.
  */
 #include "iscsi/login.h"
 
@@ -11,6 +12,7 @@
 #include <limits.h>
 #include <poll.h>
 
+#include "base/alloc.h"
 #include "base/proc.h"
 #include "base/try.h"
 #include "common-san/dirs.h"
@@ -25,7 +27,7 @@
 #define POLL_MS 100
 #define EXIT_SESSION_EXISTS 15
 
-/* Which one applies was chosen when open-iscsi was built. */
+/* The possible places of open-iscsi's database. The place is chosen when open-iscsi is built. */
 static const char *const databases[] = { "/etc/iscsi", "/var/lib/iscsi" };
 
 static int run(const char *const *argv, STORAGED_ERR)
@@ -38,7 +40,7 @@ static int run(const char *const *argv, STORAGED_ERR)
         return error_set(err, -EIO, "%s", result.previous_error[0] ? result.previous_error : result.last_error);
 }
 
-/* The administrator's tuning applies, as it does to the records that iscsiadm makes. */
+/* Copies the administrator's node settings from iscsid.conf into the record, as iscsiadm does for its own records. */
 static int add_defaults(const Target *t, StrBuf *record, STORAGED_ERR)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
@@ -60,7 +62,8 @@ static int make_record(const Target *t, const Offer *o, const char *iface, StrBu
 {
         Chap chap;
 
-        TRY(settings_get_chap(t, CHAP_SESSION, &chap, err) ?: add_defaults(t, ret, err));
+        TRY(settings_get_chap(t, CHAP_SESSION, &chap, err));
+        TRY(add_defaults(t, ret, err));
         strbuf_addf(ret,
                     "node.name = %s\nnode.tpgt = %u\nnode.conn[0].address = %s\nnode.conn[0].port = %u\n"
                     "iface.iscsi_ifacename = %s\niface.transport_name = tcp\nnode.discovery_type = static\n"
@@ -75,7 +78,10 @@ static int make_record(const Target *t, const Offer *o, const char *iface, StrBu
         return strbuf_error(ret) < 0 ? error_oom(err) : 0;
 }
 
-/* `dir` and `iface` are patterns. Also removes `n_parents` directories above each file, if they are empty. */
+/*
+ * Removes the database files that match the patterns `dir` and `iface`, and up to `n_parents` empty directories above
+ * each file.
+ */
 static void remove_files(const Target *t, const char *dir, const char *iface, unsigned n_parents)
 {
         for (size_t i = 0; i < ELEMENTSOF(databases); i++) {
@@ -96,27 +102,34 @@ static void remove_records(const Target *t, const char *iface)
         remove_files(t, "ifaces", iface, 0);
 }
 
-/* iscsiadm reads every file in a portal's directory, so the temporary one is made elsewhere. */
-static int write_record(const char *database, const Offer *o, const char *iface, const char *text, STORAGED_ERR)
+static int install_file(const char *temporary, const char *dir, const char *path, const char *text)
 {
-        AUTO(freep) char *dir = NULL, *path = NULL, *temporary = NULL;
-        int r = str_printf(&dir, "%s/nodes/%s/%s,%u,%u", database, o->target, o->portal.host, o->portal.port, o->group);
-
-        r = r ?: str_printf(&path, "%s/%s", dir, iface) ?: str_printf(&temporary, "%s/%s", database, iface);
-        r = r ?: text_write_private(temporary, text) ?: dirs_make(dir, 0700);
-        if (r == 0 && rename(temporary, path) < 0)
-                r = -errno;
-        if (r < 0 && temporary)
-                (void) unlink(temporary);
-        return r < 0 ? error_set(err, r, "can't write a record in %s/nodes: %s", database, strerror(-r)) : 0;
+        TRY(text_write_private(temporary, text));
+        TRY(dirs_make(dir, 0700));
+        return rename(temporary, path) < 0 ? -errno : 0;
 }
 
-/* Returns the index of the database in which iscsiadm has created it. */
+/* Writes a node record. iscsiadm reads every file in a portal's directory, so the temporary file lies elsewhere. */
+static int write_record(const char *database, const Offer *o, const char *iface, const char *text, STORAGED_ERR)
+{
+        AUTO(freep)
+        char *dir = xasprintf("%s/nodes/%s/%s,%u,%u", database, o->target, o->portal.host, o->portal.port, o->group);
+        AUTO(freep) char *path = xasprintf("%s/%s", dir, iface);
+        AUTO(freep) char *temporary = xasprintf("%s/%s", database, iface);
+        int r = install_file(temporary, dir, path, text);
+
+        if (r < 0) {
+                (void) unlink(temporary);
+                return error_set(err, r, "can't write a record in %s/nodes: %s", database, strerror(-r));
+        }
+        return 0;
+}
+
+/* Creates an open-iscsi interface. Returns the index of the database in which iscsiadm has stored it. */
 static int define_iface(const char *iface, STORAGED_ERR)
 {
-        int r = ISCSIADM(err, "-m", "iface", "-I", iface, "-o", "new");
-
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(databases); i++) {
+        TRY(ISCSIADM(err, "-m", "iface", "-I", iface, "-o", "new"));
+        for (size_t i = 0; i < ELEMENTSOF(databases); i++) {
                 AUTO(closep) int fd = -EBADF;
                 char path[PATH_MAX];
 
@@ -125,23 +138,20 @@ static int define_iface(const char *iface, STORAGED_ERR)
                 if (fd >= 0 && dprintf(fd, "iface.iscsi_ifacename = %s\n", iface) > 0)
                         return (int) i;
         }
-        if (r != 0)
-                return r;
         return error_set(err, -ENOPKG, "can't write to its database in %s or %s", databases[0], databases[1]);
 }
 
 static int log_in(const Offer *o, const char *iface, const char *record, STORAGED_ERR)
 {
-        int r = define_iface(iface, err);
+        int database = TRY(define_iface(iface, err));
 
-        if (r >= 0)
-                r = write_record(databases[r], o, iface, record, err);
-        if (r != 0)
-                return r;
+        TRY(write_record(databases[database], o, iface, record, err));
         return ISCSIADM(err, "-m", "node", "-T", o->target, "-p", o->portal.text, "-I", iface, "--login");
 }
 
-/* A site may have bound the portal to its interfaces. A session of ours would keep Proxmox VE from logging in to those.
+/*
+ * Starts logins through the interfaces to which the site has bound the portal, and returns true if any has started. Our
+ * own session would keep Proxmox VE from logging in through those interfaces.
  */
 static bool log_in_as_bound(const Target *t, const Offer *o)
 {
@@ -165,7 +175,7 @@ static bool log_in_as_bound(const Target *t, const Offer *o)
         return is_bound;
 }
 
-/* Not every interface reaches every portal, so one session is enough. */
+/* Waits for a live session to the portal. One session is enough, as not every interface reaches every portal. */
 static bool wait_for_session(const Target *t, const Portal *p)
 {
         for (unsigned ms = 0; ms < BOUND_MS; ms += POLL_MS) {
@@ -179,7 +189,7 @@ static bool wait_for_session(const Target *t, const Portal *p)
         return false;
 }
 
-/* An interface may have been down when the others logged in. */
+/* Retries the logins through the site's interfaces, as an interface may have been down when the others logged in. */
 void login_update(const Target *t, const Session *s, const Offer *o)
 {
         if (!s->is_ours && !t->host->root[0])
@@ -198,11 +208,11 @@ int login_begin(const Target *t, const Offer *o, STORAGED_ERR)
         if ((log_in_as_bound(t, o) && wait_for_session(t, &o->portal)) || log_in(o, iface, record.data, &why) == 0)
                 return 0;
         remove_records(t, iface);
-        return probe_login(t, o, err)
-                       ?: error_set(err, -EKEYREJECTED,
-                                    "the target accepts this node, but open-iscsi can't log in (%s); see the log of "
-                                    "iscsid",
-                                    why.text);
+        TRY(probe_login(t, o, err));
+        return error_set(err, -EKEYREJECTED,
+                         "the target accepts this node, but open-iscsi can't log in (%s); see the log of "
+                         "iscsid",
+                         why.text);
 }
 
 int login_end(const Target *t, const Session *s, STORAGED_ERR)

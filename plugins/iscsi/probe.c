@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "iscsi/settings.h"
@@ -17,13 +18,15 @@ typedef struct Probe {
         struct iscsi_context *context;
         char initiator[TARGET_NAME_MAX];
         Offers *offers;
-        const Portal *asked; /* for a discovery */
+        const Portal *asked; /* the portal that a discovery asks */
         bool is_done;
         int status;
-        char error[256]; /* the library overwrites its own when the target hangs up */
+        char error[256]; /* a copy, as libiscsi overwrites its message when the target hangs up */
 } Probe;
 
-/* The library has the status of a login (RFC 7143, 11.13.5) only in its message. The initiator's name follows `cause`.
+/*
+ * The reasons for a refused login. libiscsi gives the login status (RFC 7143, 11.13.5) only in its message, where
+ * `sign` is searched. The initiator's name is appended to `cause`.
  */
 static const struct {
         const char *sign, *param, *cause;
@@ -48,7 +51,10 @@ static void on_done(struct iscsi_context *context, int status, void *data, void 
         (void) str_show(error, strlen(error), p->error, sizeof(p->error));
 }
 
-/* `begun`: the result of the call that has sent the request. -EPROTO: see p->error. */
+/*
+ * Waits for a request to end. `begun` is the result of the call that has sent it. After -EPROTO, p->error has the
+ * cause.
+ */
 static int finish(Probe *p, int begun)
 {
         uint64_t end = now_usec() + STEP_USEC;
@@ -90,7 +96,7 @@ static int explain(const Probe *p, int r, STORAGED_ERR)
                          r == -EPROTO && p->error[0] ? p->error : "the target closed the connection");
 }
 
-/* `name` NULL: for discovery. */
+/* Logs in to the target `name` at one portal. A NULL name opens a discovery session. */
 static int log_in_at(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
 {
         int r;
@@ -100,7 +106,10 @@ static int log_in_at(Probe *p, const Target *t, const Portal *portal, const char
         if (!p->context)
                 return error_oom(err);
         iscsi_set_noautoreconnect(p->context, 1);
-        /* A login with the id of another session would end that one. The kernel's ids have another format. */
+        /*
+         * Use a distinct session ID, as a login ends any session with the same ID. The kernel's IDs have another
+         * format.
+         */
         (void) iscsi_set_isid_random(p->context, (uint32_t) getpid(), 0);
         (void) iscsi_set_session_type(p->context, name ? ISCSI_SESSION_NORMAL : ISCSI_SESSION_DISCOVERY);
         (void) iscsi_set_targetname(p->context, name ?: "");
@@ -114,17 +123,19 @@ static int log_in_at(Probe *p, const Target *t, const Portal *portal, const char
         return r < 0 ? explain(p, r, err) : 0;
 }
 
-/* The library takes a permanent redirect (258) for an error. */
+/*
+ * Returns true and the new portal if the login was redirected. libiscsi treats a permanent redirect (258) as an error.
+ */
 static bool is_redirected(const Probe *p, Portal *ret)
 {
-        const char *address = p->context ? iscsi_get_target_address(p->context) ?: "" : "";
-        AUTO(freep) char *portal = strndup(address, strcspn(address, ","));
+        const char *address = p->context ? iscsi_get_target_address(p->context) : NULL;
+        AUTO(freep) char *portal = address ? xstrndup(address, strcspn(address, ",")) : xstrdup("");
 
-        return (p->status == SCSI_STATUS_REDIRECT || strstr(p->error, "(258)")) && portal &&
+        return (p->status == SCSI_STATUS_REDIRECT || strstr(p->error, "(258)")) &&
                portal_parse(portal, ISCSI_PORT, ret) >= 0;
 }
 
-/* An array with a group address checks the secret only behind its redirect. */
+/* Logs in and follows redirects. An array with a group address checks the secret only after its redirect. */
 static int log_in(Probe *p, const Target *t, const Portal *portal, const char *name, const Chap *chap, STORAGED_ERR)
 {
         int r = log_in_at(p, t, portal, name, chap, err);
@@ -143,7 +154,8 @@ int probe_login(const Target *t, const Offer *o, STORAGED_ERR)
         AUTO(probe_deinit) Probe p = { 0 };
         Chap chap;
 
-        return settings_get_chap(t, CHAP_SESSION, &chap, err) ?: log_in(&p, t, &o->portal, o->target, &chap, err);
+        TRY(settings_get_chap(t, CHAP_SESSION, &chap, err));
+        return log_in(&p, t, &o->portal, o->target, &chap, err);
 }
 
 static void on_targets(struct iscsi_context *context, int status, void *data, void *userdata)
@@ -163,10 +175,9 @@ static int discover_in_parts(const Target *t, const Portal *portal, const Chap *
 {
         const struct timeval limit = { STEP_USEC / USEC_PER_SEC };
         AUTO(probe_deinit) Probe p = { 0 };
-        int r = log_in(&p, t, portal, NULL, chap, err), fd;
+        int r, fd;
 
-        if (r < 0)
-                return r;
+        TRY(log_in(&p, t, portal, NULL, chap, err));
         p.is_done = false; /* libiscsi loses track of the session, so there is no logout */
         fd = iscsi_get_fd(p.context);
         r = fcntl(fd, F_SETFL, 0) < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0
@@ -188,18 +199,21 @@ static int discover_with(const Target *t, const Portal *portal, const Chap *chap
         return r < 0 ? error_set(err, -EPROTO, "discovery failed: %s", r == -EPROTO ? p.error : strerror(-r)) : 0;
 }
 
-/* Most arrays ask for less in a discovery than in a session, and some refuse more than they ask for. */
+/*
+ * Without a discovery account, tries the session's CHAP accounts, and then fewer of them. Most arrays require less
+ * authentication for discovery than for a session, and some refuse more than they require.
+ */
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
 {
         Chap chap;
-        int r = settings_get_chap(t, CHAP_DISCOVERY, &chap, err);
+        int r;
 
-        if (r < 0 || chap.parts[CHAP_USER][0]) {
-                if (r != 0)
-                        return r;
+        TRY(settings_get_chap(t, CHAP_DISCOVERY, &chap, err));
+        if (chap.parts[CHAP_USER][0])
                 return discover_with(t, p, &chap, ret, err);
-        }
-        r = settings_get_chap(t, CHAP_SESSION, &chap, err) ?: discover_with(t, p, &chap, ret, err);
+        r = settings_get_chap(t, CHAP_SESSION, &chap, err);
+        if (r == 0)
+                r = discover_with(t, p, &chap, ret, err);
         for (int user = CHAP_MUTUAL_USER; (r == -EKEYREJECTED || r == -EPROTO) && user >= CHAP_USER; user -= 2) {
                 if (!chap.parts[user][0])
                         continue;

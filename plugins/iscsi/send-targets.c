@@ -10,7 +10,7 @@
 
 #define OFFERS_MAX 65536u
 #define PARTS_MAX 256u
-#define PART_BYTES_MAX (256u << 10) /* what libiscsi has announced */
+#define PART_BYTES_MAX (256u << 10) /* the limit that libiscsi has announced to the target */
 #define QUESTION "SendTargets=All"
 
 enum { TEXT_REQUEST = 0x04, TEXT_RESPONSE = 0x24, IMMEDIATE = 0x40, FINAL = 0x80 };
@@ -64,7 +64,10 @@ static int receive_part(int fd, Header *ret, StrBuf *text)
         return strbuf_error(text);
 }
 
-/* Only libiscsi knows the next command number, which an immediate request does not use up. */
+/*
+ * Requests all parts of the answer. The requests are immediate and so use up no command number, because only libiscsi
+ * knows the next number.
+ */
 static int receive_all(int fd, StrBuf *text)
 {
         struct {
@@ -78,11 +81,10 @@ static int receive_all(int fd, StrBuf *text)
                 const size_t size = i == 0 ? sizeof(request) : sizeof(Header);
                 Header answer = { 0 };
 
-                if (send(fd, &request, size, MSG_NOSIGNAL) == (ssize_t) size)
-                        TRY(receive_part(fd, &answer, text));
-                else
+                if (send(fd, &request, size, MSG_NOSIGNAL) != (ssize_t) size)
                         return -EPROTO;
-                if ((answer.flags & FINAL))
+                TRY(receive_part(fd, &answer, text));
+                if (answer.flags & FINAL)
                         return 0;
                 request.header = (Header) { TEXT_REQUEST | IMMEDIATE,
                                             FINAL,

@@ -23,7 +23,7 @@ void session_name_iface(const Target *t, const Portal *p, char ret[static IFACE_
                         target_hash(t, p->text));
 }
 
-/* Returns `buf`; "" if the attribute is not set. */
+/* Reads a session's sysfs attribute into `buf`, and returns `buf`. An unset attribute gives "". */
 static const char *get(const Target *t, const Session *s, const char *attribute, char buf[static VALUE_MAX])
 {
         char path[128];
@@ -112,13 +112,16 @@ static bool read_identity(int device, VpdIdentity *ret)
         return n > 0 && vpd_parse_page(page, (size_t) n, vendor, model, ret) == 0 && vpd_wwid_is_valid(ret->wwid);
 }
 
-/* As Proxmox VE names them. Elsewhere the property must not rename the volumes, because leases go by the name. */
+/*
+ * Returns true if volumes are named after their multipath maps, as Proxmox VE does. On other nodes, the property must
+ * not rename the volumes, because leases go by the name.
+ */
 static bool is_named_by_map(const Target *t)
 {
         return str_eq(target_get(t, "managed-multipath"), "1") && target_has_pve_module(t, PVE_MULTIPATH_MODULE);
 }
 
-/* A disk without an identity is no volume, but may be in use. */
+/* Adds the disk of a SCSI device. A disk without a WWID is not a volume, but is listed because it may be in use. */
 static int on_device(void *userdata, int dir, const char *name, uint64_t inode)
 {
         AUTO(closep) int device = -EBADF;

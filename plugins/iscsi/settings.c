@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <limits.h>
 
+#include "base/try.h"
 #include "common/text.h"
 
 #define FILE_MAX (1u << 20)
@@ -12,7 +13,7 @@
 const char *const chap_keys[N_CHAP_PARTS] = { "username", "password", "username_in", "password_in" };
 
 static const struct {
-        const char *section; /* in iscsid.conf */
+        const char *section; /* the prefix of the keys in iscsid.conf */
         const char *properties[N_CHAP_PARTS];
 } uses[] = {
         [CHAP_SESSION] = { "node.session.auth", { "username", "password", "mutual-username", "mutual-password" } },
@@ -67,7 +68,7 @@ int settings_get_initiator(const struct storaged_host *host, char ret[static TAR
                          host->node);
 }
 
-/* Proxmox VE has no properties for CHAP, so its users keep their accounts there. */
+/* Reads the CHAP accounts in iscsid.conf. Users of Proxmox VE keep them there, as it has no properties for CHAP. */
 static int read_node_chap(const Target *t, const char *section, Chap *ret, STORAGED_ERR)
 {
         AUTO(freep) char *text = NULL;
@@ -102,15 +103,14 @@ static int check_complete(const Chap *chap, const char *const *properties, STORA
 int settings_get_chap(const Target *t, enum chap_use use, Chap *ret, STORAGED_ERR)
 {
         const char *const *properties = uses[use].properties;
-        int r = 0;
 
         *ret = (Chap) { 0 };
-        for (size_t i = CHAP_USER; r >= 0 && i < N_CHAP_PARTS; i += 2) {
+        for (size_t i = CHAP_USER; i < N_CHAP_PARTS; i += 2) {
                 (void) snprintf(ret->parts[i], CHAP_MAX, "%s", target_get(t, properties[i]) ?: "");
-                r = target_read_secret(t, properties[i + 1], ret->parts[i + 1], CHAP_MAX, err);
+                TRY(target_read_secret(t, properties[i + 1], ret->parts[i + 1], CHAP_MAX, err));
         }
-        r = r ?: check_complete(ret, properties, err);
-        if (r < 0 || ret->parts[CHAP_USER][0] || target_get(t, "username"))
-                return r;
+        TRY(check_complete(ret, properties, err));
+        if (ret->parts[CHAP_USER][0] || target_get(t, "username"))
+                return 0;
         return read_node_chap(t, uses[use].section, ret, err);
 }

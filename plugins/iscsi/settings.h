@@ -11,16 +11,19 @@ enum chap_part { CHAP_USER, CHAP_PASSWORD, CHAP_MUTUAL_USER, CHAP_MUTUAL_PASSWOR
 enum chap_use { CHAP_SESSION, CHAP_DISCOVERY };
 
 typedef struct Chap {
-        char parts[N_CHAP_PARTS][CHAP_MAX]; /* "": not set */
+        char parts[N_CHAP_PARTS][CHAP_MAX]; /* a part is "" if it is not set */
 } Chap;
 
-/* As open-iscsi and sysfs call them. */
+/* The names of the CHAP parts in open-iscsi and in sysfs. */
 extern const char *const chap_keys[N_CHAP_PARTS];
 
-/* The value of the last line KEY = VALUE. Pure; fuzzed. False if there is none, or it does not fit. */
+/*
+ * Finds the value of the last line KEY = VALUE. Returns false if there is none, or it does not fit. This parser does no
+ * I/O, and is fuzzed.
+ */
 bool settings_find(const char *text, const char *key, char *ret, size_t size);
-/* *ret is NULL if the file does not exist. */
+/* Reads a configuration file of open-iscsi. *ret is NULL if the file does not exist. */
 int settings_read(const struct storaged_host *host, const char *file, char **ret, STORAGED_ERR);
 int settings_get_initiator(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
-/* The storage's accounts, or else those in iscsid.conf. */
+/* Reads the storage's CHAP accounts, or else the accounts in iscsid.conf. */
 int settings_get_chap(const Target *t, enum chap_use use, Chap *ret, STORAGED_ERR);

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The type zfs links this too, with all other files here but iscsi.c. */
+/* The iSCSI transport. The zfs plugin also links this file, and all others in this directory except iscsi.c. */
 #include "common-san/store.h"
 #include "iscsi/login.h"
 #include "iscsi/probe.h"
 #include "iscsi/session.h"
 #include "iscsi/settings.h"
 
-/* Proxmox VE knows neither CHAP nor `portals`, and makes no sessions for the type zfs. */
+/*
+ * Returns true if Proxmox VE makes the storage's sessions. It supports neither CHAP nor `portals`, and makes no
+ * sessions for the type zfs.
+ */
 static bool is_left_to_pve(const Target *t)
 {
-        if (t->lun_owner || target_get(t, "username") || target_get(t, "discovery-username") ||
-            target_get(t, "portals"))
+        bool has_chap = target_get(t, "username") || target_get(t, "discovery-username");
+
+        if (t->lun_owner || has_chap || target_get(t, "portals"))
                 return false;
         return target_has_pve_module(t, PVE_MULTIPATH_MODULE);
 }
