@@ -16,7 +16,7 @@
 
 #define HOOKS "/etc/storaged/export-hooks"
 #define HOOK_MS 60000
-#define HOOK_USAGE 2 /* its exit status for arguments that it does not know */
+#define HOOK_USAGE 2 /* the hook's exit status for unknown arguments */
 #define TRIAL "create a directory on the export"
 
 const struct storaged_action nfs_fencing_actions[] = {
@@ -47,7 +47,14 @@ static int find_hook(const FencingCall *f, const char *storage, char **ret, STOR
                          storage);
 }
 
-/* `dirs`: two further arguments, or NULL. `ret_line`: the first line of its output. */
+enum {
+        HOOK_E_REFUSES_DIRS = 1, /* the hook does not accept the directories as arguments */
+};
+
+/*
+ * Runs the export hook, and copies the first line of its output to `ret_line`. `dirs` has two further arguments, or is
+ * NULL. Only with `dirs` can the result be HOOK_E_REFUSES_DIRS.
+ */
 static int run_hook(const Link *l, const FencingCall *f, const char *hook, const char *verb, char *const *dirs,
                     char ret_line[static 256], STORAGED_ERR)
 {
@@ -71,14 +78,19 @@ static int run_hook(const Link *l, const FencingCall *f, const char *hook, const
                 return error_set(err, -EIO, "%s %s did not finish within %d s", hook, verb, HOOK_MS / 1000);
         if (result.status == EX_TEMPFAIL && str_eq(verb, "expire-client"))
                 return error_set(err, -EAGAIN, "%s", result.last_error);
+        if (dirs && result.status == HOOK_USAGE)
+                return HOOK_E_REFUSES_DIRS;
         if (result.status != 0)
-                return error_set(err, dirs && result.status == HOOK_USAGE ? -E2BIG : -EIO,
-                                 "%s %s failed with status %d: %s", hook, verb, result.status, result.last_error);
+                return error_set(err, -EIO, "%s %s failed with status %d: %s", hook, verb, result.status,
+                                 result.last_error);
         (void) str_show(out ? out : "", out ? strcspn(out, "\n") : 0, ret_line, 256);
         return 0;
 }
 
-/* The directories for disks may be exports of their own. Hooks that are older than these arguments may refuse them. */
+/*
+ * Lets the hook check the export and the directories for disks, which may be exports of their own. An older hook that
+ * refuses the directories is asked again without them.
+ */
 static int check_export(const Link *l, const FileStore *fs, const FencingCall *f, const char *hook,
                         char ret_line[static 256], STORAGED_ERR)
 {
@@ -92,7 +104,7 @@ static int check_export(const Link *l, const FileStore *fs, const FencingCall *f
         if (str_eq(images, "./images") && str_eq(rootdirs, "./private"))
                 return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
         r = run_hook(l, f, hook, "check-export", (char *[]) { images, rootdirs }, ret_line, &why);
-        if (r == -E2BIG)
+        if (r == HOOK_E_REFUSES_DIRS)
                 return run_hook(l, f, hook, "check-export", NULL, ret_line, err);
         return r < 0 ? error_set(err, r, "%s", why.text) : 0;
 }
@@ -117,7 +129,7 @@ static bool can_read(Link *l)
 
 typedef struct Access {
         enum { ACCESS_NONE, ACCESS_MOUNT, ACCESS_READ, ACCESS_WRITE } level;
-        int refusal; /* of the write */
+        int refusal; /* the error with which the write was refused */
 } Access;
 
 static bool is_refusal(int code)
@@ -157,7 +169,7 @@ static int try_with_libnfs_as(const Link *l, const struct passwd *user, Access *
         return try_with_libnfs(&second, ret, err);
 }
 
-/* `mount`: a descriptor of the mount's root. */
+/* Tries to create a directory on a mount. `mount` is a descriptor of the mount's root. */
 static int try_on_mount(const Link *l, int mount, Access *ret, STORAGED_ERR)
 {
         struct statx x;
@@ -196,7 +208,10 @@ static bool needs_mount(const Link *l)
         return l->server->needs_kernel || (!l->nfs && (l->lacks_v4_0 || l->is_v4_rejected));
 }
 
-/* Tries as root, on a mount if libnfs can't. *ret_mount then gets its descriptor, unless the server refuses it. */
+/*
+ * Tries a write as root. If libnfs can't talk to the server, a new mount is used, and *ret_mount gets its descriptor
+ * unless the server refuses the mount.
+ */
 static int try_as_root(Link *l, FileStore *fs, NfsMountFn mount, int *ret_mount, Access *ret, STORAGED_ERR)
 {
         int r = l->server->needs_kernel ? 0 : try_with_libnfs(l, ret, err);
@@ -210,23 +225,21 @@ static int try_as_root(Link *l, FileStore *fs, NfsMountFn mount, int *ret_mount,
         return try_on_mount(l, r, ret, err);
 }
 
-/* With root_squash, QEMU's user may get further than root. */
+/* Also tries as QEMU's user, who may have more access than root under root_squash. */
 int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall *f, STORAGED_ERR)
 {
         AUTO(closep) int mounted = -EBADF;
         Access root = { 0 }, qemu = { 0 }, best;
-        int r = try_as_root(l, fs, mount, &mounted, &root, err);
-        const struct passwd *user =
-                r < 0 || root.level == ACCESS_WRITE ? NULL : filestore_find_guest_user(f->host->root);
+        const struct passwd *user;
 
+        TRY(try_as_root(l, fs, mount, &mounted, &root, err));
+        user = root.level == ACCESS_WRITE ? NULL : filestore_find_guest_user(f->host->root);
         if (user && user->pw_uid != 0) {
                 if (mounted >= 0)
-                        r = try_on_mount_as(l, mounted, user, &qemu, err);
+                        TRY(try_on_mount_as(l, mounted, user, &qemu, err));
                 else if (!needs_mount(l))
-                        r = try_with_libnfs_as(l, user, &qemu, err);
+                        TRY(try_with_libnfs_as(l, user, &qemu, err));
         }
-        if (r < 0)
-                return r;
         best = qemu.level > root.level ? qemu : root;
         if (best.level == ACCESS_WRITE)
                 return fencing_answer(f, false, TRIAL, "%s",

@@ -11,5 +11,5 @@ typedef int (*NfsMountFn)(FileStore *fs, const char *path, STORAGED_ERR);
 
 /* The action `fence-try`. If libnfs can't talk to the server, the write is tried on a new mount that `mount` makes. */
 int nfs_fencing_try(Link *l, FileStore *fs, NfsMountFn mount, const FencingCall *f, STORAGED_ERR);
-/* The other actions. */
+/* Runs any fencing action other than `fence-try`. */
 int nfs_fencing_act(Link *l, const FileStore *fs, const FencingCall *f, STORAGED_ERR);

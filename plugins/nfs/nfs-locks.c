@@ -2,6 +2,7 @@
 /* Looks for the lock service as the kernel does. A trial lock would hang, and could not be cancelled. */
 #include "nfs/nfs-locks.h"
 
+#include "base/try.h"
 #include "nfs/nfs-mount.h"
 
 enum { LOCKD_PROGRAM = 100021, LOCKD_VERSION = 4, STATD_PROGRAM = 100024, STATD_VERSION = 1 };
@@ -22,10 +23,8 @@ int locks_check_service(Server *s, uint64_t deadline_ms, STORAGED_ERR)
         struct storaged_error why = STORAGED_ERROR_INIT;
         const RemoteAddr *addr = NULL;
         uint16_t port = 0;
-        int r = portmap_lookup(s, LOCKD_PROGRAM, LOCKD_VERSION, deadline_ms, &port, err);
+        int r = TRY(portmap_lookup(s, LOCKD_PROGRAM, LOCKD_VERSION, deadline_ms, &port, err));
 
-        if (r < 0)
-                return r;
         if (r == 0)
                 r = remote_connect(&s->remote, port, "lockd", deadline_ms, &addr, &why);
         if (r == PORTMAP_E_ABSENT || r == -ECONNREFUSED)
@@ -44,7 +43,7 @@ int locks_report(Server *s, storaged_finding_fn fn, void *userdata)
         uint16_t port;
         int r = locks_check_service(s, deadline_ms, &why);
 
-        if (r == -ENOLCK) /* the status has that */
+        if (r == -ENOLCK) /* the storage's status already reports a missing service */
                 return 0;
         if (r == 0 && portmap_lookup(s, STATD_PROGRAM, STATD_VERSION, deadline_ms, &port, NULL) != PORTMAP_E_ABSENT)
                 return 0;

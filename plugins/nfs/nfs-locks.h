@@ -6,9 +6,12 @@
 
 #define LOCKS_CODE "NO_LOCK_SERVICE"
 
-/* Whether that mount sends QEMU's locks to a lock service, over TCP. NFSv4 has locks of its own. Pure. */
+/* Returns true if the mount sends QEMU's locks to a lock service over TCP. NFSv4 has its own locks. Does no I/O. */
 bool locks_need_service(const MountInfo *m);
-/* -ENOLCK: the server says that it has none. Other errors: the service or the portmapper can't be reached. */
+/*
+ * Checks the lock service. Returns -ENOLCK if the server says that it has none, or another error if the service or the
+ * portmapper can't be reached.
+ */
 int locks_check_service(Server *s, uint64_t deadline_ms, STORAGED_ERR);
-/* A finding if the service is registered but can't work, or if the portmapper can't be asked. */
+/* Reports a finding if the lock service is registered but can't work, or if the portmapper can't be asked. */
 int locks_report(Server *s, storaged_finding_fn fn, void *userdata);

@@ -30,12 +30,12 @@ typedef struct ReadRequest {
         void *buf;
         uint32_t n;
         uint64_t offset;
-        struct nfsfh *file; /* NFSv3 */
+        struct nfsfh *file; /* the file handle; only for NFSv3 */
         nfs_cb done;
         void *userdata;
 } ReadRequest;
 
-/* `data`: the bytes, or the text of an error. */
+/* Passes the result of a read to its callback. `data` has the bytes, or the text of an error. */
 static void finish_read(const ReadRequest *q, int64_t result, void *data)
 {
         if (result > q->n) {
