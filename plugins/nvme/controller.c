@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/proc.h"
+#include "base/try.h"
 #include "common-san/luns.h"
 #include "common/sysfs.h"
 #include "common/text.h"
@@ -23,7 +24,7 @@ typedef struct Walk {
         Disks *disks;
 } Walk;
 
-/* Returns `buf`. */
+/* Reads a controller's sysfs attribute into `buf`, and returns `buf`. */
 static const char *get(const Target *t, const Session *s, const char *attribute, char buf[static VALUE_MAX])
 {
         char path[128];
@@ -33,8 +34,11 @@ static const char *get(const Target *t, const Session *s, const char *attribute,
         return buf;
 }
 
-/* The file that marks a controller as ours. The kernel reuses the names of controllers, but not their inodes. */
-static int name_mark(const Target *t, const char *name, char ret[static PATH_MAX])
+/*
+ * Builds the path of the file that records a controller as ours. The path includes the controller's inode, because the
+ * kernel reuses names but not inodes.
+ */
+static int make_owner_path(const Target *t, const char *name, char ret[static PATH_MAX])
 {
         struct stat st;
 
@@ -47,7 +51,7 @@ static int name_mark(const Target *t, const char *name, char ret[static PATH_MAX
 
 static int on_controller(void *userdata, int dir, const char *name, uint64_t inode)
 {
-        char value[VALUE_MAX], address[64], mark[PATH_MAX];
+        char value[VALUE_MAX], address[64], path[PATH_MAX];
         const Walk *w = userdata;
         const Target *t = w->target;
         unsigned port = NVME_PORT;
@@ -55,12 +59,13 @@ static int on_controller(void *userdata, int dir, const char *name, uint64_t ino
 
         (void) inode;
         (void) snprintf(s.name, sizeof(s.name), "%.31s", name);
-        if (!str_eq(get(t, &s, "subsysnqn", value), t->name) || !str_eq(get(t, &s, "transport", value), "tcp") ||
-            sscanf(get(t, &s, "address", value), "traddr=%63[^,],trsvcid=%u", address, &port) < 1 ||
+        if (!str_eq(get(t, &s, "subsysnqn", value), t->name) || !str_eq(get(t, &s, "transport", value), "tcp"))
+                return 0;
+        if (sscanf(get(t, &s, "address", value), "traddr=%63[^,],trsvcid=%u", address, &port) < 1 ||
             portal_parse(address, port, &s.portal) < 0)
                 return 0;
         s.is_live = str_eq(get(t, &s, "state", value), "live");
-        s.is_ours = name_mark(t, s.name, mark) == 0 && access(mark, F_OK) == 0;
+        s.is_ours = make_owner_path(t, s.name, path) == 0 && access(path, F_OK) == 0;
         return VEC_PUSH(w->sessions, s);
 }
 
@@ -69,7 +74,7 @@ int controller_list(const Target *t, Sessions *ret)
         return sysfs_each(t->sys, "class/nvme", on_controller, &(Walk) { t, .sessions = ret });
 }
 
-/* With the kernel's multipath, nvme0c1n2 is a hidden path of the disk nvme0n2. */
+/* Adds a namespace's disk. With the kernel's multipath, nvme0c1n2 is a hidden path of the disk nvme0n2. */
 static int on_namespace(void *userdata, int dir, const char *name, uint64_t inode)
 {
         const Walk *w = userdata;
@@ -112,25 +117,27 @@ static int open_fabrics(STORAGED_ERR)
         return fd < 0 ? error_set(err, -ENOPKG, "can't open " FABRICS ": %m; load the module nvme_tcp") : fd;
 }
 
-static int mark_as_ours(const Target *t, int fabrics, STORAGED_ERR)
+static int record_as_ours(const Target *t, int fabrics, STORAGED_ERR)
 {
-        char text[128] = "", mark[PATH_MAX];
+        char text[128] = "", path[PATH_MAX];
         unsigned instance;
         int r;
 
         if (read(fabrics, text, sizeof(text) - 1) < 0 || sscanf(text, "instance=%u", &instance) != 1)
                 return error_set(err, -EIO, "the kernel did not name the new controller");
         (void) snprintf(text, sizeof(text), "nvme%u", instance);
-        for (size_t i = 0; i < N_SECRETS; i++) { /* the kernel shows them to everyone */
-                (void) snprintf(mark, sizeof(mark), "class/nvme/%s/%s", text, secret_options[i]);
-                if (fchmodat(t->sys, mark, 0600, 0) < 0)
-                        break; /* it has no such file */
+        for (size_t i = 0; i < N_SECRETS; i++) { /* hide the secrets, which sysfs shows to everyone */
+                (void) snprintf(path, sizeof(path), "class/nvme/%s/%s", text, secret_options[i]);
+                if (fchmodat(t->sys, path, 0600, 0) < 0)
+                        break; /* the controller has no such attribute */
         }
-        r = name_mark(t, text, mark) ?: text_write(mark, "");
+        r = make_owner_path(t, text, path);
+        if (r == 0)
+                r = text_write(path, "");
         return r < 0 ? error_set(err, r, "can't record controller %s: %s", text, strerror(-r)) : 0;
 }
 
-/* Before any write, the device lists the options that the kernel knows. */
+/* Returns true if the kernel supports DH-HMAC-CHAP. Before any write, /dev/nvme-fabrics lists the known options. */
 static bool can_authenticate(void)
 {
         char options[2048];
@@ -139,18 +146,18 @@ static bool can_authenticate(void)
                (access("/sys/module/nvme_auth", F_OK) == 0 || access("/sys/module/nvme_common", F_OK) == 0);
 }
 
-/* Returns the open device, and in *ret_errno how the kernel has answered. */
+/* Asks the kernel to create a controller. Returns the open /dev/nvme-fabrics, and the kernel's answer in *ret_errno. */
 static int ask_kernel(const Target *t, const Offer *o, const char *more, int *ret_errno, STORAGED_ERR)
 {
         AUTO(strbuf_deinit) StrBuf options = STRBUF_INIT;
         AUTO(closep) int fd = -EBADF;
         char nqn[TARGET_NAME_MAX], id[TARGET_NAME_MAX];
         Secrets secrets;
-        int r = probe_get_host_nqn(t->host, nqn, err) ?: probe_get_host_id(t->host, id, err);
 
-        fd = r ?: secrets_read(t, &secrets, err) ?: open_fabrics(err);
-        if (fd < 0)
-                return fd;
+        TRY(probe_get_host_nqn(t->host, nqn, err));
+        TRY(probe_get_host_id(t->host, id, err));
+        TRY(secrets_read(t, &secrets, err));
+        fd = TRY(open_fabrics(err));
         if (secrets.texts[SECRET_HOST][0] && !can_authenticate())
                 return error_set(err, -ENOPKG, "the kernel of node '%s' lacks DH-HMAC-CHAP: install a newer one",
                                  t->host->node);
@@ -166,16 +173,19 @@ static int ask_kernel(const Target *t, const Offer *o, const char *more, int *re
 }
 
 /*
- * Only the kernel speaks DH-HMAC-CHAP. Told to expect a discovery controller, it authenticates, and then gives up with
- * EINVAL. So the trial creates no disk, and leaves nothing behind if it is killed.
+ * Tests the secrets through the kernel, which alone implements DH-HMAC-CHAP. When told to expect a discovery
+ * controller, the kernel authenticates and then gives up with EINVAL. So the trial creates no disk, and leaves nothing
+ * behind if it is killed.
  */
 static int try_secrets(const Target *t, const Offer *o, const char *nqn, STORAGED_ERR)
 {
         int answer = 0;
         AUTO(closep) int fd = ask_kernel(t, o, "discovery", &answer, err);
 
-        if (fd < 0 || answer == EINVAL)
-                return fd < 0 ? fd : 0;
+        if (fd < 0)
+                return fd;
+        if (answer == EINVAL)
+                return 0;
         if (answer == EKEYREJECTED || answer == ECONNREFUSED || answer == EIO)
                 return error_set(err, -EKEYREJECTED,
                                  "login refused: DH-HMAC-CHAP failed; compare the secrets with those of the host %s on "
@@ -189,40 +199,46 @@ int controller_try(const Target *t, const Offer *o, STORAGED_ERR)
 {
         char nqn[TARGET_NAME_MAX];
         Secrets secrets;
-        int r = secrets_read(t, &secrets, err) ?: probe_get_host_nqn(t->host, nqn, err) ?: probe_login(t, o, err);
+        bool wants_authentication;
 
-        if (r == 0 && secrets.texts[SECRET_TARGET][0]) /* the kernel would connect all the same */
+        TRY(secrets_read(t, &secrets, err));
+        TRY(probe_get_host_nqn(t->host, nqn, err));
+        wants_authentication = TRY(probe_login(t, o, err)) > 0;
+        /* Refuse a target that skips mutual authentication, as the kernel would connect to it anyway. */
+        if (!wants_authentication && secrets.texts[SECRET_TARGET][0])
                 return error_set(err, -EPROTO,
                                  "the target did not prove its identity: give the host %s both secrets on the array",
                                  nqn);
-        if (r <= 0)
-                return r;
+        if (!wants_authentication)
+                return 0;
         if (!secrets.texts[SECRET_HOST][0])
                 return error_set(err, -EKEYREJECTED, "login refused: set 'dhchap-secret' to the secret of the host %s",
                                  nqn);
         return try_secrets(t, o, nqn, err);
 }
 
-/* A lost controller reconnects for ever. When all are lost, I/O fails after `fast-io-fail-tmo`; -1 is no limit. */
+/*
+ * Creates a controller that keeps reconnecting when it is lost. If all controllers are lost, I/O fails after
+ * `fast-io-fail-tmo`, where -1 means never.
+ */
 static int create(const Target *t, const Offer *o, const char *more, STORAGED_ERR)
 {
         const char *limit = target_get(t, "fast-io-fail-tmo");
         AUTO(closep) int fd = -EBADF;
         char options[128];
-        int answer = 0, r = controller_try(t, o, err);
+        int answer = 0;
 
-        if (r < 0)
-                return r;
+        TRY(controller_try(t, o, err));
         (void) snprintf(options, sizeof(options), "ctrl_loss_tmo=-1,reconnect_delay=5,fast_io_fail_tmo=%.20s%s",
                         limit ? limit : FAST_IO_FAIL_S, more);
-        fd = ask_kernel(t, o, options, &answer, err);
-        if (fd < 0 || answer == EALREADY)
-                return fd < 0 ? fd : 0;
+        fd = TRY(ask_kernel(t, o, options, &answer, err));
+        if (answer == EALREADY)
+                return 0;
         if (answer != 0)
                 return error_set(err, -EIO,
                                  "the target accepts this node, but the kernel can't connect (%s); see dmesg",
                                  strerror(answer));
-        return mark_as_ours(t, fd, err);
+        return record_as_ours(t, fd, err);
 }
 
 int controller_create(const Target *t, const Offer *o, STORAGED_ERR)
@@ -254,11 +270,12 @@ static bool has_disks_of(const Target *t, const Session *s, const Session *other
 }
 
 /*
- * The kernel deletes a controller that is refused, and a disk with its last controller, so new secrets are used before
- * they are needed. (delayed_removal_secs would keep the disk, but also lets its I/O wait without a limit.)
+ * Replaces a controller that has old secrets, before it has to reconnect. The kernel deletes a controller that is
+ * refused, and a disk with its last controller. (delayed_removal_secs would keep the disk, but also lets its I/O wait
+ * without a limit.)
  *
- * The new controller comes first, and the old one goes in a later round. The kernel can give a controller new secrets,
- * but deadlocks if the connection fails meanwhile.
+ * The new controller is created first, and a later call deletes the old controller. The kernel can give a controller
+ * new secrets, but deadlocks if the connection fails meanwhile.
  */
 void controller_update(const Target *t, const Session *any, const Offer *o)
 {
@@ -287,8 +304,10 @@ int controller_health(void *self, storaged_finding_fn fn, void *userdata, STORAG
         };
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         Secrets secrets;
-        int r = secrets_read(self, &secrets, err) ?: target_list_sessions(self, &sessions, err);
+        int r;
 
+        TRY(secrets_read(self, &secrets, err));
+        r = target_list_sessions(self, &sessions, err);
         VEC_EACH (s, &sessions)
                 if (s->is_ours && lacks_secrets(self, s, &secrets))
                         return fn(userdata, &old);

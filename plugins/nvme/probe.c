@@ -52,19 +52,24 @@ static void queue_deinit(Queue *q)
         closep(&q->fd);
 }
 
+static bool set_timeouts(int fd)
+{
+        const struct timeval timeout = { TIMEOUT_S };
+
+        return setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+               setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0;
+}
+
 static int open_socket(Queue *q, const Portal *p)
 {
         const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
-        const struct timeval timeout = { TIMEOUT_S };
         struct addrinfo *a;
         int r = 0;
 
         if (getaddrinfo(p->host, strrchr(p->text, ':') + 1, &hints, &a) != 0)
                 return -EADDRNOTAVAIL;
         q->fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (q->fd < 0 || setsockopt(q->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
-            setsockopt(q->fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0 ||
-            connect(q->fd, a->ai_addr, a->ai_addrlen) < 0)
+        if (q->fd < 0 || !set_timeouts(q->fd) || connect(q->fd, a->ai_addr, a->ai_addrlen) < 0)
                 r = errno == EINPROGRESS ? -ETIMEDOUT : -errno;
         freeaddrinfo(a);
         return r;
@@ -85,7 +90,9 @@ static int explain(const Queue *q, int r, const char *nqn, STORAGED_ERR)
         return error_set(err, -EPROTO, "the target answered the host %s with status %#x", nqn, q->status);
 }
 
-/* `offers`: NULL unless it is the discovery subsystem. */
+/*
+ * Connects briefly to a subsystem. For the discovery subsystem, `offers` gets the log's entries; otherwise it is NULL.
+ */
 static int visit(const Target *t, const Portal *p, const char *subsystem, Offers *offers, STORAGED_ERR)
 {
         AUTO(queue_deinit) Queue q = { -EBADF };
@@ -104,15 +111,15 @@ static int visit(const Target *t, const Portal *p, const char *subsystem, Offers
         return r < 0 ? explain(&q, r, nqn, err) : !offers && (q.result & CONNECT_WANTS_AUTHENTICATION);
 }
 
-/* Some arrays offer discovery on every port, others only on its own. */
+/* Falls back to the discovery port. Some arrays offer discovery on every port, others only on that port. */
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR)
 {
         int r = visit(t, p, DISCOVERY_NQN, ret, err);
         const bool is_scan = !t->name;
+        const bool may_be_wrong_port = r == -EKEYREJECTED || (r == -EHOSTUNREACH && is_scan);
         Portal other;
 
-        if (!(r == -EKEYREJECTED || (r == -EHOSTUNREACH && is_scan)) || p->port == DISCOVERY_PORT ||
-            portal_parse(p->host, DISCOVERY_PORT, &other) < 0)
+        if (!may_be_wrong_port || p->port == DISCOVERY_PORT || portal_parse(p->host, DISCOVERY_PORT, &other) < 0)
                 return r;
         return visit(t, &other, DISCOVERY_NQN, ret, NULL) < 0 ? r : 0;
 }

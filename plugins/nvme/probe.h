@@ -9,5 +9,5 @@
 int probe_get_host_nqn(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
 int probe_get_host_id(const struct storaged_host *host, char ret[static TARGET_NAME_MAX], STORAGED_ERR);
 int probe_discover(const Target *t, const Portal *p, Offers *ret, STORAGED_ERR);
-/* Returns 1 if the target goes on to ask for authentication. */
+/* Tests a connection to the subsystem. Returns 1 if the target then asks for authentication, and 0 if not. */
 int probe_login(const Target *t, const Offer *o, STORAGED_ERR);

@@ -3,7 +3,7 @@
 
 #include <regex.h>
 
-/* A key of 32, 48 or 64 bytes and its checksum, which the kernel verifies. */
+/* The form of a secret: a key of 32, 48 or 64 bytes and its checksum, which the kernel verifies. */
 #define DIGIT "[A-Za-z0-9+/]"
 #define FORM "^DHHC-1:0[0-3]:(" DIGIT "{48}|" DIGIT "{70}==|" DIGIT "{91}=):$"
 

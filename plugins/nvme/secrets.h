@@ -6,11 +6,11 @@
 enum { SECRET_HOST, SECRET_TARGET, N_SECRETS };
 
 typedef struct Secrets {
-        char texts[N_SECRETS][128]; /* "": not set */
+        char texts[N_SECRETS][128]; /* a secret is "" if it is not set */
 } Secrets;
 
-/* As the kernel calls them, in options and in sysfs. */
+/* The kernel's names for the secrets, in options and in sysfs. */
 extern const char *const secret_options[N_SECRETS];
 
-/* What it returns is safe as a value in a list of options. */
+/* Reads and validates the secrets, so that each is safe as a value in a list of options. */
 int secrets_read(const Target *t, Secrets *ret, STORAGED_ERR);

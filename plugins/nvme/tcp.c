@@ -8,7 +8,7 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
-#define PAGE 1024u /* the data of Connect, the log's header, and each of its entries */
+#define PAGE 1024u /* the size of Connect's data, of the log's header, and of each log entry */
 #define HEADER_MAX 256u
 #define ENTRIES_MAX 4096u
 #define READY_TRIES 100u
@@ -31,7 +31,7 @@ typedef struct Command {
         uint8_t opcode, flags, id[2], fabrics_type, unused[27];
         uint32_t length;
         uint8_t reserved[3], sgl_type;
-        uint32_t words[6]; /* 10 to 15 */
+        uint32_t words[6]; /* command dwords 10 to 15 */
 } Command;
 
 typedef union Pdu {
@@ -61,7 +61,9 @@ _Static_assert(sizeof(Command) == 64 && sizeof(Entry) == PAGE, "as on the wire")
 
 static int check_transfer(ssize_t n, size_t wanted)
 {
-        return n < 0 ? (errno == EAGAIN ? -ETIMEDOUT : -errno) : (size_t) n < wanted ? -ECONNRESET : 0;
+        if (n < 0)
+                return errno == EAGAIN ? -ETIMEDOUT : -errno;
+        return (size_t) n < wanted ? -ECONNRESET : 0;
 }
 
 static int send_pdu(const Queue *q, Pdu *pdu, size_t size)
@@ -70,7 +72,7 @@ static int send_pdu(const Queue *q, Pdu *pdu, size_t size)
         return check_transfer(send(q->fd, pdu, size, MSG_NOSIGNAL), size);
 }
 
-/* Leaves `size` in the host's byte order. */
+/* Receives one PDU, and converts its `size` to the host's byte order. */
 static int receive_pdu(const Queue *q, Pdu *ret)
 {
         const size_t head = offsetof(Pdu, command);
@@ -88,15 +90,15 @@ static int receive_answer(Queue *q, uint8_t *page)
         Pdu pdu;
 
         do {
-                int r = receive_pdu(q, &pdu);
                 size_t n;
 
-                if (r < 0)
-                        return r;
+                TRY(receive_pdu(q, &pdu));
                 if (pdu.type == PDU_ANSWER) {
                         q->result = le32toh(pdu.answer.result);
                         q->status = le16toh(pdu.answer.status) >> 1 & 0x7ffu;
-                        return q->status ? -EREMOTEIO : left ? -EPROTO : 0;
+                        if (q->status)
+                                return -EREMOTEIO;
+                        break;
                 }
                 n = pdu.size - pdu.data_offset;
                 if (pdu.type != PDU_DATA || pdu.data_offset >= pdu.size || n > left)
@@ -107,7 +109,7 @@ static int receive_answer(Queue *q, uint8_t *page)
         return left ? -EPROTO : 0;
 }
 
-/* `out` and `in` are a PAGE each, or NULL. */
+/* Sends a command and receives its answer. `out` and `in` each point to PAGE bytes of data, or are NULL. */
 static int run(Queue *q, Command c, const void *out, void *in)
 {
         const uint8_t header_size = offsetof(Pdu, command) + sizeof(c);
@@ -155,9 +157,9 @@ static int enable(Queue *q)
         for (unsigned i = 0; i < READY_TRIES; i++) {
                 TRY(run(q, (Command) { FABRICS, .fabrics_type = PROPERTY_GET, .words = { 0, REGISTER_CSTS } }, NULL,
                         NULL));
-                if ((q->result & CSTS_READY))
+                if (q->result & CSTS_READY)
                         return 0;
-                (void) poll(NULL, 0, 20); /* no event tells it */
+                (void) poll(NULL, 0, 20); /* no event signals that the controller is ready */
         }
         return -ETIMEDOUT;
 }
@@ -168,7 +170,7 @@ static int read_log(Queue *q, uint32_t index, void *ret)
                    ret);
 }
 
-/* Fields are padded with blanks or NULs. */
+/* Turns a field of the discovery log into a string. Fields are padded with blanks or NULs. */
 static const char *trim(char *field, size_t size)
 {
         field[size - 1] = '\0';
@@ -181,8 +183,9 @@ static int add_entry(Entry *e, Offers *offers)
         unsigned port = (unsigned) strtoul(trim(e->port, sizeof(e->port)), NULL, 10);
         Offer o = { 0 };
 
-        if (e->transport != TRANSPORT_TCP || e->type != SUBSYSTEM_NVM ||
-            !target_name_is_valid(trim(e->name, sizeof(e->name))) ||
+        if (e->transport != TRANSPORT_TCP || e->type != SUBSYSTEM_NVM)
+                return 0;
+        if (!target_name_is_valid(trim(e->name, sizeof(e->name))) ||
             portal_parse(trim(e->address, sizeof(e->address)), port, &o.portal) < 0)
                 return 0;
         memcpy(o.target, e->name, sizeof(o.target));
@@ -195,12 +198,14 @@ int tcp_discover(Queue *q, Offers *ret)
                 uint64_t generation, n_entries;
                 uint8_t more[PAGE - 16];
         } header = { 0 };
-        int r = enable(q) ?: read_log(q, 0, &header);
 
-        for (uint32_t i = 1; r >= 0 && i <= MIN(le64toh(header.n_entries), ENTRIES_MAX); i++) {
+        TRY(enable(q));
+        TRY(read_log(q, 0, &header));
+        for (uint32_t i = 1; i <= MIN(le64toh(header.n_entries), ENTRIES_MAX); i++) {
                 Entry e;
 
-                r = read_log(q, i, &e) ?: add_entry(&e, ret);
+                TRY(read_log(q, i, &e));
+                TRY(add_entry(&e, ret));
         }
-        return r;
+        return 0;
 }
