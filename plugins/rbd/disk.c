@@ -8,7 +8,7 @@
 #include "base/try.h"
 
 #define PART (UINT64_C(4) << 20) /* the usual size of an object */
-#define WINDOW (64 * PART)       /* of a map for which Ceph is asked about each object */
+#define WINDOW (64 * PART)       /* how much to map at once if Ceph is asked about each object */
 #define FSID_SIZE 37
 
 /* --- requests, from several threads */
@@ -39,7 +39,7 @@ static int disk_read(void *self, void *buf, size_t n, uint64_t offset)
         return end_request(d, rbd_read2(d->image, offset, n, buf, LIBRADOS_OP_FLAG_FADVISE_NOCACHE), n);
 }
 
-/* rbd_write() copies the data into fresh pages, which costs more than sending it. */
+/* Uses rbd_aio_write(), because rbd_write() copies the data into fresh pages, which costs more than sending it. */
 static int disk_write(void *self, const void *buf, size_t n, uint64_t offset)
 {
         RbdDisk *d = self;
@@ -51,11 +51,11 @@ static int disk_write(void *self, const void *buf, size_t n, uint64_t offset)
         begin_request(d);
         r = rbd_aio_write(d->image, offset, n, buf, c);
         if (r >= 0) {
-                (void) rbd_aio_wait_for_complete(c); /* always 0 */
+                (void) rbd_aio_wait_for_complete(c); /* always returns 0 */
                 r = rbd_aio_get_return_value(c);
         }
         rbd_aio_release(c);
-        return end_request(d, r, 0); /* a write is complete, or fails */
+        return end_request(d, r, 0); /* librbd has no short writes */
 }
 
 static bool find_run(const RbdDisk *d, uint64_t offset, uint64_t limit, uint64_t *ret_end)
@@ -81,7 +81,7 @@ static int explain(void *self, int code, bool is_write, uint64_t offset, STORAGE
         RbdDisk *d = self;
 
         (void) offset;
-        ceph_watch_resume(&d->store->cluster.watch); /* finding the reason asks Ceph */
+        ceph_watch_resume(&d->store->cluster.watch); /* image_fail() asks Ceph for the reason */
         return image_fail(d->store, code, is_write ? "write" : "read", d->disk.name, err);
 }
 
@@ -134,7 +134,7 @@ int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR)
         return r < 0 ? image_fail(d->store, r, "list the extents of", d->disk.name, err) : 0;
 }
 
-/* An extent that is gone need not be zero: after a rollback, a clone may show its template there again. */
+/* Records a changed extent as data, even if it is gone: after a rollback, a clone may show its template there again. */
 static int on_change(uint64_t offset, size_t n, int exists, void *userdata)
 {
         (void) exists;
@@ -142,8 +142,8 @@ static int on_change(uint64_t offset, size_t n, int exists, void *userdata)
 }
 
 /*
- * Asks for exact differences. Those of whole objects come from the object map, and a rollback restores the snapshot's
- * map without marking what it has changed.
+ * Asks for exact differences. Whole-object differences come from the object map, and a rollback restores the snapshot's
+ * map without recording what it has changed.
  */
 int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR)
 {
@@ -166,7 +166,7 @@ static int target_flush(void *self)
         return end_request(d, rbd_flush(d->image), 0);
 }
 
-/* Without an object map, Ceph is asked for each object, so only the next few are looked at. */
+/* Finds the target's holes one WINDOW at a time, because without an object map Ceph is asked about each object. */
 static bool target_is_hole(void *self, uint64_t offset, uint64_t *ret_end)
 {
         RbdDisk *d = self;
@@ -184,8 +184,8 @@ static bool target_is_hole(void *self, uint64_t offset, uint64_t *ret_end)
 }
 
 /*
- * The settings of a pool override ours, and ceph.conf may enable a persistent cache. What was written could then be
- * read back from this node.
+ * Returns true if the image may have a client-side cache, from which written data could be read back. The settings of a
+ * pool override ours, and ceph.conf may enable a persistent cache.
  */
 static bool may_have_cache(rbd_image_t image)
 {
@@ -197,9 +197,10 @@ static bool may_have_cache(rbd_image_t image)
             rbd_config_image_list(image, options, &n) < 0)
                 return true;
         for (const rbd_config_option_t *o = options; o < options + n; o++)
-                if ((str_eq(o->name, "rbd_cache") && !str_eq(o->value, "false")) ||
-                    (str_eq(o->name, "rbd_persistent_cache_mode") && !str_eq(o->value, "disabled")))
-                        has_cache = true;
+                if (str_eq(o->name, "rbd_cache"))
+                        has_cache |= !str_eq(o->value, "false");
+                else if (str_eq(o->name, "rbd_persistent_cache_mode"))
+                        has_cache |= !str_eq(o->value, "disabled");
         rbd_config_image_list_cleanup(options, n);
         return has_cache;
 }
@@ -231,16 +232,22 @@ int rbdstore_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_
         ceph_watch_pause(&s->cluster.watch);
         r = fn(userdata, &d.disk);
         ceph_watch_resume(&s->cluster.watch);
-        if (r >= 0 && is_writable && !d.disk.flush && (r = rbd_flush(image)) < 0)
-                r = image_fail(s, r, "write", vol->name, err);
-        image_closep(&image); /* while the watch runs */
+        if (r >= 0 && is_writable && !d.disk.flush) {
+                r = rbd_flush(image);
+                if (r < 0)
+                        r = image_fail(s, r, "write", vol->name, err);
+        }
+        image_closep(&image); /* close the image while the timeout still applies */
         image = NULL;
         return r;
 }
 
 /* --- Ceph's own copy. An origin has four lines: cluster, pool, namespace and image. */
 
-/* rbd_copy() asks for every object, and also copies the image's metadata, such as its own limits. */
+/*
+ * Returns true if the image is mostly full and has no metadata. rbd_copy() asks for every object, and also copies
+ * metadata such as the image's own limits.
+ */
 static bool suits_copy(const RbdDisk *d)
 {
         char keys[1], values[1];
@@ -270,8 +277,9 @@ static bool open_origin(RbdStore *s, const char *origin, rados_ioctx_t *ret_io, 
         for (size_t i = 0; i < 4; i++)
                 if (!(lines[i] = strsep(&rest, "\n")))
                         return false;
-        if (rest || rados_cluster_fsid(s->cluster.rados, fsid, sizeof(fsid)) < 0 || !str_eq(fsid, lines[0]) ||
-            rados_ioctx_create(s->cluster.rados, lines[1], ret_io) < 0)
+        if (rest || rados_cluster_fsid(s->cluster.rados, fsid, sizeof(fsid)) < 0 || !str_eq(fsid, lines[0]))
+                return false;
+        if (rados_ioctx_create(s->cluster.rados, lines[1], ret_io) < 0)
                 return false;
         rados_ioctx_set_namespace(*ret_io, lines[2]);
         return rbd_open_read_only(*ret_io, lines[3], ret, NULL) >= 0;
@@ -282,7 +290,10 @@ typedef struct OwnCopy {
         bool is_cancelled;
 } OwnCopy;
 
-/* librbd ignores what this returns. But it stops when a write fails, as one does beyond the end of the image. */
+/*
+ * Reports progress, and cancels the copy by shrinking the target to 0. librbd ignores this callback's result, but stops
+ * when a write beyond the end of the image fails.
+ */
 static int on_progress(uint64_t done, uint64_t total, void *userdata)
 {
         OwnCopy *c = userdata;
@@ -290,7 +301,7 @@ static int on_progress(uint64_t done, uint64_t total, void *userdata)
 
         if (c->is_cancelled)
                 return 0;
-        ceph_watch_pause(&cluster->watch); /* a bandwidth limit waits here */
+        ceph_watch_pause(&cluster->watch); /* progress() may wait for a bandwidth limit */
         c->is_cancelled = cluster->host->progress(cluster->host->handle, done, total) != 0;
         ceph_watch_resume(&cluster->watch);
         if (c->is_cancelled)

@@ -10,22 +10,25 @@ typedef struct RbdDisk {
         struct storaged_disk disk;
         RbdStore *store;
         rbd_image_t image; /* borrowed */
-        uint8_t *map;      /* a bit for each part that may have data; NULL: not read */
+        uint8_t *map;      /* a bit for each part of the image that may have data; NULL until read */
         uint64_t data_bytes;
-        uint64_t mapped_end; /* of an image that is written: how far the map was read since the last flush */
+        uint64_t mapped_end; /* for a target image: how far the map was read since the last flush */
         pthread_mutex_t mutex;
-        unsigned n_requests; /* the watch runs while there are some */
+        unsigned n_requests; /* requests in flight; the timeout runs while there are any */
 } RbdDisk;
 
-/* `name` is borrowed, and *d must not move. */
+/* Wraps an open image for the copy engine. `name` is borrowed, and *d must not move. */
 void rbd_disk_init(RbdDisk *d, RbdStore *s, rbd_image_t image, const char *name, uint64_t bytes);
-/* Also takes a zeroed one. */
+/* Frees the disk's members. Also accepts a zeroed RbdDisk. */
 void rbd_disk_deinit(RbdDisk *d);
 /* Asks Ceph where the image has data. */
 int rbd_disk_read_map(RbdDisk *d, STORAGED_ERR);
-/* Instead of that: asks where it may differ from an older snapshot. All other parts count as holes. */
+/* Like rbd_disk_read_map(), but asks where the image may differ from an older snapshot. Other parts count as holes. */
 int rbd_disk_read_changes(RbdDisk *d, const char *since, STORAGED_ERR);
-/* The `origin` for an image, not a snapshot, whose map was read, in `buf`. NULL: Ceph's own copy does not suit it. */
+/*
+ * Returns a stream's `origin` in `buf`, or NULL if Ceph's own copy does not suit the image. `d` must not be a snapshot,
+ * and its map must have been read.
+ */
 const char *rbd_disk_get_origin(RbdDisk *d, char buf[static ORIGIN_MAX]);
 /*
  * Lets Ceph fill the new image, if the stream has an origin in this cluster that this storage's user may read.

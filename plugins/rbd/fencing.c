@@ -17,7 +17,10 @@
 
 #define NETWORK " network "
 
-/* Ceph accepts both "pool=NAME" and "pool NAME". A grant for all pools or namespaces also serves others. */
+/*
+ * Returns true if a grant names exactly this storage's pool and namespace. A grant for all pools or namespaces also
+ * serves others. Ceph accepts both "pool=NAME" and "pool NAME".
+ */
 static bool is_for_storage(const RbdStore *s, const char *grant)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
@@ -33,8 +36,8 @@ static bool is_for_storage(const RbdStore *s, const char *grant)
 }
 
 /*
- * The storage's distinct grants without their networks, and all others as they are. -EINVAL: one of the former has a
- * network that is not a single address.
+ * Splits OSD caps. `ret` gets the storage's distinct grants without their networks, and `others` the rest unchanged.
+ * Returns -EINVAL if a grant of the storage has a network that is not a single address.
  */
 static int split_grants(const RbdStore *s, const char *caps, StrList *ret, StrBuf *others)
 {
@@ -58,7 +61,7 @@ static int split_grants(const RbdStore *s, const char *caps, StrList *ret, StrBu
         return 0;
 }
 
-/* Without addresses the grants are valid everywhere. */
+/* Appends each grant once for each address. Without addresses, the grants are valid everywhere. */
 static void join_grants(const StrList *grants, const StrList *addresses, StrBuf *to)
 {
         for (size_t i = 0; i < grants->n; i++) {
@@ -92,6 +95,7 @@ static int limit_user(CephCluster *admin, const RbdStore *s, const StrList *addr
         json_object *caps;
         char entity[256];
         const char *osd;
+        bool can_split;
 
         (void) snprintf(entity, sizeof(entity), "client.%s", s->cluster.user);
         CEPH_WATCH(&admin->watch, CEPH_LONG_MS, "change the caps of %s", entity);
@@ -99,7 +103,8 @@ static int limit_user(CephCluster *admin, const RbdStore *s, const StrList *addr
         TRY(ceph_mon(admin, &found, err, "auth get", "entity", entity, NULL));
         caps = json_get(ceph_json_find(found, "entity", entity), "caps");
         osd = json_get_string(caps, "osd");
-        if (!osd || strpbrk(osd, "\"'") || split_grants(s, osd, &grants, &wanted) < 0 || grants.n == 0)
+        can_split = osd && !strpbrk(osd, "\"'");
+        if (!can_split || split_grants(s, osd, &grants, &wanted) < 0 || grants.n == 0)
                 return error_set(err, -EOPNOTSUPP,
                                  "can't limit the OSD caps '%.400s' of %s: change them with `ceph auth caps`",
                                  osd ? osd : "", entity);
@@ -114,7 +119,6 @@ static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
         AUTO(ceph_cluster_deinit) CephCluster admin = { 0 };
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         bool is_undo = str_eq(f->action, "unfence");
-        int r = 0;
 
         if (str_eq(f->action, "fence-check"))
                 return error_set(err, -EOPNOTSUPP, "caps don't stop sessions that are open");
@@ -124,20 +128,19 @@ static int act_on_caps(RbdStore *s, const FencingCall *f, STORAGED_ERR)
                                  "user of its own",
                                  s->cluster.storage);
         if (!is_undo || !storaged_config_get_bool(f->args, "last")) {
-                r = fencing_get_addresses(f, "other-addresses", &addresses, err);
-                if (r >= 0 && is_undo)
-                        r = fencing_get_addresses(f, "addresses", &addresses, err);
+                TRY(fencing_get_addresses(f, "other-addresses", &addresses, err));
+                if (is_undo)
+                        TRY(fencing_get_addresses(f, "addresses", &addresses, err));
         }
-        if (r >= 0)
-                r = ceph_fence_find_admin(&s->cluster, &admin, err);
-        if (r >= 0)
-                r = limit_user(&admin, s, &addresses, err);
-        return r < 0 || is_undo ? r
-                                : fencing_answer(f, true, "Ceph caps", "client.%s reaches the OSDs only from %s",
-                                                 s->cluster.user, fencing_get(f, "other-addresses"));
+        TRY(ceph_fence_find_admin(&s->cluster, &admin, err));
+        TRY(limit_user(&admin, s, &addresses, err));
+        if (is_undo)
+                return 0;
+        return fencing_answer(f, true, "Ceph caps", "client.%s reaches the OSDs only from %s", s->cluster.user,
+                              fencing_get(f, "other-addresses"));
 }
 
-/* Removing an object is a write. One that does not exist leaves nothing behind, wherever this is interrupted. */
+/* Tests write access by removing an object that does not exist. That leaves nothing behind, even if interrupted. */
 static int try_write(RbdStore *s, const FencingCall *f, STORAGED_ERR)
 {
         int r;
@@ -159,10 +162,7 @@ int rbdstore_fencing_act(RbdStore *s, const FencingCall *f, STORAGED_ERR)
                 return act_on_caps(s, f, err);
         {
                 STORE_WATCH(s, "reach pool '%s'", s->pool);
-                int r = store_open(s, err); /* a new connection needs a new io context */
-
-                if (r < 0)
-                        return r;
+                TRY(store_open(s, err)); /* a new connection needs a new I/O context */
         }
         return ceph_fence_act(&s->cluster, f, err);
 }

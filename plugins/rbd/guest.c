@@ -14,7 +14,7 @@
 
 #define CONFIG_MAX (1u << 20)
 
-/* wxp, w2k8, win10, …: no other type begins with w. */
+/* Returns true if the guest's `ostype` begins with w. Only the Windows types do: wxp, w2k8, win10, … */
 static bool is_windows(const char *path)
 {
         AUTO(fclosep) FILE *f = fopen(path, "re");

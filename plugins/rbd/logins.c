@@ -29,14 +29,14 @@ static bool is_cluster_of_pve(const CephCluster *c)
 
 static bool is_in_use(const RbdStore *s, enum ceph_consumer kind)
 {
-        if (kind == CEPH_FOR_KERNEL) /* the status loads the module, or reports why it can't */
+        if (kind == CEPH_FOR_KERNEL) /* `status` loads the kernel module, or reports why it can't */
                 return s->is_krbd && access("/sys/bus/rbd", F_OK) == 0;
         if (kind == CEPH_FOR_PVE_RBD)
                 return is_cluster_of_pve(&s->cluster);
         return !s->is_krbd && (kind == CEPH_FOR_QEMU || is_cluster_of_pve(&s->cluster));
 }
 
-/* A timeout says nothing about the login. */
+/* Tests one consumer's login. A timeout is not reported, as it says nothing about the login. */
 static int try_consumer(RbdStore *s, const Consumer *consumer, STORAGED_ERR)
 {
         const CephLogin login = ceph_login_get(&s->cluster, consumer->kind);
@@ -80,7 +80,7 @@ static int fail_with_finding(void *err, const struct storaged_finding *f)
 int rbdstore_try_logins(RbdStore *s, STORAGED_ERR)
 {
         STORE_WATCH(s, "reach pool '%s'", s->pool);
-        s->cluster.is_stale = true; /* the key may be newer than the connection */
+        s->cluster.is_stale = true; /* reconnect, as the key may be newer than the connection */
         TRY(store_open(s, err));
         return logins_report(s, fail_with_finding, err);
 }

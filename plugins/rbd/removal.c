@@ -57,7 +57,10 @@ static int remove_snapshots(RbdStore *s, const char *id, const char *name, STORA
         return 0;
 }
 
-/* Two workers that delete one image would each take the other for its user. Returns the descriptor to close. */
+/*
+ * Locks the removal of an image on this node, and returns the descriptor to close. Two workers that delete one image
+ * would each take the other for a user.
+ */
 static int claim(const RbdStore *s, const char *id)
 {
         const struct flock byte = { .l_type = F_WRLCK,
@@ -79,8 +82,8 @@ static int remove_image(RbdStore *s, const Removal *removal, Progress *progress)
 }
 
 /*
- * Snapshots are removed only after librbd has reported them as the obstacle. It does not do that for an image that the
- * trash policy keeps, or that is just being restored.
+ * Deletes an image's data. Snapshots are removed only after librbd has reported them as the obstacle, which it does not
+ * do for an image that the trash policy keeps or that is being restored.
  */
 static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
 {
@@ -88,9 +91,7 @@ static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
         int r = remove_image(s, removal, &progress);
 
         if (r == -ENOTEMPTY) {
-                r = remove_snapshots(s, removal->id, removal->name, err);
-                if (r < 0)
-                        return r;
+                TRY(remove_snapshots(s, removal->id, removal->name, err));
                 r = remove_image(s, removal, &progress);
         }
         if (r < 0 && progress.result < 0)
@@ -101,7 +102,7 @@ static int delete_data(RbdStore *s, const Removal *removal, STORAGED_ERR)
 
 /* --- freeing a volume */
 
-/* 1 if rbd_remove() keeps images of this pool in the trash, else 0. librbd merges all sources of that option. */
+/* Returns 1 if rbd_remove() keeps this pool's images in the trash, else 0. librbd merges all sources of the option. */
 static int has_trash_policy(RbdStore *s)
 {
         AUTO(freep) rbd_config_option_t *options = NULL;
@@ -143,21 +144,24 @@ static int drop_name(RbdStore *s, const char *name, const char *id)
 
         if (r == -ENOENT || (r >= 0 && !str_eq(known, id)))
                 return 0;
-        if (r >= 0)
-                r = str_printf(&object, "rbd_id.%s", name);
         if (r < 0)
                 return r;
+        object = xasprintf("rbd_id.%s", name);
         return rados_remove(s->io, object);
 }
 
-/* A rename adds the new name, changes the pool's directory, and drops the old name. It may have been interrupted. */
+/*
+ * Renames the image for its removal, after cleaning up an interrupted rename. A rename adds the new name, changes the
+ * pool's directory, and drops the old name.
+ */
 static int rename_for_removal(RbdStore *s, Removal *removal, STORAGED_ERR)
 {
         int r = drop_name(s, removal->image, removal->id);
 
         if (r >= 0)
                 r = rbd_rename(s->io, removal->name, removal->image);
-        if ((r == -EDQUOT || r == -ENOSPC) && trash_put(s, removal) >= 0) { /* a new name needs a new object */
+        /* A full pool has no space for the new name's object, so use the trash instead. */
+        if ((r == -EDQUOT || r == -ENOSPC) && trash_put(s, removal) >= 0) {
                 removal->image = NULL;
                 return 0;
         }
@@ -223,7 +227,7 @@ int rbdstore_free(void *self, STORAGED_VOL, STORAGED_ERR)
 
 /* --- interrupted removals */
 
-/* 0, REMOVAL_E_UNDONE or REMOVAL_E_LEFT. */
+/* Finishes an interrupted removal. Returns 0, REMOVAL_E_UNDONE, REMOVAL_E_LEFT or an error. */
 static int finish_removal(RbdStore *s, const Removal *removal, bool only_small, STORAGED_ERR)
 {
         AUTO(closep) int claimed = claim(s, removal->id);
@@ -250,7 +254,7 @@ typedef struct Report {
         storaged_finding_fn fn;
         void *userdata;
         struct storaged_error *err;
-        const char *freed; /* for `purge`: the image whose removal it follows */
+        const char *freed; /* for `purge`: the image whose `free` came before it */
 } Report;
 
 typedef int (*RemovalFn)(RbdStore *s, const Removal *removal, const Report *to);
@@ -263,7 +267,10 @@ static int visit(RbdStore *s, const Removal *removal, bool of_any_node, RemovalF
         return fn(s, removal, to);
 }
 
-/* librbd also lists an image whose rbd_remove() was interrupted, and continues when it is called again. */
+/*
+ * Calls `fn` for the images that were renamed for removal. librbd also lists an image whose rbd_remove() was
+ * interrupted, and another rbd_remove() continues.
+ */
 static int each_renamed(RbdStore *s, bool of_any_node, RemovalFn fn, const Report *to)
 {
         AUTO(freep) rbd_image_spec_t *images = NULL;
@@ -276,7 +283,7 @@ static int each_renamed(RbdStore *s, bool of_any_node, RemovalFn fn, const Repor
                 char node[REMOVAL_NODE_MAX], id[64];
                 int length = 0;
 
-                /* With the id in the name, a copy that somebody has made of the image does not count. */
+                /* Compare the ID in the name, so that somebody's copy of the image is not removed. */
                 if (sscanf(images[i].name, FREED "%255[^~]~%63[^~]~%n", node, id, &length) != 2 || length == 0 ||
                     !str_eq(id, images[i].id))
                         continue;
@@ -312,7 +319,10 @@ static int each_removal(RbdStore *s, bool of_any_node, RemovalFn fn, const Repor
         return r != 0 ? r : each_renamed(s, of_any_node, fn, to);
 }
 
-/* A failure must not keep the storage inactive; the health check reports what is left. */
+/*
+ * Finishes one removal. A failure of an older removal is only logged, as it must not keep the storage inactive. The
+ * health check reports what is left.
+ */
 static int clean_one(RbdStore *s, const Removal *removal, const Report *to)
 {
         const struct storaged_host *host = s->cluster.host;
@@ -373,10 +383,10 @@ int rbdstore_health(void *self, storaged_finding_fn fn, void *userdata, STORAGED
         int r;
 
         STORE_WATCH(s, "list the trash of pool '%s'", s->pool);
-        s->cluster.is_stale = true; /* a connection keeps its caps, but a guest that starts gets the present ones */
-        r = store_open(s, err);
-        if (r >= 0)
-                r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
+        /* Reconnect: a connection keeps its old caps, but a guest that starts gets the current caps. */
+        s->cluster.is_stale = true;
+        TRY(store_open(s, err));
+        r = ceph_cluster_check_monhost(&s->cluster, fn, userdata);
         if (r == 0)
                 r = logins_report(s, fn, userdata);
         if (r == 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The pools of a cluster, with what each is for and its free space. */
+/* Lists the pools of a Ceph cluster, with their applications and free space. */
 #include "base/try.h"
 #include "common-ceph/ceph-mon.h"
 #include "rbd/store.h"
@@ -30,14 +30,12 @@ static int list_pools(CephCluster *c, storaged_scan_fn fn, void *userdata, STORA
         AUTO_JSON *map = NULL;
         AUTO_JSON *df = NULL;
         json_object *pools;
-        int r;
+        int r = 0;
 
         CEPH_WATCH(&c->watch, CEPH_SHORT_MS, "list pools");
-        r = ceph_cluster_connect(c, err);
-        if (r >= 0)
-                r = ceph_mon(c, &map, err, "osd dump", NULL);
-        if (r >= 0)
-                r = ceph_mon(c, &df, err, "df", NULL);
+        TRY(ceph_cluster_connect(c, err));
+        TRY(ceph_mon(c, &map, err, "osd dump", NULL));
+        TRY(ceph_mon(c, &df, err, "df", NULL));
         pools = json_get(map, "pools");
         for (size_t i = 0; r >= 0 && json_object_is_type(pools, json_type_array) && i < json_object_array_length(pools);
              i++)

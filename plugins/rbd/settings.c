@@ -2,8 +2,10 @@
 /* What an administrator has set on one image with Ceph's tools. A copy has the settings of its own pool instead. */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "rbd/store.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define OVERRIDE "conf_" /* `rbd config image set` stores its options as metadata with this prefix */
@@ -38,7 +40,7 @@ int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_
         struct storaged_volname vol = { .size = sizeof(vol) };
         AUTO(image_closep) rbd_image_t image = NULL;
         AUTO(strbuf_deinit) StrBuf found = STRBUF_INIT;
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = NULL;
         const char *text;
         int r;
 
@@ -46,8 +48,11 @@ int rbdstore_settings(RbdStore *s, const struct storaged_config *args, storaged_
         STORE_WATCH(s, "read the settings of '%s'", vol.name);
         TRY(store_open(s, err));
         TRY(image_open(s, vol.name, NULL, IMAGE_READ, &image, err));
-        r = list_settings(image, &found) ?: json_add_text(answer, "settings", found.data);
-        text = r < 0 ? NULL : json_object_to_json_string(answer);
-        return text ? fn(userdata, text, strlen(text))
-                    : image_fail(s, r ?: -ENOMEM, "read the settings of", vol.name, err);
+        r = list_settings(image, &found);
+        if (r < 0)
+                return image_fail(s, r, "read the settings of", vol.name, err);
+        answer = JSON_OBJECT(J_TEXT("settings", found.data));
+        text = json_object_to_json_string(answer);
+        alloc_check(text != NULL);
+        return fn(userdata, text, strlen(text));
 }

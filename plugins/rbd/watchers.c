@@ -15,7 +15,10 @@
 
 #define ANSWER_MS 1000 /* watchers that don't answer in time are listed, too */
 
-/* Version, oldest compatible version, length, type. Ceph's types begin with 0. */
+/*
+ * A message of a type that Ceph doesn't know: version, oldest compatible version, length, type. Ceph's own types count
+ * from 0.
+ */
 static const char unknown_message[] = "\1\1\4\0\0\0stor";
 
 typedef struct Mirrors {
@@ -31,7 +34,7 @@ static void mirrors_deinit(Mirrors *m)
         *m = (Mirrors) { 0 };
 }
 
-/* If this fails, every watcher counts as a user. */
+/* Finds the pool's rbd-mirror daemons. If this fails, every watcher counts as a user. */
 static void mirrors_find(rados_ioctx_t io, Mirrors *ret)
 {
         char *answer = NULL;
@@ -107,15 +110,16 @@ int watchers_read_writers(rados_ioctx_t io, rbd_image_t image, Watchers *ret)
 {
         AUTO(strlist_deinit) StrList lockers = STRLIST_INIT;
         uint64_t features = 0;
-        int r = watchers_read(io, image, ret) ?: rbd_get_features(image, &features);
 
-        if (r < 0 || !(features & RBD_FEATURE_EXCLUSIVE_LOCK))
-                return r;
-        r = watchers_list_lockers(image, &lockers);
-        for (size_t i = ret->n; r >= 0 && i-- > 0;)
+        TRY(watchers_read(io, image, ret));
+        TRY(rbd_get_features(image, &features));
+        if (!(features & RBD_FEATURE_EXCLUSIVE_LOCK))
+                return 0;
+        TRY(watchers_list_lockers(image, &lockers));
+        for (size_t i = ret->n; i-- > 0;)
                 if (!strlist_has(&lockers, ret->items[i].addr))
                         drop(ret, i);
-        return r;
+        return 0;
 }
 
 void watchers_deinit(Watchers *w)

@@ -14,11 +14,14 @@ typedef struct Watchers {
 int watchers_list_lockers(rbd_image_t image, StrList *ret);
 /* Whether the client with that instance id is known to hold the lock, alive or not. */
 bool watchers_is_locker(rbd_image_t image, uint64_t client);
-/* Omits the daemons of rbd-mirror, which copy an image while a guest uses it. -ERANGE: more than WATCHERS_MAX. */
+/*
+ * Lists an image's watchers, except the daemons of rbd-mirror, which copy an image while a guest uses it. Returns
+ * -ERANGE if there are more than WATCHERS_MAX.
+ */
 int watchers_read(rados_ioctx_t io, rbd_image_t image, Watchers *ret);
 /*
- * Only those that write. QEMU watches an image even to read its snapshot, so with the feature exclusive-lock only the
- * lock's owner counts. `image` knows the owner of the time when it was opened.
+ * Lists only the watchers that write. QEMU watches an image even to read its snapshot, so with the feature
+ * exclusive-lock only the lock's owner counts. That is the owner at the time when `image` was opened.
  */
 int watchers_read_writers(rados_ioctx_t io, rbd_image_t image, Watchers *ret);
 void watchers_deinit(Watchers *w);
