@@ -15,9 +15,9 @@ static bool is_active(const Server *s, const char *name)
 
 static int reach(Server *s, const char *name, bool is_linked, Disk *ret, STORAGED_ERR)
 {
-        int lun = server_add_lun(s, name, s->attached, err);
+        int lun = TRY(server_add_lun(s, name, s->attached, err));
 
-        return lun < 0 ? lun : paths_add(s->target, (unsigned) lun, s->attached, is_linked ? name : NULL, ret, err);
+        return paths_add(s->target, (unsigned) lun, s->attached, is_linked ? name : NULL, ret, err);
 }
 
 static int activate(Server *s, const char *name, Disk *ret, STORAGED_ERR)
@@ -31,7 +31,7 @@ static int deactivate(const Server *s, const char *name, STORAGED_ERR)
 
         if (wwid.text[0])
                 TRY(paths_remove(s->target, wwid.text, err));
-        (void) unlink(LINK_OF(s, name)); /* it leads nowhere now */
+        (void) unlink(LINK_OF(s, name)); /* the link leads nowhere now */
         return 0;
 }
 
@@ -65,7 +65,7 @@ int disk_resize(void *self, STORAGED_VOL, uint64_t bytes, STORAGED_ERR)
         return 0;
 }
 
-/* --- for the shared operations */
+/* --- the ZfsAccess callbacks */
 
 static int publish(Zfs *z, const char *name, bool is_filesystem, int was_active, STORAGED_ERR)
 {
@@ -84,18 +84,18 @@ static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
         AUTO(table_deinit) Table table = { 0 };
         Server *s = (Server *) z;
         bool was_active = is_active(s, d->name);
-        int r = server_read_table(s, &table, err);
-        const Backstore *b = table_find(&table, s->base, d->full);
+        const Backstore *b;
 
-        r = r ?: server_check_ours(s, b, d->full, err) ?: deactivate(s, d->name, err);
-        if (r == 0 && b)
-                r = paths_remove(s->target, b->wwid, err);
-        if (r == 0 && b && !str_skip(d->name, ZFS_TEMPORARY))
-                r = zfs_commit(z, "unmap.before", err);
-        if (r == 0 && b)
-                r = server_remove_lun(s, b, d->full, err);
-        if (r != 0)
-                return r;
+        TRY(server_read_table(s, &table, err));
+        b = table_find(&table, s->base, d->full);
+        TRY(server_check_ours(s, b, d->full, err));
+        TRY(deactivate(s, d->name, err));
+        if (b) {
+                TRY(paths_remove(s->target, b->wwid, err));
+                if (!str_skip(d->name, ZFS_TEMPORARY))
+                        TRY(zfs_commit(z, "unmap.before", err));
+                TRY(server_remove_lun(s, b, d->full, err));
+        }
         return was_active;
 }
 

@@ -10,8 +10,10 @@
 
 static int write_file(const char *dir, const char *name, const char *text, STORAGED_ERR)
 {
-        int r = dirs_make(dir, 0755) ?: text_write(ZFS_WORD("%s/%s", dir, name), text);
+        int r = dirs_make(dir, 0755);
 
+        if (r == 0)
+                r = text_write(ZFS_WORD("%s/%s", dir, name), text);
         return r < 0 ? error_set(err, r, "can't create %s/%s: %s", dir, name, strerror(-r)) : 0;
 }
 
@@ -26,8 +28,9 @@ void node_unmark_lun(const char *wwid)
 }
 
 /*
- * By itself, multipath waits a minute for LIO, which is less than a server needs to reboot. A LUN's product is the
- * first 15 characters of its backstore's name, so the settings leave the site's other LUNs alone.
+ * Builds the multipath settings for the storage's LUNs. By default, multipath waits a minute for LIO, which is less
+ * than a server needs to reboot. A LUN's product is the first 15 characters of its backstore's name, so the settings
+ * leave the site's other LUNs alone.
  */
 static ZfsWord make_settings(const Zfs *z)
 {
@@ -52,6 +55,6 @@ int node_configure_multipath(const Zfs *z, bool is_wanted, STORAGED_ERR)
                 return 0;
         TRY(write_file(SETTINGS, name.text, is_wanted ? settings.text : NULL, err));
         if (is_wanted)
-                (void) zfs_exec(ZFS_ARGS("multipathd", "reconfigure"), NULL, NULL); /* it is optional */
+                (void) zfs_exec(ZFS_ARGS("multipathd", "reconfigure"), NULL, NULL); /* multipathd is optional */
         return 0;
 }

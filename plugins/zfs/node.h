@@ -3,8 +3,8 @@
 /* What this node's udev and multipathd have to know about the storage's LUNs. */
 #include "common-zfs/store.h"
 
-/* Before the LUN is scanned: its content is a guest's (udev/61-storaged.rules). */
+/* Records for udev that the LUN holds a guest's data (udev/61-storaged.rules). Call this before scanning the LUN. */
 int node_mark_lun(const char *wwid, STORAGED_ERR);
 void node_unmark_lun(const char *wwid);
-/* Writes or removes the storage's settings. */
+/* Writes or removes the storage's multipath settings. */
 int node_configure_multipath(const Zfs *z, bool is_wanted, STORAGED_ERR);

@@ -18,10 +18,10 @@
 #define KERNEL_MS 20000
 #define LINK_USEC (40 * USEC_PER_SEC)
 #define BUSY_USEC (5 * USEC_PER_SEC)
-/* multipath is optional, and what comes of these is checked. */
-#define TRY(...) ((void) zfs_exec(ZFS_ARGS(__VA_ARGS__), NULL, NULL))
+/* Runs a command and ignores its failure. multipath is optional, and the callers check the effect. */
+#define RUN_OPTIONAL(...) ((void) zfs_exec(ZFS_ARGS(__VA_ARGS__), NULL, NULL))
 
-/* Against other workers and paths_tend(). */
+/* Locks the target's paths against other workers and paths_reconcile(). Returns a descriptor to close. */
 static int lock_paths(const Target *t, STORAGED_ERR)
 {
         Portal key = { 0 };
@@ -30,7 +30,7 @@ static int lock_paths(const Target *t, STORAGED_ERR)
         return attempt_lock_portal(t, &key, err);
 }
 
-/* The name is CHANNEL.ID.LUN.scsi-WWID. */
+/* Returns the WWID in a disk's volume name, CHANNEL.ID.LUN.scsi-WWID. */
 static const char *get_wwid(const Disk *d)
 {
         const char *dash = strchr(d->volname, '-');
@@ -65,7 +65,7 @@ static ZfsWord get_map_name(const Target *t, const char *block)
         return name;
 }
 
-static int tell_device(const Disk *d, const char *command, STORAGED_ERR)
+static int send_device_command(const Disk *d, const char *command, STORAGED_ERR)
 {
         return work_write(ZFS_WORD("/sys/block/%s/device/%s", d->path, command), "1", KERNEL_MS, err);
 }
@@ -103,16 +103,16 @@ static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
 {
         AUTO(open_files_deinit) OpenFiles files = { 0 };
         AUTO(disks_deinit) Disks disks = { 0 };
-        int r = read_lun(t, wwid, &disks, err);
-        const Disk *best = find_disk(&disks, wwid);
+        const Disk *best;
         bool is_used = false;
         char map[PATH_MAX];
+        int r = 0;
 
-        if (r < 0 || (!best && !realpath(MAP_OF(wwid), map))) /* a map can outlive its paths */
-                return r;
-        r = open_files_read(&files, err);
-        if (r < 0)
-                return r;
+        TRY(read_lun(t, wwid, &disks, err));
+        best = find_disk(&disks, wwid);
+        if (!best && !realpath(MAP_OF(wwid), map)) /* a map can outlive its paths */
+                return 0;
+        TRY(open_files_read(&files, err));
         VEC_EACH (d, &disks)
                 is_used = is_used || luns_is_used(t, d, &files);
         if (!is_used && (!best || disk_has_map(best)))
@@ -123,9 +123,9 @@ static int remove_lun(const Target *t, const char *wwid, STORAGED_ERR)
                 return error_set(err, -EBUSY, "%s is open or mounted on this node: stop what uses it",
                                  best ? best->link : map);
         VEC_EACH (d, &disks)
-                if (tell_device(d, "delete", err) < 0)
+                if (send_device_command(d, "delete", err) < 0)
                         r = -EIO;
-        TRY("multipath", "-w", wwid);
+        RUN_OPTIONAL("multipath", "-w", wwid);
         node_unmark_lun(wwid);
         return r;
 }
@@ -135,7 +135,7 @@ static int remove_patiently(const Target *t, const char *wwid, STORAGED_ERR)
         uint64_t end = now_usec() + BUSY_USEC;
         int r;
 
-        do /* it may be udev */
+        do /* retry, because udev may have the device open for a moment */
                 r = remove_lun(t, wwid, err);
         while (r == -EBUSY && zfs_pause(end));
         return r;
@@ -145,7 +145,9 @@ int paths_remove(const Target *t, const char *wwid, STORAGED_ERR)
 {
         AUTO(closep) int lock = lock_paths(t, err);
 
-        return lock < 0 ? lock : remove_patiently(t, wwid, err);
+        if (lock < 0)
+                return lock;
+        return remove_patiently(t, wwid, err);
 }
 
 void paths_release(const Target *t, const char *wwid, const char *link)
@@ -158,7 +160,7 @@ void paths_release(const Target *t, const char *wwid, const char *link)
 
 /* --- adding */
 
-/* One session that fails must not keep the others from being used. */
+/* Scans a session for one LUN. Errors are ignored, so that a failed session doesn't keep the others from being used. */
 static void scan(const Session *s, unsigned lun)
 {
         AUTO(globfree) glob_t found = { 0 };
@@ -168,7 +170,7 @@ static void scan(const Session *s, unsigned lun)
                 (void) work_write(found.gl_pathv[0], ZFS_WORD("- - %u", lun), KERNEL_MS, NULL);
 }
 
-/* What has that number here is either an earlier disk, or may have had another size. */
+/* Prepares a scan: removes an earlier disk that had this LUN number, and rereads the size of the LUN's known paths. */
 static int refresh(const Target *t, unsigned lun, const char *wwid, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
@@ -177,13 +179,13 @@ static int refresh(const Target *t, unsigned lun, const char *wwid, STORAGED_ERR
 
         VEC_EACH (d, &disks)
                 if (str_eq(get_wwid(d), wwid))
-                        (void) tell_device(d, "rescan", NULL); /* the path may be down */
+                        (void) send_device_command(d, "rescan", NULL); /* the path may be down */
                 else if (r == 0 && get_lun(d) == lun)
                         r = remove_lun(t, get_wwid(d), err);
         if (known && disk_has_map(known))
-                TRY("multipathd", "resize", "map", get_map_name(t, known->block).text);
+                RUN_OPTIONAL("multipathd", "resize", "map", get_map_name(t, known->block).text);
         else
-                TRY("multipath", "-a", wwid);
+                RUN_OPTIONAL("multipath", "-a", wwid);
         return r;
 }
 
@@ -194,14 +196,14 @@ static int wait_for_device(const Target *t, unsigned lun, const char *wwid, Disk
         bool has_offered = false;
 
         do {
-                int r = read_lun(t, wwid, &disks, err);
-                const Disk *d = find_disk(&disks, wwid);
+                const Disk *d;
 
-                if (r < 0)
-                        return r;
-                if (d && !disk_has_map(d) && !has_offered) { /* so that no map is on its way afterwards */
-                        TRY("udevadm", "settle", "--timeout=10");
-                        TRY("multipathd", "add", "path", d->path);
+                TRY(read_lun(t, wwid, &disks, err));
+                d = find_disk(&disks, wwid);
+                /* Offer the path to multipathd now, so that no map appears after the device is handed out. */
+                if (d && !disk_has_map(d) && !has_offered) {
+                        RUN_OPTIONAL("udevadm", "settle", "--timeout=10");
+                        RUN_OPTIONAL("multipathd", "add", "path", d->path);
                         has_offered = true;
                 } else if (d && access(d->link, F_OK) == 0) {
                         *ret = *d;
@@ -239,22 +241,27 @@ int paths_add(const Target *t, unsigned lun, const char *wwid, const char *link_
 
 /* --- in the background */
 
+static bool has_path_or_map(const Disks *disks, const char *wwid)
+{
+        return find_disk(disks, wwid) || access(MAP_OF(wwid), F_OK) == 0;
+}
+
 static int complete_sessions(const Target *t, const Table *table, STORAGED_ERR)
 {
         AUTO(sessions_deinit) Sessions sessions = { 0 };
         AUTO(disks_deinit) Disks all = { 0 };
-        int r = target_list_sessions(t, &sessions, err) ?: luns_read_disks(t, &sessions, &all, err);
 
+        TRY(target_list_sessions(t, &sessions, err));
+        TRY(luns_read_disks(t, &sessions, &all, err));
         VEC_EACH (s, &sessions) {
                 AUTO(disks_deinit) Disks own = { 0 };
 
-                r = r ?: luns_read_disks(t, &(Sessions) { s, 1 }, &own, err);
+                TRY(luns_read_disks(t, &(Sessions) { s, 1 }, &own, err));
                 VEC_EACH (b, table)
-                        if (r == 0 && b->lun >= 0 && (find_disk(&all, b->wwid) || access(MAP_OF(b->wwid), F_OK) == 0) &&
-                            !find_disk(&own, b->wwid))
+                        if (b->lun >= 0 && has_path_or_map(&all, b->wwid) && !find_disk(&own, b->wwid))
                                 scan(s, (unsigned) b->lun);
         }
-        return r;
+        return 0;
 }
 
 static void set_state(const Target *t, const Disk *d, const char *from, const char *to)
@@ -268,10 +275,10 @@ static void set_state(const Target *t, const Disk *d, const char *from, const ch
 }
 
 /*
- * Once its LUN is gone, a path must not be used: its number may soon lead to another guest's disk. A guest without
- * multipath has this very device open, and gets it back with the LUN.
+ * Removes or disables a path whose LUN is gone, because its number may soon lead to another guest's disk. A guest
+ * without multipath has this very device open, so the device is enabled again when the LUN returns.
  */
-static void tend_path(const Target *t, const Disk *d, const Table *table)
+static void reconcile_path(const Target *t, const Disk *d, const Table *table)
 {
         if (table_has_wwid(table, get_wwid(d))) {
                 VEC_EACH (b, table)
@@ -279,7 +286,7 @@ static void tend_path(const Target *t, const Disk *d, const Table *table)
                                 set_state(t, d, "offline", "running");
         } else if (remove_lun(t, get_wwid(d), NULL) < 0) {
                 if (disk_has_map(d))
-                        (void) tell_device(d, "delete", NULL);
+                        (void) send_device_command(d, "delete", NULL);
                 else
                         set_state(t, d, "running", "offline");
         }
@@ -298,8 +305,8 @@ static int check_links(const Server *s, const glob_t *links, const Table *table,
         return 0;
 }
 
-/* The disks are read before the table, so that one which is new is not taken for one which is gone. */
-int paths_tend(Server *s, STORAGED_ERR)
+/* Reads the disks before the server's table, so that a new disk is not mistaken for a disk that is gone. */
+int paths_reconcile(Server *s, STORAGED_ERR)
 {
         AUTO(disks_deinit) Disks disks = { 0 };
         AUTO(table_deinit) Table table = { 0 };
@@ -310,12 +317,11 @@ int paths_tend(Server *s, STORAGED_ERR)
         (void) glob(ZFS_WORD("%s/*", s->target->link_dir), 0, NULL, &links);
         if (r < 0 || (disks.n == 0 && links.gl_pathc == 0))
                 return r;
-        lock = server_read_table(s, &table, err) ?: lock_paths(s->target, err);
-        if (lock < 0)
-                return lock;
+        TRY(server_read_table(s, &table, err));
+        lock = TRY(lock_paths(s->target, err));
         VEC_EACH (d, &disks)
                 if (get_wwid(d)[0])
-                        tend_path(s->target, d, &table);
+                        reconcile_path(s->target, d, &table);
         TRY(complete_sessions(s->target, &table, err));
         return check_links(s, &links, &table, err);
 }

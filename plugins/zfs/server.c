@@ -22,11 +22,11 @@
         "for d in $(cat /sys/kernel/config/target/core/*/*/udev_path $f 2> /dev/null | "        \
         "awk -F'\"' 'NF == 1 { has[$0] } $2 == \"dev\" && !($4 in has) { print $4 }'); do "     \
         "printf %s \"" UNRESTORED "$d\"; exit; done; "
-/* Its output is collected, so that it runs to its end if the connection is lost. */
+/* A script that runs targetcli. It collects the output, so that targetcli finishes even if the connection is lost. */
 #define TARGETCLI                                                  \
         "exec 9> /run/storaged-lio.lock; flock 9; " CHECK_RESTORED \
         "said=$(printf '%s\\n' \"$@\" '/ saveconfig' exit | targetcli 2>&1); printf %s \"$said\""
-/* An old link may still lead to another volume. */
+/* A script that waits until the link $1 leads to the volume $2. An old link may still lead to another volume. */
 #define WAIT_FOR_DEVICE                                                                                    \
         "n=0; until [ -b \"$1\" ] && [ \"$(/lib/udev/zvol_id \"$(readlink -f \"$1\")\")\" = \"$2\" ]; do " \
         "[ $((n += 1)) -lt 200 ] || { echo \"$1: No such device\"; exit; }; sleep 0.1; done; shift 2; "
@@ -60,7 +60,10 @@ int server_check_provider(const Server *s, STORAGED_ERR)
                                          "the iSCSI provider '%.40s' is not supported, only LIO", provider);
 }
 
-/* Proxmox VE names the key after the portal as it is written; ours is in lower case. */
+/*
+ * Returns the common path prefix of the server's SSH files. Proxmox VE names the key after the portal as it is written,
+ * whereas our name is in lower case.
+ */
 static ZfsWord find_stem(const Server *s, const char *root)
 {
         ZfsWord ours = zfs_word("%s/etc/pve/priv/zfs/%s", root, s->portal.host);
@@ -71,7 +74,9 @@ static ZfsWord find_stem(const Server *s, const char *root)
         return zfs_word("%s/etc/pve/priv/zfs/%.*s", root, (int) strlen(s->portal.host), written);
 }
 
-/* All calls share one connection, until the pinned key changes. Without one, root's known hosts count. */
+/*
+ * All calls share one SSH connection until the pinned host key changes. Without a pinned key, root's known hosts apply.
+ */
 int server_run(Zfs *z, const char *const *argv, char **ret, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -129,7 +134,7 @@ int server_read_table(Server *s, Table *ret, STORAGED_ERR)
         return r < 0 ? error_set(err, r, "can't read %s: %s", group.text, strerror(-r)) : 0;
 }
 
-/* Without its greeting, and on one line. */
+/* Reports a failed change with targetcli's output, on one line and without its greeting. */
 static int fail_change(const Server *s, const char *full, char *said, STORAGED_ERR)
 {
         if (str_skip(said, UNRESTORED))
@@ -155,7 +160,7 @@ static int refuse_claimed(const Server *s, const char *full, STORAGED_ERR)
                          s->portal.host, full);
 }
 
-/* `old`: a backstore that has no LUN yet; or NULL. */
+/* Exports a volume as a new LUN. `old` is an existing backstore that has no LUN yet, or NULL. */
 static int create_lun(Server *s, const Table *t, const Backstore *old, const char *full, char **ret_said, STORAGED_ERR)
 {
         ZfsWord name = zfs_word("%s", old ? old->name : full), device = zfs_word("%s/%s", s->base, full);
@@ -180,15 +185,13 @@ int server_add_lun(Server *s, const char *name, char ret_wwid[static LIO_WWID_MA
         AUTO(table_deinit) Table t = { 0 };
         AUTO(freep) char *said = NULL;
         ZfsWord full = zfs_word("%s/%s", s->zfs.dataset, name);
-        int r = server_read_table(s, &t, err);
-        const Backstore *b = table_find(&t, s->base, full.text);
+        const Backstore *b;
 
-        if (r < 0)
-                return r;
+        TRY(server_read_table(s, &t, err));
+        b = table_find(&t, s->base, full.text);
         if (!b || b->lun < 0) {
-                r = create_lun(s, &t, b, full.text, &said, err) ?: server_read_table(s, &t, err);
-                if (r < 0)
-                        return r;
+                TRY(create_lun(s, &t, b, full.text, &said, err));
+                TRY(server_read_table(s, &t, err));
                 b = table_find(&t, s->base, full.text);
                 if (!b || b->lun < 0 || !is_saved(said))
                         return fail_change(s, full.text, said, err);
@@ -203,21 +206,24 @@ int server_remove_lun(Server *s, const Backstore *b, const char *full, STORAGED_
 {
         AUTO(table_deinit) Table t = { 0 };
         AUTO(freep) char *said = NULL;
-        int r = SCRIPT(s, &said, err, TARGETCLI, ZFS_WORD("/backstores/block delete %s", b->name))
-                        ?: server_read_table(s, &t, err);
 
-        return r == 0 && (table_find(&t, s->base, full) || !is_saved(said)) ? fail_change(s, full, said, err) : r;
+        TRY(SCRIPT(s, &said, err, TARGETCLI, ZFS_WORD("/backstores/block delete %s", b->name)));
+        TRY(server_read_table(s, &t, err));
+        if (table_find(&t, s->base, full) || !is_saved(said))
+                return fail_change(s, full, said, err);
+        return 0;
 }
 
-/* A block backstore has claimed the device for itself. */
+/*
+ * A block backstore holds its device exclusively, so an exclusive open is only tried for a volume without a backstore.
+ */
 int server_check_ours(Server *s, const Backstore *b, const char *full, STORAGED_ERR)
 {
         AUTO(freep) char *said = NULL;
-        int r;
 
         if (b)
                 return b->is_foreign || !b->wwid[0] || !zfs_name_is_valid(b->name, "") ? refuse_claimed(s, full, err)
                                                                                        : 0;
-        r = SCRIPT(s, &said, err, CLAIM, ZFS_WORD("%s/%s", s->base, full));
-        return r == 0 && said[0] ? refuse_claimed(s, full, err) : r;
+        TRY(SCRIPT(s, &said, err, CLAIM, ZFS_WORD("%s/%s", s->base, full)));
+        return said[0] ? refuse_claimed(s, full, err) : 0;
 }

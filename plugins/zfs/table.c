@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "base/try.h"
 #include "zfs/table.h"
 
 #include <ctype.h>
 
 #define LIO_COMPANY 0x001405u
-#define SIMPLE_LUNS 256u /* every initiator can address these */
+#define SIMPLE_LUNS 256u /* every initiator can address this many LUNs */
 
 static Backstore *find_key(const Table *t, const char *key)
 {
@@ -14,7 +15,7 @@ static Backstore *find_key(const Table *t, const char *key)
         return NULL;
 }
 
-/* NAA 6: the company, and the first hexadecimal digits of the serial number. */
+/* Builds the WWID in the format NAA 6, from the company and the first hexadecimal digits of the serial number. */
 static void set_wwid(Backstore *b, const char *serial)
 {
         size_t n = strlen("36001405");
@@ -25,7 +26,7 @@ static void set_wwid(Backstore *b, const char *serial)
                         b->wwid[n++] = (char) tolower(*serial);
 }
 
-/* iblock_0/NAME/ATTRIBUTE:VALUE */
+/* Parses a line of the form iblock_0/NAME/ATTRIBUTE:VALUE. */
 static int add_attribute(Table *t, char *key)
 {
         char *name = strchr(key, '/'), *attribute = name ? strchr(name + 1, '/') : NULL;
@@ -48,7 +49,7 @@ static int add_attribute(Table *t, char *key)
         return 0;
 }
 
-/* GROUP/lun/lun_N …/core/iblock_0/NAME */
+/* Parses a line of the form "GROUP/lun/lun_N …/core/iblock_0/NAME". */
 static void add_lun(Table *t, const char *line, const char *group)
 {
         const char *key = strstr(line, "/core/"), *rest = str_skip(line, group);
@@ -66,17 +67,19 @@ static void add_lun(Table *t, const char *line, const char *group)
 
 int table_parse(Table *t, const char *group)
 {
-        int r = !t->text[0] ? -ENODEV : str_eq(t->text, "end\n") || str_ends_with(t->text, "\nend\n") ? 0 : -EBADMSG;
-
-        for (char *rest = t->text; r == 0 && rest;) {
+        if (!t->text[0])
+                return -ENODEV;
+        if (!str_eq(t->text, "end\n") && !str_ends_with(t->text, "\nend\n"))
+                return -EBADMSG;
+        for (char *rest = t->text; rest;) {
                 char *line = strsep(&rest, "\n");
 
                 if (str_skip(line, "core/"))
-                        r = add_attribute(t, line + strlen("core/"));
+                        TRY(add_attribute(t, line + strlen("core/")));
                 else
                         add_lun(t, line, group);
         }
-        return r;
+        return 0;
 }
 
 void table_deinit(Table *t)

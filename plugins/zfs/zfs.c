@@ -30,7 +30,8 @@ static int read_properties(Server *s, STORAGED_ERR)
         const char *group = target_get(t, "lio_tpg") ?: "";
 
         s->base = target_get(t, "zfs-base-path") ?: "/dev/zvol";
-        if (server_check_provider(s, NULL) < 0) /* a worker that can't start would count as crashed */
+        /* Report an unsupported provider later, because a worker that can't start would count as crashed. */
+        if (server_check_provider(s, NULL) < 0)
                 return 0;
         if (sscanf(group, "tpg%5u", &s->group) != 1 || !str_eq(group, ZFS_WORD("tpg%u", s->group)))
                 return error_set_param(err, -EINVAL, "lio_tpg",
@@ -80,27 +81,29 @@ static int check_config(const struct storaged_host *host, const struct storaged_
 
 /* --- the storage */
 
-static int note_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
+static int record_space(Server *s, struct storaged_status *ret, STORAGED_ERR)
 {
         TRY(zfs_need_active(&s->zfs, ret, err));
-        if (dirs_make(s->target->run_dir, 0700) == 0) /* or the next poll writes it */
+        if (dirs_make(s->target->run_dir, 0700) == 0) /* after a failure, the next poll writes the file */
                 (void) text_write(SPACE_FILE(s), ZFS_WORD("%" PRIu64 " %" PRIu64, ret->avail_bytes, ret->used_bytes));
         return 0;
 }
 
-/* -ENODEV: the storage can't be used. Any other error leaves running guests alone. */
+/*
+ * Polls the server in the background. Returns -ENODEV if the storage can't be used. Any other error leaves running
+ * guests alone.
+ */
 static int poll_server(const Target *t, const Portal *key, STORAGED_ERR)
 {
         struct storaged_status pool = { 0 };
         Server *s = t->lun_owner;
-        int r;
 
         (void) key;
-        *s->target = *t; /* with this process's descriptors */
-        r = note_space(s, &pool, err) ?: paths_tend(s, err);
-        if (r == 0)
-                zfs_check_devices(&s->zfs, &pool);
-        return r == 0 && pool.reason[0] ? error_set(err, -EIO, "%s", pool.reason) : r;
+        *s->target = *t; /* `t` has the descriptors that are valid in this process */
+        TRY(record_space(s, &pool, err));
+        TRY(paths_reconcile(s, err));
+        zfs_check_devices(&s->zfs, &pool);
+        return pool.reason[0] ? error_set(err, -EIO, "%s", pool.reason) : 0;
 }
 
 static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
@@ -108,13 +111,12 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         AUTO(freep) char *space = NULL;
         const Server *s = self;
         Attempt last;
-        int r = server_check_provider(s, err) ?: reconcile_status(s->target, ret, err);
 
+        TRY(server_check_provider(s, err));
+        TRY(reconcile_status(s->target, ret, err));
         attempt_read(s->target, &poll_key, &last);
-        if (r == 0 && now_usec() >= last.end_usec + POLL_USEC)
-                r = attempt_begin(s->target, &poll_key, poll_server, err);
-        if (r < 0)
-                return r;
+        if (now_usec() >= last.end_usec + POLL_USEC)
+                TRY(attempt_begin(s->target, &poll_key, poll_server, err));
         (void) text_read(SPACE_FILE(s), LINE_MAX, &space);
         if (space && sscanf(space, "%" SCNu64 " %" SCNu64, &ret->avail_bytes, &ret->used_bytes) == 2)
                 ret->total_bytes = ret->avail_bytes + ret->used_bytes;
@@ -128,13 +130,17 @@ static int activate_storage(void *self, STORAGED_ERR)
 {
         AUTO(table_deinit) Table table = { 0 };
         Server *s = self;
-        int r = server_read_table(s, &table, err) ?: note_space(s, &(struct storaged_status) { 0 }, err);
+        int r = server_read_table(s, &table, err);
 
-        if (r == -EHOSTUNREACH && access(s->target->link_dir, F_OK) == 0) /* its guests must be able to stop */
+        if (r == 0)
+                r = record_space(s, &(struct storaged_status) { 0 }, err);
+        /* A storage that has been in use here is activated even without SSH, so that its guests can stop. */
+        if (r == -EHOSTUNREACH && access(s->target->link_dir, F_OK) == 0)
                 return reconcile_activate(s->target, err);
-        r = r ?: reconcile_activate(s->target, err) ?: node_configure_multipath(self, true, err);
-        if (r != 0)
+        if (r < 0)
                 return r;
+        TRY(reconcile_activate(s->target, err));
+        TRY(node_configure_multipath(self, true, err));
         return zfs_sweep(self, err);
 }
 
@@ -144,7 +150,7 @@ static int deactivate_storage(void *self, STORAGED_ERR)
         return node_configure_multipath(self, false, err);
 }
 
-/* Who can log in to the target reaches all its disks. */
+/* Identifies the storage by its iSCSI target, because a node that can log in there reaches all its disks. */
 static int identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR)
 {
         return discovery_identify(((Server *) self)->target, spec, ret, err);
@@ -162,7 +168,7 @@ static int try_storage(void *self, const struct storaged_identify_spec *spec, st
         return identify(self, spec, ret_identity, err);
 }
 
-/* --- what it is, as data */
+/* --- the plugin's description */
 
 #define FIXED (STORAGED_PROPERTY_REQUIRED | STORAGED_PROPERTY_FIXED)
 
@@ -203,7 +209,8 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE, /* unless it compresses */
+        /* Written zeroes take space, unless the dataset compresses them. */
+        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE,
         .location = "/dev/storaged/iscsi/{storage}",
         .qemu_location = "iscsi:{target}",
         .source = "pool portal",
