@@ -32,7 +32,7 @@ static int read_file(Zfs *z, const char *path, char **ret, STORAGED_ERR)
 
 /* --- disks */
 
-/* 1 if the device is that volume, 0 if not, or a negative errno. */
+/* Returns 1 if the device at `path` is the volume `full`, 0 if not, or a negative errno. */
 static int is_device_of(const char *path, const char *full)
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -43,7 +43,7 @@ static int is_device_of(const char *path, const char *full)
         return str_eq(name, full);
 }
 
-/* 0 if the volume has none. */
+/* Finds a volume's device. Returns 1 and its path in `ret`, or 0 if the volume has no device. */
 static int find_device(const char *full, char ret[static PATH_MAX])
 {
         AUTO(globfree) glob_t found = { 0 };
@@ -82,7 +82,7 @@ int local_check_unused(const char *full, STORAGED_ERR)
 
         if (r <= 0)
                 return r < 0 ? error_set(err, r, "can't open %s: %s", full, strerror(-r)) : 0;
-        do /* it may be udev */
+        do /* retry, because udev may have the device open for a moment */
                 r = check_device(path, full, err);
         while (r == -EBUSY && zfs_pause(end));
         return r;
@@ -130,7 +130,10 @@ static int mount_at(Zfs *z, const char *path, const char *full, STORAGED_ERR)
         return ZFS_RUN(z, err, "mount", full);
 }
 
-/* The kernel has statistics of a file system while it is mounted anywhere, also only in a container. */
+/*
+ * Returns true if the file system is mounted anywhere, even in a container. Only then does the kernel have statistics
+ * for it.
+ */
 static bool is_mounted(const Zfs *z, const Dataset *d)
 {
         return d->id == 0 || access(ZFS_WORD(ZFS_KSTAT "%s/objset-0x%" PRIx64, z->pool, d->id), F_OK) == 0 ||
@@ -147,11 +150,11 @@ static int unmount(Zfs *z, const Dataset *d, STORAGED_ERR)
         if (!is_mounted(z, d))
                 return 0;
         if (r == 0)
-                (void) ZFS_RUN(z, err, "mount", d->full); /* else the next activation does it */
+                (void) ZFS_RUN(z, err, "mount", d->full); /* if this fails, the next activation mounts */
         return refuse_used(d->full, err);
 }
 
-/* --- both */
+/* --- disks and file systems */
 
 static int attach(Zfs *z, const char *name, bool is_filesystem, char ret[static PATH_MAX], STORAGED_ERR)
 {
@@ -172,7 +175,7 @@ static int withdraw(Zfs *z, const Dataset *d, STORAGED_ERR)
 {
         int r = d->is_filesystem ? unmount(z, d, err) : local_check_unused(d->full, err);
 
-        if (r == 0 && d->is_filesystem) /* ZFS only removes it when it unmounts by itself */
+        if (r == 0 && d->is_filesystem) /* ZFS removes the mount point only when it unmounts by itself */
                 (void) rmdir(ZFS_WORD("%s/%s", local_get_mountpoint((Local *) z), d->name));
         return r;
 }

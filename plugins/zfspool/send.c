@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * ZFS only sends snapshots, so the present state travels as a temporary one, which both sides remove.
- * A stream must not choose where it is mounted or to whom it is shared, and never overwrites changes (no -F).
+ * ZFS only sends snapshots, so the present state travels as a temporary snapshot, which both sides remove. A stream
+ * must not choose where it is mounted or to whom it is shared, and never overwrites changes (no -F).
  */
+#include "base/try.h"
 #include "zfspool/send.h"
 
 static int run_stream(const Zfs *z, const char *const *argv, int in, int out, STORAGED_ERR)
@@ -37,15 +38,16 @@ int send_export_difference(void *self, STORAGED_VOL, const struct storaged_diffe
         if (!str_eq(spec->stream_format, "zfs"))
                 return zfs_export(z, vol, spec->stream_format, spec->snapshot, spec->with_snapshots || spec->base, fd,
                                   err);
-        r = spec->base ? zfs_find(z, vol, spec->base, &family, err) : 0;
-        r = r ?: zfs_find_to_change(z, vol, spec->snapshot, &family, err) ?: family_check_childless(&family, err);
-        if (r == 0 && !spec->snapshot)
-                r = zfs_take_snapshot(z, family.items, z->temporary, err);
-        if (r < 0)
-                return r;
-        r = send_snapshot(z, full.text, spec, fd, err);
+        if (spec->base)
+                TRY(zfs_find(z, vol, spec->base, &family, err));
+        TRY(zfs_find_to_change(z, vol, spec->snapshot, &family, err));
+        TRY(family_check_childless(&family, err));
         if (!spec->snapshot)
-                (void) ZFS_RUN(z, NULL, "destroy", "-d", full.text); /* else the volume's next change does it */
+                TRY(zfs_take_snapshot(z, family.items, z->temporary, err));
+        r = send_snapshot(z, full.text, spec, fd, err);
+        /* Remove the temporary snapshot. If this fails, the volume's next change removes it. */
+        if (!spec->snapshot)
+                (void) ZFS_RUN(z, NULL, "destroy", "-d", full.text);
         return r;
 }
 
@@ -60,18 +62,19 @@ int send_export(void *self, STORAGED_VOL, const char *stream_format, const char 
 static int receive(Zfs *z, STORAGED_VOL, const char *name, int fd, STORAGED_ERR)
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
-        int r = run_stream(z,
-                           ZFS_ARGS("zfs", "receive", "-u", "-xmountpoint", "-xsharenfs", "-xsharesmb", "-xencryption",
-                                    ZFS_FULL(z, name)),
-                           fd, -1, err);
 
-        r = r ?: zfs_read_family(z, name, &family, err) ?: family_check_childless(&family, err);
-        if (r == 0 && family.items->is_filesystem != zfs_is_subvol(vol))
+        TRY(run_stream(z,
+                       ZFS_ARGS("zfs", "receive", "-u", "-xmountpoint", "-xsharenfs", "-xsharesmb", "-xencryption",
+                                ZFS_FULL(z, name)),
+                       fd, -1, err));
+        TRY(zfs_read_family(z, name, &family, err));
+        TRY(family_check_childless(&family, err));
+        if (family.items->is_filesystem != zfs_is_subvol(vol))
                 return error_set(err, -EINVAL, "the stream does not contain a volume of format %s", vol->format);
         VEC_EACH (d, &family)
-                if (r == 0 && d->snapshot && str_skip(d->snapshot, ZFS_TEMPORARY))
-                        r = ZFS_RUN(z, err, "destroy", d->full);
-        return r;
+                if (d->snapshot && str_skip(d->snapshot, ZFS_TEMPORARY))
+                        TRY(ZFS_RUN(z, err, "destroy", d->full));
+        return 0;
 }
 
 static int receive_new(Zfs *z, STORAGED_VOL, int fd, STORAGED_ERR)
@@ -83,17 +86,18 @@ static int receive_difference(Zfs *z, STORAGED_VOL, const char *base, int fd, ST
 {
         AUTO(datasets_deinit) Datasets family = { 0 };
         uint64_t written = 0;
-        int r = zfs_find_to_change(z, vol, base, &family, err);
+        int r;
 
-        r = r ?: family_check_latest(&family, family_find_snapshot(&family, base), err);
-        r = r ?: z->access->withdraw(z, family.items, err);
-        if (r < 0)
-                return r;
+        TRY(zfs_find_to_change(z, vol, base, &family, err));
+        TRY(family_check_latest(&family, family_find_snapshot(&family, base), err));
+        TRY(z->access->withdraw(z, family.items, err));
         r = zfs_get_number(z, family.items->full, "written", &written, err);
         if (written > 0)
                 r = error_set(err, -EBUSY, "%s has changed since snapshot '%s': roll it back first", family.items->full,
                               base);
-        return zfs_put_back(z, family.items, 0, r ?: receive(z, vol, vol->name, fd, err), err);
+        if (r == 0)
+                r = receive(z, vol, vol->name, fd, err);
+        return zfs_put_back(z, family.items, 0, r, err);
 }
 
 int send_import(void *self, const struct storaged_import_spec *spec, STORAGED_VOL, int fd, ZFS_RET, STORAGED_ERR)

@@ -7,7 +7,7 @@
 #include "common/work.h"
 #include "zfspool/send.h"
 
-#define STATUS_MS 2000 /* less than the daemon waits */
+#define STATUS_MS 2000 /* less than the daemon waits for a status */
 #define PATIENCE_MS 60000
 
 static int check_config(const struct storaged_host *host, const struct storaged_config *config, STORAGED_ERR)
@@ -44,7 +44,9 @@ static int activate_storage(void *self, STORAGED_ERR)
         return zfs_sweep(self, err);
 }
 
-/* Writes the status twice. The first one counts if the check of the devices takes too long. */
+/*
+ * Writes the status to `fd` before and after checking the devices. The first copy counts if the check takes too long.
+ */
 static int write_status(void *self, int fd)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -58,7 +60,9 @@ static int write_status(void *self, int fd)
         return write(fd, &s, sizeof(s)) < 0 ? -errno : 0;
 }
 
-/* A busy pool may take seconds to answer. That must not keep guests from starting, so the last figures do for a while.
+/*
+ * Reports the pool's status. A busy pool may take seconds to answer, which must not keep guests from starting, so the
+ * last figures are reused for up to PATIENCE_MS.
  */
 static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
 {
@@ -70,7 +74,8 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
                 struct storaged_status s;
 
                 memcpy(&s, w.out + (has_devices ? sizeof(s) : 0), sizeof(s));
-                if (!has_devices && !s.reason[0] && l->last.is_active) /* a failed device may be why it is slow */
+                /* Keep the last warning, as a failed device may be why the check of the devices is slow. */
+                if (!has_devices && !s.reason[0] && l->last.is_active)
                         memcpy(s.reason, l->last.reason, sizeof(s.reason));
                 l->last = s;
                 l->slow_since_ms = 0;
@@ -85,7 +90,10 @@ static int status(void *self, struct storaged_status *ret, STORAGED_ERR)
         return 0;
 }
 
-/* Every node may have a dataset of this name. A separation has to tell them apart. */
+/*
+ * Identifies the dataset by its GUID. Every node may have a dataset of this name, and a node's separation has to
+ * distinguish them.
+ */
 static int identify(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret, STORAGED_ERR)
 {
         Zfs *z = self;
@@ -124,7 +132,7 @@ static int activate_volume(void *self, STORAGED_VOL, const char *snap, uint32_t 
         return r < 0 || snap ? r : local_access.publish(self, vol->name, zfs_is_subvol(vol), 0, err);
 }
 
-/* Devices and mounts stay, as they are after a boot. */
+/* Only checks that a disk is unused. Devices and mounts stay, as they also exist after a boot. */
 static int deactivate_volume(void *self, STORAGED_VOL, const char *snap, STORAGED_ERR)
 {
         const Zfs *z = self;
@@ -183,7 +191,8 @@ static const struct storaged_field form[] = {
 
 static const struct storaged_traits traits = {
         .size = sizeof(traits),
-        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE, /* unless it compresses */
+        /* Written zeroes take space, unless the dataset compresses them. */
+        .flags = STORAGED_TRAIT_HOST_STREAMS | STORAGED_TRAIT_ZEROES_ALLOCATE,
         .location = "/dev/zvol/{pool}",
         .source = "pool",
         .health_remedy = "see `zpool status`; replace the device, or run `zpool clear`",
