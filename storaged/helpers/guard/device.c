@@ -26,7 +26,7 @@ int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, stru
         return watchdog_timeout_set(*fd, path, timeout_s, err);
 }
 
-/* Unlike WDIOC_KEEPALIVE, a write also revokes a 'V' of the previous owner. */
+/* Feeds the watchdog. Unlike WDIOC_KEEPALIVE, a write also revokes the previous owner's magic close character 'V'. */
 int device_feed(int fd)
 {
         return write(fd, "k", 1) < 0 ? -errno : 0;

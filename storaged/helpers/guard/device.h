@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The watchdog device. Opening it, setting its timeout and closing it all feed it, so they are done only when it may be
- * fed. A copy of the descriptor is in systemd's store, so that the end of this process does not close it.
+ * Controls the watchdog device. Opening the device, setting its timeout and closing it all feed the watchdog, so do
+ * these only while feeding is allowed. systemd keeps a copy of the descriptor, so the device stays open if this process
+ * ends.
  */
 #include <storaged/error.h>
 
-/* The descriptor that an earlier guard has left with systemd, or -EBADF. */
+/* Returns the watchdog's descriptor that an earlier guard has left with systemd, or -EBADF. */
 int device_find(void);
-/* `passed` is the device if storaged had it open, and is taken; or -EBADF. *timeout_s becomes the driver's. */
+/*
+ * Arms the watchdog, and stores the timeout that the driver chose in *timeout_s. *passed is the descriptor that
+ * storaged has handed over, or -EBADF; this function takes ownership of it.
+ */
 int device_arm(int *fd, const char *path, int *passed, unsigned *timeout_s, struct storaged_error *err);
 int device_feed(int fd);
-/* Stops and closes it. One that can't be stopped (nowayout) stays open, and must be fed. */
+/* Stops and closes the watchdog. A watchdog that can't be stopped (nowayout) stays open, and must be fed. */
 void device_disarm(int *fd);
 void device_close(int *fd);

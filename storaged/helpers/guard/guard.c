@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Carries out the rules of modules/ha-state/rules/guard.h. The time of the last pulse is kept in a file, so a guard
- * that restarts goes on counting from there. Its files are in memory, and are not synced.
+ * Carries out the rules of modules/ha-state/rules/guard.h. The time of the last quorum check is kept in a file, so a
+ * restarted guard continues counting from there. The guard's files are in memory, and are not synced.
  */
 #include "helpers/guard/guard.h"
 
@@ -15,7 +15,7 @@
 #include "helpers/guard/guests.h"
 
 #define IDLE_USEC (10 * USEC_PER_SEC)
-#define HEARTBEAT_USEC (2 * HA_QUORUM_CHECK_INTERVAL_USEC) /* a beat is two messages */
+#define HEARTBEAT_USEC (2 * HA_QUORUM_CHECK_INTERVAL_USEC) /* a heartbeat takes two messages */
 
 void guard_drop_guest(Guard *g, size_t index)
 {
@@ -63,8 +63,8 @@ int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, str
         return 0;
 }
 
-/* NULL, or why it can't be fed. */
-static const char *feed(Guard *g, struct storaged_error *err)
+/* Feeds the watchdog. Returns the reason for a failure, or NULL. */
+static const char *feed_watchdog(Guard *g, struct storaged_error *err)
 {
         int none = -EBADF;
 
@@ -74,7 +74,7 @@ static const char *feed(Guard *g, struct storaged_error *err)
         return g->device >= 0 && device_feed(g->device) < 0 ? "the device fails" : NULL;
 }
 
-/* Repeated for as long as the pause lasts, since someone may thaw a guest by hand. */
+/* Freezes all guests. This is repeated while the pause lasts, because someone may thaw a guest by hand. */
 static bool freeze_all(const Guard *g)
 {
         bool are_frozen = true;
@@ -84,7 +84,7 @@ static bool freeze_all(const Guard *g)
         return are_frozen;
 }
 
-static const char *explain_hunger(const Guard *g, const HaGuardFacts *f)
+static const char *explain_unfed(const Guard *g, const HaGuardFacts *f)
 {
         if (g->rules.is_condemned)
                 return "this node is fenced";
@@ -107,32 +107,33 @@ void guard_act(Guard *g)
                 v = ha_guard_judge(&g->rules, &f);
         }
         for (size_t i = 0; v.must_kill && i < g->state.guests.n; i++)
-                (void) guest_kill(&g->state.guests.items[i]); /* the watchdog makes sure */
-        why = v.may_feed ? feed(g, &err) : explain_hunger(g, &f);
+                (void) guest_kill(&g->state.guests.items[i]); /* if this fails, the watchdog resets the node */
+        why = v.may_feed ? feed_watchdog(g, &err) : explain_unfed(g, &f);
         if (!g->is_saved || g->rules.is_paused != was_paused || g->rules.timeout_s != g->state.timeout_s)
-                (void) guard_save(g, NULL); /* repeated until it succeeds */
+                (void) guard_save(g, NULL); /* the next call repeats a failed save */
 
         if (g->rules.is_paused && !was_paused)
                 log_error("this node has lost the cluster: its HA guests are paused");
-        if (why && !g->is_starving)
+        if (why && !g->is_unfed)
                 log_warning("the watchdog is not fed: %s", why);
-        if (!why && g->is_starving)
+        if (!why && g->is_unfed)
                 log_warning("the watchdog is being fed again");
-        g->is_starving = why != NULL;
+        g->is_unfed = why != NULL;
 }
 
-static void on_beat(void *userdata, const QuorumCheckResult *beat)
+static void on_quorum_check(void *userdata, const QuorumCheckResult *result)
 {
         Guard *g = userdata;
 
-        if (!quorum_check_is_majority(beat, g->state.majority))
+        if (!quorum_check_is_majority(result, g->state.majority))
                 return;
         /* If this process has stalled, a pause that was due must not be skipped. */
         if (now_usec() > g->rules.quorum_check_usec + HA_QUORUM_CHECK_AGE_MAX_USEC)
                 guard_act(g);
-        ha_guard_note_quorum_check(&g->rules, beat->usec);
+        ha_guard_note_quorum_check(&g->rules, result->usec);
         if (pwrite(g->quorum_check_file, &g->rules.quorum_check_usec, sizeof(g->rules.quorum_check_usec), 0) < 0)
-                log_debug("can't note the pulse: %s", strerror(errno)); /* after a restart, the pause comes early */
+                /* a restarted guard would only pause too early */
+                log_debug("can't note the pulse: %s", strerror(errno));
 }
 
 static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
@@ -143,24 +144,29 @@ static int on_tick(sd_event_source *source, uint64_t usec, void *userdata)
         guard_act(g);
         guard_notes_tick(g);
         if (!g->state.is_in_charge && g->device < 0 && now_usec() > g->wanted_usec + IDLE_USEC) {
-                g->pulse = quorum_check_free(g->pulse);
+                g->quorum_check = quorum_check_free(g->quorum_check);
                 guard_notes_close(g);
                 return sd_event_source_set_enabled(source, SD_EVENT_OFF);
         }
         return sd_event_source_set_time(source, now_usec() + HA_QUORUM_CHECK_INTERVAL_USEC);
 }
 
+static int start_event_sources(Guard *g)
+{
+        if (!g->timer)
+                TRY(sd_event_add_time(g->event, &g->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_tick, g));
+        TRY(sd_event_source_set_enabled(g->timer, SD_EVENT_ON));
+        if (!g->quorum_check)
+                TRY(quorum_check_new(&g->quorum_check, g->event, HEARTBEAT_USEC, IDLE_USEC, on_quorum_check, g));
+        return g->channel ? 0 : guard_notes_open(g);
+}
+
 int guard_wake(Guard *g, struct storaged_error *err)
 {
-        int r = g->timer ? 0 : sd_event_add_time(g->event, &g->timer, CLOCK_MONOTONIC, 0, USEC_PER_MSEC, on_tick, g);
+        int r;
 
         g->wanted_usec = now_usec();
-        if (r >= 0)
-                r = sd_event_source_set_enabled(g->timer, SD_EVENT_ON);
-        if (r >= 0 && !g->pulse)
-                r = quorum_check_new(&g->pulse, g->event, HEARTBEAT_USEC, IDLE_USEC, on_beat, g);
-        if (r >= 0 && !g->channel)
-                r = guard_notes_open(g);
+        r = start_event_sources(g);
         return r < 0 ? error_set(err, r, "can't send messages through Corosync: %s", strerror(-r)) : 0;
 }
 
@@ -170,7 +176,7 @@ static int open_files(Guard *g, struct storaged_error *err)
 
         if (str_printf(&path, "%s" GUARD_DIRECTORY, g->root) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        (void) fs_mkdir_p(path, 0700); /* open() reports it */
+        (void) fs_mkdir_p(path, 0700); /* open() reports a failure */
         g->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (g->directory < 0)
                 return error_set(err, -errno, "can't open %s: %m", path);
@@ -194,13 +200,13 @@ int guard_open(Guard *g, struct storaged_error *err)
                 quorum_check_usec = 0;
         g->rules = (HaGuard) { .timeout_s = g->state.timeout_s,
                                .quorum_check_usec = quorum_check_usec,
-                               .steady_usec = quorum_check_usec, /* nothing is known of gaps before that */
+                               .steady_usec = quorum_check_usec, /* earlier checks may have had gaps */
                                .is_paused = g->state.is_paused,
                                .is_condemned = g->state.is_condemned };
         g->is_saved = true;
         g->device = device_find();
         if (!g->state.is_in_charge) {
-                device_close(&g->device); /* a hand-over was cut short, and storaged still has it */
+                device_close(&g->device); /* a hand-over was interrupted, so storaged still has the watchdog */
                 return 0;
         }
         guard_act(g);
@@ -209,7 +215,7 @@ int guard_open(Guard *g, struct storaged_error *err)
 
 void guard_close(Guard *g)
 {
-        (void) quorum_check_free(g->pulse);
+        (void) quorum_check_free(g->quorum_check);
         guard_notes_close(g);
         (void) sd_event_source_disable_unref(g->timer);
         guard_state_deinit(&g->state);

@@ -9,40 +9,43 @@ typedef struct Guard {
         const char *root;
         sd_event *event;
         HaGuard rules;
-        GuardState state;      /* what it has in common with `rules` is copied when it is saved */
-        int directory;         /* locked */
-        int quorum_check_file; /* holds rules.quorum_check_usec */
-        int device;            /* -EBADF also while armed, if a restart has lost it */
-        QuorumCheck *pulse;
+        GuardState state;      /* the saved state; guard_save() first updates it from `rules` */
+        int directory;         /* the guard's directory, locked against a second guard */
+        int quorum_check_file; /* the file that stores rules.quorum_check_usec */
+        int device;            /* the watchdog, or -EBADF; it may still be armed if a restart lost the descriptor */
+        QuorumCheck *quorum_check;
         sd_event_source *timer;
-        sd_event_source *channel, *statuses; /* of notes.c */
+        sd_event_source *channel, *statuses; /* the sources for incoming notes and libvirt's status files */
         bool has_unsent_notes;
-        uint64_t wanted_usec; /* when the pulse was last asked for */
-        bool is_saved, is_starving;
+        uint64_t wanted_usec; /* when quorum checks were last requested */
+        bool is_saved, is_unfed;
 } Guard;
 
-/* Continues where an earlier guard of this boot has ended. */
+/* Loads the saved state, and continues where an earlier guard of this boot has ended. */
 int guard_open(Guard *g, struct storaged_error *err);
 void guard_close(Guard *g);
-/* Replaces a file in its directory. */
+/* Replaces a file in the guard's directory. */
 int guard_write(const Guard *g, const char *name, const char *text);
 int guard_save(Guard *g, struct storaged_error *err);
-/* Starts the pulse and the timer. They end by themselves unless the guard is in charge. */
+/* Starts the quorum checks and the timer. Both end by themselves unless the guard is in charge of the watchdog. */
 int guard_wake(Guard *g, struct storaged_error *err);
-/* Applies the rules: pauses, kills, feeds. */
+/* Pauses or kills the guests and feeds the watchdog, as ha_guard_judge() decides. */
 void guard_act(Guard *g);
-/* Opens the device if need be, and sets its timeout. Only while it may be fed. `passed` as in device_arm(). */
+/*
+ * Opens the watchdog if necessary, and sets its timeout. Call this only while the watchdog may be fed. `passed` is a
+ * descriptor from storaged, or -EBADF.
+ */
 int guard_arm(Guard *g, const char *device, unsigned timeout_s, int *passed, struct storaged_error *err);
 void guard_drop_guest(Guard *g, size_t index);
 
-/* notes.c */
+/* --- notes that tell the other nodes which disks a guest uses (notes.c) */
 int guard_notes_open(Guard *g);
 void guard_notes_close(Guard *g);
-/* Sends the notes that are due, and watches libvirt's status files from now on. */
+/* Sends the pending notes about the guests' disks, and starts to watch libvirt's status files. */
 void guard_notes_scan(Guard *g);
 void guard_notes_tick(Guard *g);
-/* The guest no longer waits for its note. */
+/* Ends the freeze in which a guest waits for the note about its disks to reach the other nodes. */
 void guard_release(Guard *g, GuardGuest *guest);
 
-/* requests.c */
+/* Listens for storaged's requests (requests.c). */
 int guard_serve(Guard *g, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A process is known by its id and the time of its start, so a restarted guard finds it again, and no other. */
+/* A process is identified by its id and start time, so a restarted guard is not misled by a reused id. */
 #include "helpers/guard/guests.h"
 
 #include <dirent.h>
@@ -35,13 +35,13 @@ static int read_start_time(int pid, uint64_t *ret)
         return 0;
 }
 
-/* A pidfd; -ESRCH if it has ended. */
+/* Returns a pidfd for the guest's process, or -ESRCH if the process has ended. */
 static int open_process(const GuardGuest *g)
 {
         AUTO(closep) int fd = g->pid > 0 ? pidfd_open(g->pid, 0) : -EBADF;
         uint64_t started = 0;
 
-        if (fd < 0) /* EINVAL, ENOENT: the id is now a thread's */
+        if (fd < 0) /* EINVAL and ENOENT mean that a thread has reused the id */
                 return g->pid <= 0 || errno == EINVAL || errno == ENOENT ? -ESRCH : -errno;
         TRY(read_start_time(g->pid, &started));
         if (started != g->started || poll(&(struct pollfd) { .fd = fd, .events = POLLIN }, 1, 0) > 0)
@@ -50,8 +50,8 @@ static int open_process(const GuardGuest *g)
 }
 
 /*
- * The kernel gives a process's SIGSTOP to one thread, which then stops the others. If that one waits for a dead
- * storage, the virtual processors would run on. A thread with a SIGSTOP of its own never returns from the kernel.
+ * Sends SIGSTOP to each thread, so that none returns from the kernel. A SIGSTOP for the whole process goes to one
+ * thread, which then stops the others. If that thread waited for a dead storage, the virtual CPUs would keep running.
  */
 static int stop_threads(int pid)
 {
@@ -95,7 +95,7 @@ static const char *get_cgroup_file(const GuardGuest *g, const char *name, char r
         return ret;
 }
 
-/* 1: done; 0: there is no such group. */
+/* Writes to a file of the guest's control group. Returns 1, or 0 if the group does not exist. */
 static int write_cgroup(const GuardGuest *g, const char *name, const char *digit)
 {
         char path[PATH_MAX];
@@ -119,13 +119,14 @@ static bool is_our_cgroup(const char *cgroup)
 static int check_cgroup(const GuardGuest *g, struct storaged_error *err)
 {
         const char *name = g->cgroup;
+        const bool is_plain_path = name[0] == '/' && !str_ends_with(name, "/") && !strstr(name, "/.");
         char path[PATH_MAX];
 
-        if (name[0] != '/' || str_ends_with(name, "/") || strstr(name, "/.") || strlen(name) > PATH_MAX / 2)
+        if (!is_plain_path || strlen(name) > PATH_MAX / 2)
                 return error_set(err, -EINVAL, "'%s' has no control group of its own: found '%.200s'", g->id, name);
         if (is_our_cgroup(name))
                 return error_set(err, -EINVAL, "'%s' shares the control group %.200s with storaged-guard", g->id, name);
-        /* Otherwise a group that can't be found would pass for one that has ended. */
+        /* Check that cgroup2 is mounted. Otherwise a running guest's group would seem to have ended. */
         (void) snprintf(path, sizeof(path), "%s/cgroup.controllers", get_cgroup_root());
         if (access(path, F_OK) < 0)
                 return error_set(err, -EOPNOTSUPP, "can't freeze '%s': mount cgroup2 at /sys/fs/cgroup", g->id);
@@ -163,13 +164,13 @@ bool guest_runs(const GuardGuest *g)
         return (r < 0 ? r != -ENOENT : !strstr(text, "populated 0")) || guest_has_process(g);
 }
 
-/* A group counts as frozen once that is requested: a task that still waits for I/O freezes before it returns. */
+/* A control group counts as frozen at once, because a task that waits for I/O freezes before leaving the kernel. */
 int guest_freeze(const GuardGuest *g)
 {
         int group = write_cgroup(g, "cgroup.freeze", "1"), r = signal_process(g, SIGSTOP);
 
-        if (group < 0 || r < 0)
-                return group < 0 ? group : r;
+        TRY(group);
+        TRY(r);
         return g->is_starting && group == 0 ? -EINPROGRESS : 0;
 }
 
@@ -177,12 +178,14 @@ int guest_thaw(const GuardGuest *g)
 {
         int group = write_cgroup(g, "cgroup.freeze", "0"), r = signal_process(g, SIGCONT);
 
-        return group < 0 ? group : r;
+        TRY(group);
+        return r;
 }
 
 int guest_kill(const GuardGuest *g)
 {
         int group = write_cgroup(g, "cgroup.kill", "1"), r = signal_process(g, SIGKILL);
 
-        return group < 0 ? group : r;
+        TRY(group);
+        return r;
 }

@@ -16,19 +16,21 @@
 
 #define USAGE "Usage: storaged-guard [--root DIR]\n"
 
-/* Without these it still works: if it stalls, the watchdog resets the node. */
+/*
+ * Locks the memory and gets real-time priority. A failure is safe: if the guard stalls, the watchdog resets the node.
+ */
 static void stay_responsive(void)
 {
         const struct sched_param priority = { .sched_priority = sched_get_priority_max(SCHED_RR) };
 
-        (void) mallopt(M_ARENA_MAX, 1); /* the thread of the pulse would lock 64 MiB of its own */
+        (void) mallopt(M_ARENA_MAX, 1); /* the quorum check's thread would lock another 64 MiB */
         if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0)
                 log_warning("can't lock the memory: %s", strerror(errno));
         if (sched_setscheduler(0, SCHED_RR, &priority) < 0)
                 log_warning("can't get real-time priority: %s", strerror(errno));
 }
 
-/* The watchdog stays armed: a restart looks the same from here, and the other nodes rely on it. */
+/* Exits with the watchdog armed, because the signal may be part of a restart, and other nodes rely on the watchdog. */
 static int on_signal(sd_event_source *source, const struct signalfd_siginfo *info, void *userdata)
 {
         Guard *g = userdata;
@@ -36,7 +38,7 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
 
         (void) source, (void) info;
         if (g->rules.timeout_s > 0) {
-                /* Closing the device feeds it once more, so the guests of a node without a pulse can't wait. */
+                /* Without a recent quorum check, pause the guests now: closing the watchdog feeds it once more. */
                 g->rules.is_paused |= !ha_guard_resume(&trial, now_usec(), now_usec());
                 g->is_saved &= g->rules.is_paused == g->state.is_paused;
                 guard_act(g);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt calls no hook for a snapshot or a block job, and storaged may be late or down. But libvirt writes its status
- * file when either begins, and the guard runs for as long as an HA guest does. So the guard tells the other nodes, and
- * freezes the guest until the note has come back: a node that is cut off can't switch to an image that nobody knows of.
+ * Broadcasts a note with a guest's disks whenever they change, and freezes the guest until the note has come back. So a
+ * node that is cut off can't switch to an image that no other node knows of.
+ *
+ * The guard does this because libvirt calls no hook for a snapshot or a block job, and storaged may be late or down.
+ * But libvirt writes its status file when either begins, and the guard runs for as long as an HA guest does.
  */
 #include <sys/inotify.h>
 #include <sys/socket.h>
@@ -26,8 +28,8 @@ void guard_release(Guard *g, GuardGuest *guest)
 
 /* --- sending */
 
-/* It is saved first, so that a guard that restarts thaws it. */
-static void hold(Guard *g, GuardGuest *guest)
+/* Freezes a guest until its note is delivered. The state is saved first, so that a restarted guard thaws the guest. */
+static void freeze_for_note(Guard *g, GuardGuest *guest)
 {
         guest->held_usec = now_usec();
         if (guard_save(g, NULL) >= 0)
@@ -45,7 +47,7 @@ static int send_note(Guard *g, GuardGuest *guest, GuardNote *note)
         if (hash == guest->disks)
                 return 0;
         if (guest->disks != 0 && g->rules.timeout_s > 0)
-                hold(g, guest);
+                freeze_for_note(g, guest);
         guest->disks = 0;
         note->held_usec = guest->held_usec;
         o = json_struct_new(guard_note_fields, note);
@@ -58,22 +60,27 @@ static int send_note(Guard *g, GuardGuest *guest, GuardNote *note)
         return 0;
 }
 
-/* The time is read last, so that a change in between does not pass for one that storaged has published. */
+/*
+ * Reads a status file of libvirt, and sends the guest's disks to the other nodes. The file's time is read last, so that
+ * a concurrent change is not mistaken for a change that storaged has already published.
+ */
 static void read_status(Guard *g, const char *file)
 {
         AUTO(freep) char *path = NULL, *xml = NULL;
         FsSeen seen;
         int pid;
 
-        if (!str_ends_with(file, ".xml") || str_printf(&path, "%s" STATUSES "/%s", g->root, file) < 0 ||
-            fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL) < 0 || fs_look(path, &seen) < 0)
+        if (!str_ends_with(file, ".xml") || str_printf(&path, "%s" STATUSES "/%s", g->root, file) < 0)
+                return;
+        if (fs_read_file(path, DOMAIN_STATUS_MAX, &xml, NULL) < 0 || fs_look(path, &seen) < 0)
                 return;
         pid = domain_xml_read_pid(xml);
         VEC_EACH (guest, &g->state.guests) {
                 AUTO(guard_note_deinit) GuardNote note = { .status_ns = seen.mtime_ns };
 
-                if (pid > 0 && guest->pid == pid &&
-                    (domain_xml_read_disks(xml, &note.domain) < 0 || send_note(g, guest, &note) < 0))
+                if (pid <= 0 || guest->pid != pid)
+                        continue;
+                if (domain_xml_read_disks(xml, &note.domain) < 0 || send_note(g, guest, &note) < 0)
                         g->has_unsent_notes = true;
         }
 }
@@ -98,8 +105,10 @@ void guard_notes_scan(Guard *g)
         AUTO(freep) char *dir = NULL;
         int r;
 
-        g->has_unsent_notes = g->rules.is_paused; /* its guests may have been replaced, so their notes wait */
-        if (!g->channel || g->rules.is_paused || g->state.guests.n == 0 || str_printf(&dir, "%s" STATUSES, g->root) < 0)
+        g->has_unsent_notes = g->rules.is_paused; /* paused guests may already run elsewhere, so their notes wait */
+        if (!g->channel || g->rules.is_paused || g->state.guests.n == 0)
+                return;
+        if (str_printf(&dir, "%s" STATUSES, g->root) < 0)
                 return;
         r = g->statuses ? 0 : sd_event_add_inotify(g->event, &g->statuses, dir, IN_MOVED_TO, on_status, g);
         g->has_unsent_notes = r < 0 && r != -ENOENT;
@@ -119,10 +128,20 @@ void guard_notes_tick(Guard *g)
 
 /* --- receiving */
 
+/* Stores a received note, and beside it an empty file that declares the note current. */
+static int store_note(const Guard *g, const char *uuid, const char *text)
+{
+        AUTO(freep) char *file = NULL, *flag_file = NULL;
+
+        TRY(str_printf(&file, GUARD_NOTE, uuid));
+        TRY(guard_write(g, file, text));
+        TRY(str_printf(&flag_file, "%s" GUARD_CURRENT, file));
+        return guard_write(g, flag_file, "");
+}
+
 static void take_note(Guard *g, const char *text)
 {
         AUTO(guard_note_deinit) GuardNote note = { 0 };
-        AUTO(freep) char *file = NULL, *mark = NULL;
         AUTO_JSON *o = NULL;
         int r;
 
@@ -133,15 +152,16 @@ static void take_note(Guard *g, const char *text)
                 if (guest->held_usec == note.held_usec &&
                     ha_guard_ends_hold(&g->rules, guest->held_usec, true, now_usec()))
                         guard_release(g, guest);
-        r = str_printf(&file, GUARD_NOTE, note.domain.uuid) ?: guard_write(g, file, text);
-        if (r >= 0)
-                r = str_printf(&mark, "%s" GUARD_CURRENT, file) ?: guard_write(g, mark, "");
+        r = store_note(g, note.domain.uuid, text);
         if (r < 0)
                 log_warning("can't note the disks of guest %s: %s", note.domain.uuid, strerror(-r));
 }
 
-/* The guests of a guard that has ended can switch images unseen. All guards that still run repeat their notes. */
-static void doubt_notes(const Guard *g)
+/*
+ * Declares all stored notes possibly outdated, because the guests of a guard that has ended can switch images
+ * unnoticed. The guards that still run send their notes again.
+ */
+static void invalidate_notes(const Guard *g)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
         AUTO(freep) char *dir = NULL;
@@ -165,7 +185,7 @@ static int on_packet(sd_event_source *source, int fd, uint32_t events, void *use
                 take_note(g, text);
                 return 0;
         }
-        doubt_notes(g);
+        invalidate_notes(g);
         VEC_EACH (guest, &g->state.guests)
                 guest->disks = 0;
         guard_notes_scan(g);
@@ -177,9 +197,8 @@ int guard_notes_open(Guard *g)
         AUTO(closep) int fd = quorum_check_open_channel();
 
         if (fd < 0)
-                TRY(fd);
-        else
-                TRY(sd_event_add_io(g->event, &g->channel, fd, EPOLLIN, on_packet, g));
+                return fd;
+        TRY(sd_event_add_io(g->event, &g->channel, fd, EPOLLIN, on_packet, g));
         (void) sd_event_source_set_io_fd_own(g->channel, true); /* can't fail for a source of this type */
         (void) TAKE_FD(fd);
         guard_notes_scan(g);

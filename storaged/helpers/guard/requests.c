@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* storaged's calls (core/nodes/guard-client.h). Only root can reach the socket. A call is answered once it is saved. */
+/* Serves storaged's calls (guard-client.h) on a socket that only root can reach. Changes are saved before the reply. */
 #include <sys/socket.h>
 
 #include "base/log.h"
@@ -29,7 +29,7 @@ static void drop_ended(Guard *g)
         }
 }
 
-/* Takes the strings of `guest`. */
+/* Adds or replaces a guest, and takes ownership of its strings. */
 static int put(Guard *g, GuardGuest *guest, struct storaged_error *err)
 {
         GuardGuest *old = find(g, guest->id);
@@ -62,12 +62,14 @@ static void disarm(Guard *g)
 
 static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_error *err)
 {
-        bool is_ours = g->state.is_in_charge;
-        int r = g->rules.is_condemned ? refuse_condemned(err) : guard_wake(g, err);
-        HaGuard trial = g->rules;
+        bool is_ours = g->state.is_in_charge, is_other_device;
+        HaGuard trial;
+        int r;
 
-        if (r < 0)
-                return r;
+        if (g->rules.is_condemned)
+                return refuse_condemned(err);
+        TRY(guard_wake(g, err));
+        trial = g->rules;
         if (q->timeout_s == 0) {
                 if (g->device < 0)
                         g->device = TAKE_FD(*passed);
@@ -77,9 +79,10 @@ static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_err
         }
         if (!q->device || q->timeout_s <= HA_PAUSE_LEAD_S || q->timeout_s > TIMEOUT_MAX_S)
                 return error_set(err, -EINVAL, "can't arm a watchdog without a name, or with %u s", q->timeout_s);
-        if (!ha_guard_resume(&trial, now_usec(), now_usec())) /* arming feeds it */
+        if (!ha_guard_resume(&trial, now_usec(), now_usec())) /* arming also feeds the watchdog */
                 return error_set(err, -EAGAIN, "can't arm the watchdog: this node has no pulse with quorum");
-        if (is_ours && g->device >= 0 && g->state.device && !str_eq(q->device, g->state.device)) {
+        is_other_device = g->state.device && !str_eq(q->device, g->state.device);
+        if (is_ours && g->device >= 0 && is_other_device) {
                 device_disarm(&g->device);
                 if (g->device >= 0)
                         return error_set(err, -EBUSY, "the watchdog %s can't be stopped: reboot", g->state.device);
@@ -89,7 +92,7 @@ static int arm(Guard *g, const GuardRequest *q, int *passed, struct storaged_err
         if (r >= 0)
                 g->state.is_in_charge = true;
         else if (!is_ours)
-                device_close(&g->device); /* storaged keeps it */
+                device_close(&g->device); /* storaged keeps the watchdog */
         else if (g->rules.timeout_s == 0)
                 device_disarm(&g->device);
         return r;
@@ -103,7 +106,7 @@ static int retire(Guard *g, struct storaged_error *err)
         if (g->state.guests.n > 0)
                 return error_set(err, -EBUSY, "storaged-guard still has the guest '%s'", g->state.guests.items[0].id);
         disarm(g);
-        device_close(&g->device); /* storaged opens one that can't be stopped */
+        device_close(&g->device); /* storaged reopens a watchdog that can't be stopped */
         g->rules.is_paused = true;
         g->state.is_in_charge = g->state.can_be_fenced = false;
         return 0;
@@ -218,7 +221,7 @@ static json_object *describe(const Guard *g)
         return o;
 }
 
-/* Each save wakes storaged, which may repeat its calls: so only a change is saved. */
+/* Handles one call. The state is saved only if it changed, because each save wakes storaged, which may call again. */
 static int handle(Guard *g, json_object *call, int *passed, struct storaged_error *err)
 {
         AUTO(guard_request_deinit) GuardRequest q = { 0 };
@@ -236,7 +239,8 @@ static int handle(Guard *g, json_object *call, int *passed, struct storaged_erro
         if (!before || !json_object_equal(before, after))
                 g->is_saved = false;
         guard_act(g);
-        return r < 0 || g->is_saved ? r : guard_save(g, err);
+        TRY(r);
+        return g->is_saved ? r : guard_save(g, err);
 }
 
 static int on_call(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -250,7 +254,7 @@ static int on_call(sd_event_source *source, int fd, uint32_t events, void *userd
 
         if (r == -EAGAIN)
                 return 0;
-        if (r >= 0 && type == FRAME_CALL && !(events & EPOLLHUP)) { /* else the caller has given up */
+        if (r >= 0 && type == FRAME_CALL && !(events & EPOLLHUP)) { /* a hangup means that the caller gave up */
                 r = handle(g, call, &passed, &err);
                 if (json_add_uint(answer, "timeout", g->rules.timeout_s) >= 0 && json_add_int(answer, "code", r) >= 0 &&
                     json_add_text(answer, "text", err.text) >= 0) {
@@ -268,12 +272,11 @@ static int add_socket(Guard *g, int *fd, sd_event_io_handler_t fn, bool is_float
         sd_event_source *source = NULL;
 
         if (*fd < 0)
-                TRY(*fd);
-        else
-                TRY(sd_event_add_io(g->event, &source, *fd, EPOLLIN, fn, g));
+                return *fd;
+        TRY(sd_event_add_io(g->event, &source, *fd, EPOLLIN, fn, g));
         (void) sd_event_source_set_io_fd_own(source, true); /* can't fail for a source of this type */
         (void) TAKE_FD(*fd);
-        (void) sd_event_source_set_priority(source, SD_EVENT_PRIORITY_NORMAL + 1); /* pulses go first */
+        (void) sd_event_source_set_priority(source, SD_EVENT_PRIORITY_NORMAL + 1); /* quorum checks go first */
         if (is_floating && sd_event_source_set_floating(source, true) >= 0)
                 (void) sd_event_source_unref(source);
         return 0;
