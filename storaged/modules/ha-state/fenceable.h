@@ -6,11 +6,14 @@
  */
 #include "core/job/job.h"
 
-/* A lock of this node: held from reading the leases until the guard is told that all of them can be fenced. */
+/* This local lock is held from reading the leases until the guard is told that all their storages can fence. */
 #define FENCEABLE_LOCK "ha-fenceable"
 #define FENCEABLE_LOCK_WAIT_USEC (60 * USEC_PER_SEC)
 
-/* After this node has entered a lease on the storage, and before it uses the volume. Does nothing without HA. */
+/*
+ * Tells the guard if the storage can't fence this node. Call this after writing a lease and before using the volume.
+ * Does nothing without HA.
+ */
 int job_fenceable_check(Job *j, const char *storage, struct storaged_error *err);
 /* Whether this node's watchdog is armed, and only its reset would end the node's writes to some storage. */
 bool ha_depends_on_reset(const Core *c);

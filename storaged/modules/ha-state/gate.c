@@ -21,11 +21,13 @@ static int refuse(const HaStore *s, int resource, enum ha_entry entry, struct st
         const HaNodeRecord *n = &s->nodes[s->self];
         const HaRecord *r = &s->records[resource];
 
+        if (n->state == HA_NODE_DOWN)
+                return error_set(err, -EPERM, "%s is an HA resource, and node '%s' %s", id, node,
+                                 "was fenced: reboot it");
         if (n->state != HA_NODE_UP || ha_node_is_stopping(n))
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' %s", id, node,
-                                 n->state == HA_NODE_DOWN  ? "was fenced: reboot it"
-                                 : n->state == HA_NODE_NEW ? "has not joined yet: see ha-manager status"
-                                                           : "is shutting down: it starts none until its next boot");
+                                 n->state == HA_NODE_NEW ? "has not joined yet: see ha-manager status"
+                                                         : "is shutting down: it starts none until its next boot");
         if (r->owner != s->self)
                 return error_set(err, -EPERM,
                                  "%s is an HA resource of node '%s': move it with ha-manager migrate %s %s", id,
@@ -46,8 +48,8 @@ static bool awaits_watchdog(const HaStore *s, int resource, enum ha_entry entry)
 }
 
 /*
- * 1 if this node's definition of the guest may name outdated images, else 0. Only a start by HA brings the definition
- * up to date and looks for newer images, because libvirt can't be asked from its hook.
+ * Returns 1 if this node's definition of the guest may name outdated images, else 0. Only a start by HA updates the
+ * definition and searches for newer images, because libvirt can't be called from its own hook.
  */
 static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struct storaged_error *err)
 {
@@ -67,25 +69,22 @@ static int may_be_outdated(Job *j, const char *id, const HaRecord *record, struc
         return published && !str_eq(published, seen_here);
 }
 
-/* GATE_E_UNARMED, or what job_ha_gate() returns. */
-static int ask(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
+/* Checks once whether the guest may run here. Returns GATE_E_UNARMED if the watchdog has yet to be armed. */
+static int check_entry(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         uint64_t asked_usec = now_usec();
-        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
         const HaRecord *record;
+        int i = HA_NONE, r;
 
-        if (r < 0 || i == HA_NONE)
-                return r;
-        r = membership_check_quorum(job_get_core(j)->members, err);
-        if (r < 0)
-                return r;
+        TRY(job_ha_store_load_one(j, name, &s, &i, err));
+        if (i == HA_NONE)
+                return 0;
+        TRY(membership_check_quorum(job_get_core(j)->members, err));
         record = &s.records[i];
         if (entry == HA_ENTRY_MANUAL && record->owner == s.self && !record->is_released) {
-                r = may_be_outdated(j, s.policy.resources[i].section->id, record, err);
-                if (r < 0)
-                        return r;
-                if (r > 0) /* it passes only where HA is starting it anyway */
+                /* A definition that may be outdated is admitted only where HA is starting the guest anyway. */
+                if (TRY(may_be_outdated(j, s.policy.resources[i].section->id, record, err)) > 0)
                         entry = HA_ENTRY_START;
         }
         if (!ha_gate_admits(record, &s.nodes[s.self], s.self, entry))
@@ -94,20 +93,22 @@ static int ask(Job *j, const char *name, enum ha_entry entry, struct storaged_er
                 return 0;
         r = job_guard_admit(j, entry == HA_ENTRY_RESUME ? NULL : s.policy.resources[i].section->id, NULL, asked_usec,
                             err);
-        /* A gap in the pulse passes, and a refusal for good would cost the guest its memory. */
+        /* A gap in the quorum checks is temporary, and a final refusal would cost the migrating guest its memory. */
         if (r == -EPERM && entry == HA_ENTRY_INCOMING)
                 r = err->code = -EAGAIN;
         return r;
 }
 
-/* The source of a migration may be quicker than this node's agent, which arms the watchdog. */
+/* Waits for the watchdog if necessary, because a migration may arrive before this node's agent has armed it. */
 int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
 {
         const uint64_t deadline = now_usec() + ARM_WAIT_USEC;
-        int r = ask(j, name, entry, err);
+        int r = check_entry(j, name, entry, err);
 
-        while (r == GATE_E_UNARMED && now_usec() < deadline)
-                r = job_sleep(j, POLL_USEC, err) ?: ask(j, name, entry, err);
+        while (r == GATE_E_UNARMED && now_usec() < deadline) {
+                TRY(job_sleep(j, POLL_USEC, err));
+                r = check_entry(j, name, entry, err);
+        }
         if (r == GATE_E_UNARMED)
                 return error_set(err, -EPERM, "node '%s' has not armed its watchdog: see ha-manager plan",
                                  job_get_core(j)->node);

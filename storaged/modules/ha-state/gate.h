@@ -6,9 +6,10 @@
 #include "wire/guest.h"
 
 /*
- * `name` is the id of a resource, or the name of a domain. 0 also if HA does not manage it. -EPERM: the records or
- * the guard forbid it; another error: it can't be told now. To an incoming copy, the guard's refusal is -EAGAIN.
+ * Checks whether a guest may run on this node. `name` is the id of a resource, or the name of a domain. Returns 0 also
+ * if HA does not manage the guest, and -EPERM if the records or the guard forbid it. Any other error means that the
+ * answer is not known now. For an incoming migration, the guard's refusal is -EAGAIN.
  */
 int job_ha_gate(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err);
-/* HA_ENTRY_RESUME for a guest of the inventory. A unit is known by its volumes. */
+/* Checks whether a guest of the inventory may resume here. A systemd unit is identified by its volumes. */
 int job_ha_gate_resume(Job *j, const Guest *g, struct storaged_error *err);

@@ -20,7 +20,7 @@ static HaUuid find_uuid(const char *xml)
         return uuid;
 }
 
-/* The caller frees it. NULL: there is no such domain. */
+/* Returns the XML of a local domain, which the caller frees, or NULL if there is no such domain. */
 static char *read_local(const Paths *p, const char *name)
 {
         static const char *const tops[] = { "etc", "run" };
@@ -116,7 +116,10 @@ int ha_domains_share_disk(const char *a, const char *b, const StrList *volumes)
         return 0;
 }
 
-/* Not while it is released: it may be on its way between two nodes. A record without an owner stays released. */
+/*
+ * A guest that HA has released is not replaced, because it may be moving between two nodes. A record without an owner
+ * is exempt, because such a record stays released.
+ */
 bool ha_may_be_reinstalled(const HaRecord *r, HaNodeSet answering, int n_nodes)
 {
         if (r->is_guarded || __builtin_popcountll(answering) != n_nodes) /* a silent node may have the guest */
@@ -160,7 +163,7 @@ int job_ha_identify(Job *j, const char *id, const char *name, const HaRecord *ow
 
         if (!local || !ours.text[0])
                 return HA_IDENTITY_UNKNOWN;
-        /* The cluster's copy follows the owner's, even if the guest was installed anew there. */
+        /* The cluster's definition follows the owner's, even if the guest was reinstalled on the owner. */
         if (owned && (!owned->is_guarded || has_had_guest(job_get_core(j), id)))
                 return HA_IDENTITY_SAME;
         TRY(job_ha_definition_read(j, id, &published, err));

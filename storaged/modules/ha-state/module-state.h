@@ -4,7 +4,7 @@
 #include "core/module.h"
 
 typedef struct HaStateModuleState {
-        bool is_ha_used; /* store.h */
+        bool is_ha_used; /* whether the cluster has HA resources (store.h) */
 } HaStateModuleState;
 
 HaStateModuleState *ha_state_module_state(const Core *c);

@@ -83,7 +83,7 @@ const HaReportRow *ha_node_report_find(const HaNodeReport *r, const char *id)
         return r->rows.n > 0 ? bsearch(id, r->rows.items, r->rows.n, sizeof(HaReportRow), compare_with_row) : NULL;
 }
 
-/* 1 if it was read, 0 if it is missing or damaged. */
+/* Reads a record into a struct. Returns 1, or 0 if the record is missing or damaged. */
 static int load(const Paths *p, const RecordKind *kind, const char *name, const JsonField *fields, void *ret,
                 struct storaged_error *err)
 {
@@ -99,11 +99,10 @@ static int load(const Paths *p, const RecordKind *kind, const char *name, const 
 
 int ha_node_report_load(const Paths *p, const char *node, HaNodeReport *ret, struct storaged_error *err)
 {
-        int r = load(p, &ha_report_record_kind, node, report_fields, ret, err);
-
+        TRY(load(p, &ha_report_record_kind, node, report_fields, ret, err));
         if (ret->rows.n > 0)
                 qsort(ret->rows.items, ret->rows.n, sizeof(HaReportRow), compare_rows);
-        return r < 0 ? r : 0;
+        return 0;
 }
 
 int ha_profile_load(const Paths *p, const char *id, HaProfile *ret, struct storaged_error *err)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The files name nodes; the decisions count them. A node that has been removed from the cluster reads as HA_NONE. */
+/* Converts between node names in the files and indexes in memory. A node that was removed reads as HA_NONE. */
 #include "modules/ha-state/store.h"
 
 #include <assert.h>
@@ -113,10 +113,10 @@ typedef struct Loading {
         HaStore *store;
         const char *only; /* the one resource that is wanted; or NULL */
         bool is_off;
-        const StrList *offline; /* members */
+        const StrList *offline; /* the names of the offline nodes */
 } Loading;
 
-/* Without a record, the struct stays zeroed. */
+/* Reads a record into a struct, which stays zeroed if the record is missing. */
 static int load_struct(const Paths *p, const RecordKind *kind, const char *name, const JsonField *fields, void *ret,
                        struct storaged_error *err)
 {
@@ -134,10 +134,9 @@ static int load_struct(const Paths *p, const RecordKind *kind, const char *name,
 
 static int load_text(const Paths *p, HaStore *s, enum ha_file file, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
+        AUTO(freep) char *path = xasprintf("%s/%s", p->cluster, ha_file_names[file]);
         size_t len = 0;
-        int r = str_printf(&path, "%s/%s", p->cluster, ha_file_names[file])
-                        ?: file_cache_read(path, RECORD_SIZE_MAX, &s->texts[file], &len);
+        int r = file_cache_read(path, RECORD_SIZE_MAX, &s->texts[file], &len);
 
         if (oversize_note(ha_file_names[file], r, RECORD_SIZE_MAX, err) < 0)
                 return r;
@@ -255,7 +254,7 @@ static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
         return r;
 }
 
-/* A guarded resource keeps its domain, whatever the file says: else a typo would make HA lose its running guest. */
+/* Keeps a guarded resource's domain name, whatever resources.cfg says. Otherwise a typo would lose a running guest. */
 static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -280,22 +279,21 @@ static int pin_domain(const Paths *p, HaStore *s, HaSection *resource, struct st
         return 0;
 }
 
-/* If one resource is wanted and the file is right about it, the definitions of the others are not read. */
+/* Calls pin_domain() for all resources, or only for the wanted resource if resources.cfg is right about its name. */
 static int pin_domains(const Paths *p, const Loading *l, struct storaged_error *err)
 {
         HaStore *s = l->store;
         HaSections *all = &s->config.files[HA_FILE_RESOURCES];
-        int wanted = l->only ? ha_store_find(s, l->only) : HA_NONE, r = 0;
+        int wanted = l->only ? ha_store_find(s, l->only) : HA_NONE;
 
         if (wanted != HA_NONE) {
-                r = pin_domain(p, s, &all->items[s->policy.resources[wanted].section - all->items], err);
+                TRY(pin_domain(p, s, &all->items[s->policy.resources[wanted].section - all->items], err));
                 if (ha_store_find(s, l->only) == wanted)
-                        return r;
+                        return 0;
         }
         VEC_EACH (resource, all)
-                if (r >= 0)
-                        r = pin_domain(p, s, resource, err);
-        return r;
+                TRY(pin_domain(p, s, resource, err));
+        return 0;
 }
 
 static void report_ignored(const HaStore *s, enum ha_file file)
@@ -314,24 +312,25 @@ static int load(Core *c, void *data, struct storaged_error *err)
         const Loading *l = data;
         AUTO(file_scan_end) FileScan scan = l->is_off || l->only ? (FileScan) { 0 } : file_scan_begin();
         HaStore *s = l->store;
-        int r = l->is_off ? 0 : load_text(&c->paths, s, HA_FILE_RESOURCES, err);
-        bool is_done = l->is_off || (l->only && s->config.files[HA_FILE_RESOURCES].n == 0);
+        bool is_done;
 
-        if (r >= 0 && !is_done)
-                r = load_text(&c->paths, s, HA_FILE_GROUPS, err) ?: load_text(&c->paths, s, HA_FILE_RULES, err);
+        if (!l->is_off)
+                TRY(load_text(&c->paths, s, HA_FILE_RESOURCES, err));
+        is_done = l->is_off || (l->only && s->config.files[HA_FILE_RESOURCES].n == 0);
+        if (!is_done) {
+                TRY(load_text(&c->paths, s, HA_FILE_GROUPS, err));
+                TRY(load_text(&c->paths, s, HA_FILE_RULES, err));
+        }
         /* The limit on nodes must not keep a cluster without HA from starting its guests. */
-        if (r >= 0 && !(s->names.n > HA_NODES_MAX && s->config.files[HA_FILE_RESOURCES].n == 0))
-                r = ha_policy_init(&s->policy, &s->config, (const char *const *) s->names.items, s->names.n, err);
-        if (r >= 0)
-                r = pin_domains(&c->paths, l, err);
-        if (r < 0)
-                return r;
+        if (s->names.n <= HA_NODES_MAX || s->config.files[HA_FILE_RESOURCES].n > 0)
+                TRY(ha_policy_init(&s->policy, &s->config, (const char *const *) s->names.items, s->names.n, err));
+        TRY(pin_domains(&c->paths, l, err));
         for (enum ha_file i = 0; !l->only && i < HA_FILE_MAX; i++)
                 report_ignored(s, i);
-        s->nodes = calloc(s->names.n + 1, sizeof(*s->nodes));
-        s->can_fence = calloc(s->names.n + 1, sizeof(*s->can_fence));
+        s->nodes = xcalloc(s->names.n + 1, sizeof(*s->nodes));
+        s->can_fence = xcalloc(s->names.n + 1, sizeof(*s->can_fence));
         s->records = calloc((size_t) s->policy.n_resources + 1, sizeof(*s->records));
-        if (!s->nodes || !s->can_fence || !s->records)
+        if (!s->records)
                 return error_oom(err);
         if (is_done)
                 return 0;
@@ -445,7 +444,7 @@ int job_ha_store_write_mode(Job *j, const HaStore *s, enum ha_mode mode, struct 
         return write_struct(j, s, &ha_mode_record_kind, NULL, mode_fields, &(StoredMode) { mode }, err);
 }
 
-/* The record goes last: it is how the others are found after a crash. */
+/* Removes a resource's files. The record goes last, because it leads to the other files after a crash. */
 static int forget(Job *j, const HaStore *s, const char *name, struct storaged_error *err)
 {
         TRY(job_record_remove(j, &ha_definition_record_kind, name, s->lock, err));
@@ -478,7 +477,7 @@ int job_ha_store_reconcile_orphans(Job *j, const HaStore *s, struct storaged_err
         return 0;
 }
 
-/* --- questions */
+/* --- queries */
 
 const char *ha_resource_get_name(const HaSection *resource)
 {
@@ -545,8 +544,11 @@ static int load_resources(Core *c, void *data, struct storaged_error *err)
         return load_text(&c->paths, data, HA_FILE_RESOURCES, err);
 }
 
-/* Without resources there is no manager to do this, and a manager does not see what is defined on this node. */
-static int settle_orphans(Job *j, struct storaged_error *err)
+/*
+ * Reconciles the records without a resource. Each node does this, because there is no manager without resources, and
+ * because a manager does not see what is defined on this node.
+ */
+static int reconcile_orphans(Job *j, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore seen = { 0 }, s = { 0 };
 
@@ -573,7 +575,7 @@ static int read_use(Job *j, void *data, struct storaged_error *err)
         }
         return MODULE_CALL(has_ha_agent, false, c) ||
                                (!ha_state_module_state(c)->is_ha_used && s.texts[HA_FILE_RESOURCES])
-                       ? settle_orphans(j, err)
+                       ? reconcile_orphans(j, err)
                        : 0;
 }
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The node's record names a storage before its guard relies on that, so one that is not named means a reset. */
+/*
+ * A node's record lists a storage before the guard relies on its fence. So with an unlisted storage, the node resets.
+ */
 #include "modules/ha-state/survivor.h"
 
 #include "base/try.h"

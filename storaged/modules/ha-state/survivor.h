@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A node survives the loss of the cluster if it is on standby, or if its storages can fence it. Then time proves
- * nothing. */
+/*
+ * Tells whether a lost node may still be running. A node is not reset if it is on standby, or if its storages can fence
+ * it. For such a node, the elapsed time proves nothing.
+ */
 #include "core/job/job.h"
 
 /*
- * For a node that node_check_gone() calls gone: -EBUSY if it may still write to the storage, because it waits to be
- * fenced there instead of resetting itself. Blocks.
+ * Returns -EBUSY if a node that node_check_gone() calls gone may still write to the storage, because the node waits to
+ * be fenced there instead of resetting itself. This call blocks.
  */
 int ha_check_no_survivor(const Paths *p, const char *node, const char *storage, struct storaged_error *err);
 /* Whether a node with these volumes is paused when it loses the cluster, and not reset. */
@@ -14,7 +16,7 @@ bool ha_can_fence_all(const StrList *can_fence, const StrList *volumes);
 
 enum ha_end { HA_END_UNKNOWN, HA_END_RESET, HA_END_OFF };
 
-/* What HA has proved about a lost node. `held`: its volumes when it was lost. Blocks. */
+/* Returns what HA has proved about a lost node. `held` lists the node's volumes at that time. This call blocks. */
 enum ha_end ha_read_end(const Paths *p, const char *node, const StrList *held);
-/* Both checks, for the storage of a volume. Returns what node_check_gone() does. */
+/* Runs node_check_gone() and ha_check_no_survivor() for a volume's storage. The result is as for node_check_gone(). */
 int job_check_gone_from(Job *j, const char *node, const char *volid, struct storaged_error *err);

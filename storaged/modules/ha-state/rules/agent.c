@@ -16,7 +16,7 @@ enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdo
         } else if (n->state == HA_NODE_DOWN) {
                 return n->proof == HA_PROOF_REBOOT ? HA_JOIN_WAIT : HA_JOIN_REBOOT;
         }
-        /* Even if nothing else has changed: a manager that is about to mark it down must think again. */
+        /* Always raise the number, so that a manager that is about to mark the node down has to decide again. */
         n->number++;
         n->watchdog_s = watchdog_s;
         n->is_on_standby = false;
@@ -56,8 +56,9 @@ void ha_node_leave(HaNodeRecord *n)
 
 void ha_node_note_off(HaNodeRecord *n, uint64_t fences)
 {
-        if (n->state != HA_NODE_DOWN || n->fences != fences ||
-            (n->proof != HA_PROOF_NONE && n->proof != HA_PROOF_WATCHDOG))
+        const bool has_strong_proof = n->proof != HA_PROOF_NONE && n->proof != HA_PROOF_WATCHDOG;
+
+        if (n->state != HA_NODE_DOWN || n->fences != fences || has_strong_proof)
                 return;
         n->proof = HA_PROOF_POWER;
         n->number++;
@@ -107,7 +108,7 @@ static enum ha_step next_as_owner(const HaRecord *r, const HaNodeRecord *n, bool
         case HA_STATE_STOPPED:
                 return HA_STEP_REPORT;
         case HA_STATE_STARTED:
-                if (is_running || n->is_on_standby) /* it could not arm its watchdog */
+                if (is_running || n->is_on_standby) /* a node is still on standby if arming has failed */
                         return HA_STEP_REPORT;
                 return ha_gate_admits(r, n, r->owner, HA_ENTRY_START) ? HA_STEP_START : HA_STEP_WAIT;
         case HA_STATE_REQUEST_STOP:
@@ -122,22 +123,24 @@ static enum ha_step next_as_owner(const HaRecord *r, const HaNodeRecord *n, bool
 
 enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, const HaLocal *local)
 {
+        const bool has_failed_over_from_here = r->owner != self && r->origin == self && r->lost_s > 0;
+        const bool has_guest = local->is_defined || local->copy == HA_COPY_RUNNING;
+        const bool can_answer = r->is_guarded || (has_guest && !n->is_on_standby);
+
         if (r->state == HA_STATE_NEW || r->is_released)
                 return HA_STEP_RELEASE;
         if (n->state != HA_NODE_UP || local->is_busy || r->target == self)
                 return HA_STEP_WAIT;
         if (local->copy == HA_COPY_INCOMING)
                 return HA_STEP_DISCARD;
-        /* Its definition here may name layers that were never published, so it may be sent back. */
-        if (r->owner != self && r->origin == self && r->lost_s > 0 && r->state == HA_STATE_STARTED &&
-            local->copy == HA_COPY_NONE)
+        /* Keep the local definition: it may name unpublished layers, so the guest may be sent back here. */
+        if (has_failed_over_from_here && r->state == HA_STATE_STARTED && local->copy == HA_COPY_NONE)
                 return HA_STEP_WAIT;
         /* Until the owner has confirmed it, the record may be wrong about where the guest is. */
         if (r->owner != self)
                 return r->is_guarded && (local->copy != HA_COPY_NONE || local->is_defined) ? HA_STEP_EVICT
                                                                                            : HA_STEP_WAIT;
-        if (local->answered == r->order ||
-            (!r->is_guarded && ((!local->is_defined && local->copy != HA_COPY_RUNNING) || n->is_on_standby)))
+        if (local->answered == r->order || !can_answer)
                 return HA_STEP_WAIT;
         return next_as_owner(r, n, local->copy == HA_COPY_RUNNING);
 }
@@ -148,7 +151,9 @@ enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f)
                 return HA_ORPHAN_FORGET;
         if (r->state == HA_STATE_NEW || r->is_released)
                 return HA_ORPHAN_KEEP;
-        /* It is being recovered by hand. The old record would have it killed once its section is back. */
+        /*
+         * The guest is being recovered by hand. The old record would get it killed once it is in resources.cfg again.
+         */
         if (f->is_defined_here)
                 return HA_ORPHAN_RELEASE;
         /* A lost node's guard still knows the guest, so the failover can continue once the file is corrected. */

@@ -1,41 +1,47 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What each node decides for itself: the changes to its own record, the next step for a resource, and the gate. The
- * records must be current, so none of this is asked without quorum. Pure.
+ * The rules that each node applies itself: changes to its own record, the next step for a resource, and whether a guest
+ * may start. The records must be current, so call these functions only with quorum. They do no I/O.
  */
 #include "modules/ha-state/rules/cluster.h"
 
-/* --- its own record. Read it, call one of these, and write it if its number has changed, all under the lock. */
+/* --- the node's own record. Under HA_LOCK, read it, call a function below, and write it if its number changed. */
 
 enum ha_join {
-        HA_JOIN_RESUME, /* after the write, ha_guard_resume() */
-        HA_JOIN_WAIT,   /* the manager has yet to unfence it */
-        HA_JOIN_REBOOT, /* it is down: kill the guests without a thaw, and reboot */
+        HA_JOIN_RESUME, /* write the record, and then call ha_guard_resume() */
+        HA_JOIN_WAIT,   /* the manager has yet to unfence the node */
+        HA_JOIN_REBOOT, /* the node is marked down: kill the guests without thawing them, and reboot */
 };
 
 /*
- * After a boot or a pause, when the record says `down`, and when the watchdog changes. Arm the watchdog before this,
- * and disarm it (`watchdog_s` 0) only after HA_JOIN_RESUME.
+ * Joins the node to HA. Call this after a boot or a pause, when the record says `down`, and when the watchdog changes.
+ * Arm the watchdog before the call, and disarm it (`watchdog_s` 0) only after HA_JOIN_RESUME.
  */
 enum ha_join ha_node_join(HaNodeRecord *n, const char *boot_id, unsigned watchdog_s);
-/* No resource needs its watchdog, by the records under that lock. Disarm it after the write. */
+/* Puts the node on standby. The locked records must show no need for its watchdog. Disarm that after the write. */
 void ha_node_stand_by(HaNodeRecord *n);
-/* The node stops its guests once ha_node_is_stopping(), or when it has no quorum. */
+/* Records a shutdown. The node stops its guests once ha_node_is_stopping() holds, or when it has no quorum. */
 void ha_node_begin_shutdown(HaNodeRecord *n, enum ha_shutdown_policy policy, bool is_reboot);
-/* No guest uses an HA volume any more. Its next join counts as a boot, since a soft reboot keeps the boot id. */
+/*
+ * Records that no guest of the node uses an HA volume any more. The next join counts as a boot, because a soft reboot
+ * keeps the boot id.
+ */
 void ha_node_leave(HaNodeRecord *n);
-/* For the manager: the power agent has reported `off`. `fences` is the record's from before it was called. */
+/* Records that the power agent has reported `off`. `fences` is the record's count from before the agent was called. */
 void ha_node_note_off(HaNodeRecord *n, uint64_t fences);
 
-/* Whether a majority does without the node's votes. One that a power agent has switched off is switched on again. */
+/*
+ * Whether the node is confirmed to be off, so that a majority is counted without its votes. A power agent's report does
+ * not count, because the agent switches the node on again.
+ */
 bool ha_node_is_confirmed_off(const HaNodeRecord *n);
 
 /* --- a resource */
 
 enum ha_copy {
         HA_COPY_NONE,
-        HA_COPY_INCOMING, /* of a migration; it has not been resumed */
+        HA_COPY_INCOMING, /* a migration's target process, which has not been resumed yet */
         HA_COPY_RUNNING,
 };
 
@@ -43,50 +49,52 @@ typedef struct HaLocal {
         enum ha_copy copy;
         bool is_defined;
         bool is_busy; /* a start, stop or migration is under way, even one of an earlier storaged */
-        /* The last order that it has answered. Store it before answering, where it survives a restart of storaged. */
+        /* The last order that the node has answered. Store it before answering, so that it survives a restart. */
         uint64_t answered;
 } HaLocal;
 
-/* Before it answers, the owner defines the guest, and names it to the guard. */
+/*
+ * The agent's next step for a resource. The owner defines the guest and registers it with the guard before answering.
+ */
 enum ha_step {
         HA_STEP_WAIT,
-        HA_STEP_RELEASE, /* the guard forgets it */
-        HA_STEP_REPORT,  /* RUNNING or STOPPED */
-        HA_STEP_START,   /* RUNNING, FAILED or BLOCKED. If it ends later, ENDED */
-        HA_STEP_STOP,    /* STOPPED or FAILED */
-        HA_STEP_MIGRATE, /* MOVED; FAILED if it is still here; else STOPPED */
+        HA_STEP_RELEASE, /* make the guard forget the guest */
+        HA_STEP_REPORT,  /* answer RUNNING or STOPPED */
+        HA_STEP_START,   /* answer RUNNING, FAILED or BLOCKED, and ENDED if the guest ends later */
+        HA_STEP_STOP,    /* answer STOPPED or FAILED */
+        HA_STEP_MIGRATE, /* answer MOVED, or FAILED if the guest still runs here, or else STOPPED */
         HA_STEP_DISCARD, /* kill the incoming copy */
-        HA_STEP_EVICT,   /* it belongs elsewhere: kill and undefine it */
+        HA_STEP_EVICT,   /* kill and undefine a guest that belongs to another node */
 };
 
 /* Whether the guest runs on node `self`, or is about to. A node on standby then joins again. */
 bool ha_needs_watchdog(const HaRecord *r, int self, const HaLocal *local);
-/* What node `self`, whose guard is not paused, does next. */
+/* Returns the next step of node `self` for the resource. The node's guard must not be paused. */
 enum ha_step ha_agent_next(const HaRecord *r, const HaNodeRecord *n, int self, const HaLocal *local);
 
 enum ha_entry {
         HA_ENTRY_START,
-        HA_ENTRY_INCOMING, /* also its resumption, which needs the source's word that its own copy is gone */
-        HA_ENTRY_RESUME,   /* after an I/O error */
+        HA_ENTRY_INCOMING, /* a migration arrives, or resumes once the source has confirmed that its copy is gone */
+        HA_ENTRY_RESUME,   /* the guest resumes after an I/O error */
         HA_ENTRY_MANUAL,   /* a start of a domain that HA has not ordered; it passes whatever state is requested */
 };
 
-/* Whether the records let the guest run on node `self`. Unless it is released, ha_guard_consents() must, too. */
+/* Whether the records let the guest run on node `self`. A guest under HA's control also needs ha_guard_consents(). */
 bool ha_gate_admits(const HaRecord *r, const HaNodeRecord *n, int self, enum ha_entry entry);
 
 /* --- a record whose resource is missing in resources.cfg, although no command has removed it */
 
 enum ha_orphan_fate {
         HA_ORPHAN_KEEP,
-        HA_ORPHAN_RELEASE, /* as with the state `ignored`. Only then may its guard forget it */
+        HA_ORPHAN_RELEASE, /* release the guest as the state `ignored` does; only then may the guard forget it */
         HA_ORPHAN_FORGET,
 };
 
 typedef struct HaOrphanFacts {
-        bool is_domain;    /* so the cluster may have the only copy of its definition */
-        bool has_mistakes; /* the file has lines that are not understood */
+        bool is_domain;    /* the guest is a libvirt domain, so the cluster may have its only definition */
+        bool has_mistakes; /* resources.cfg has invalid lines */
         bool is_owner_lost;
-        bool is_defined_here; /* this node has a domain of its name, although the owner is lost */
+        bool is_defined_here; /* this node has a domain with the guest's name, although the owner is lost */
 } HaOrphanFacts;
 
 enum ha_orphan_fate ha_judge_orphan(const HaRecord *r, const HaOrphanFacts *f);

@@ -50,7 +50,7 @@ const char *const ha_reason_names[HA_REASON_MAX] = {
         [HA_REASON_MOVE_FAILED] = "move-failed",
 };
 
-/* %s is the subject. */
+/* The text of each reason. %s stands for the name of the node, storage, resource or rule concerned. */
 static const char *const texts[HA_REASON_MAX] = {
         [HA_REASON_NONE] = "",
         [HA_REASON_NO_QUORUM] = "the cluster has no quorum",
@@ -106,7 +106,8 @@ const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status
                 status.reason == HA_REASON_MAY_WRITE ||
                 (status.reason == HA_REASON_NODE_SHUT_DOWN && c->nodes[status.subject].state == HA_NODE_LEFT);
 
-        if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member) /* as in a forecast */
+        /* A node that is still a member gets this reason in a failure plan, for example. */
+        if (status.reason == HA_REASON_UNGUARDED && c->node_facts[status.subject].is_member)
                 (void) snprintf(buf, size, "node '%s' does not guard it yet", get_subject(c, resource, status));
         else if (may_confirm && (size_t) n < size)
                 (void) snprintf(buf + n, size - (size_t) n, ": if the node is off, run ha-manager confirm-off");
@@ -143,8 +144,8 @@ bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f)
 }
 
 /*
- * A manager stays in office, because a new one starts each wait again. A fenced node is the last resort: it can switch
- * the power and raise alarms, but can neither fence nor unfence.
+ * The current manager is preferred, because a new manager restarts every wait. A fenced node is the last resort: it can
+ * switch the power and raise alarms, but can neither fence nor unfence.
  */
 int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming)
 {

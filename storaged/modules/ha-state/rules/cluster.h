@@ -9,23 +9,23 @@
 #include "modules/ha-state/rules/policy.h"
 
 #define HA_QUORUM_CHECK_INTERVAL_USEC (250 * USEC_PER_MSEC)
-/* An older pulse no longer shows that a node is in the cluster. */
+/* A quorum check that is older than this no longer shows that the node is in the cluster. */
 #define HA_QUORUM_CHECK_AGE_MAX_USEC (1500 * USEC_PER_MSEC)
-#define HA_FENCES_PER_HOUR 3 /* after so many, a node stays in maintenance */
+#define HA_FENCES_PER_HOUR 3 /* a node that is fenced this often stays in maintenance */
 
 enum ha_mode {
         HA_ARMED,
         HA_DISARMED_FREEZE, /* resources stay as they are */
-        HA_DISARMED_IGNORE, /* they may be started, stopped and moved by hand */
+        HA_DISARMED_IGNORE, /* resources may be started, stopped and moved by hand */
 };
 
 /* --- nodes */
 
 enum ha_node_state {
-        HA_NODE_NEW, /* it has no record */
+        HA_NODE_NEW, /* the node has no record */
         HA_NODE_UP,
-        HA_NODE_DOWN, /* it starts and thaws nothing until it has rebooted */
-        HA_NODE_LEFT, /* it has shut down: no guest runs there */
+        HA_NODE_DOWN, /* the node starts and thaws no guest until it has rebooted */
+        HA_NODE_LEFT, /* the node has shut down, and runs no guest */
 };
 
 enum ha_shutdown {
@@ -38,8 +38,8 @@ enum ha_shutdown {
 /* Why the old copy of a guest does not run, or can't write. */
 enum ha_proof {
         HA_PROOF_NONE,
-        HA_PROOF_WATCHDOG, /* its node has been out for so long that it is paused or reset, or was on standby */
-        HA_PROOF_STORAGE,  /* all its storages have fenced the node */
+        HA_PROOF_WATCHDOG, /* the node has been lost for so long that it is paused or reset, or it was on standby */
+        HA_PROOF_STORAGE,  /* all storages of the guest have fenced the node */
         HA_PROOF_POWER,    /* the power agent has reported `off` */
         HA_PROOF_CONFIRMED,
         HA_PROOF_REBOOT,
@@ -51,34 +51,35 @@ typedef struct HaNodeRecord {
         uint64_t number;
         enum ha_node_state state;
         char boot_id[40];
-        uint64_t boots;      /* counts the boot ids */
-        unsigned watchdog_s; /* as the driver has set it; 0: not armed */
-        bool is_on_standby;  /* it is not armed because it runs no HA guest, and starts none before it has joined again
-                              */
+        uint64_t boots;      /* the number of boots in which the node has joined */
+        unsigned watchdog_s; /* the timeout that the driver has set, or 0 if disarmed */
+        bool is_on_standby;  /* the watchdog is off, as the node runs no HA guest; a start needs a new join */
         bool is_in_maintenance;
         enum ha_shutdown shutdown;
-        bool is_freeze_brief;                  /* HA_SHUTDOWN_FREEZE: the guests wait for HA_REBOOT_S only */
-        bool is_evacuated;                     /* HA_SHUTDOWN_MIGRATE: what can be moved has been */
-        enum ha_proof proof;                   /* while it is down: that its guests do not run */
-        uint64_t fences;                       /* counts them, and so identifies the current one */
-        uint64_t fenced_s[HA_FENCES_PER_HOUR]; /* the last ones, in seconds since 1970; the latest first */
+        bool is_freeze_brief;                  /* with HA_SHUTDOWN_FREEZE, the guests wait only for HA_REBOOT_S */
+        bool is_evacuated;                     /* with HA_SHUTDOWN_MIGRATE, all movable guests have left */
+        enum ha_proof proof;                   /* the proof that a node that is down runs no guests */
+        uint64_t fences;                       /* the number of fences so far, which identifies the current fence */
+        uint64_t fenced_s[HA_FENCES_PER_HOUR]; /* the Unix times of the last fences, the latest first */
 } HaNodeRecord;
 
 typedef struct HaNodeFacts {
         bool is_member;
-        bool is_answering;      /* its storaged has joined in this boot, has tried its storages, and reports */
-        uint64_t lost_usec;     /* when it was last reported to have left the membership */
-        uint64_t record_usec;   /* when its record was first read with the present number */
-        bool is_fenced;         /* on any storage, or a fence is under way */
-        bool is_fence_complete; /* on all storages that can fence */
-        bool is_fenced_by_hand; /* so only an administrator unfences it */
+        bool is_answering;      /* the node's storaged has joined in this boot, tried its storages, and reports */
+        uint64_t lost_usec;     /* when the node last left the membership */
+        uint64_t record_usec;   /* when the node's record was first read with its present number */
+        bool is_fenced;         /* some storage has fenced the node, or a fence is under way */
+        bool is_fence_complete; /* every storage that can fence the node has done so */
+        bool is_fenced_by_hand; /* only an administrator may unfence the node */
         bool has_power_agent;
-        bool has_other_guests; /* outside HA, which still reach their disks */
-        bool is_idle;          /* it is lost, and holds nothing on the shared storages that another node could need */
-        bool has_locks;        /* cluster locks, made before it went down */
-        uint64_t memory;       /* bytes for HA guests: all, less the host's and those of other guests */
+        bool has_other_guests; /* the node has guests outside HA that still reach their disks */
+        bool is_idle;          /* the node is lost, and holds nothing on shared storages that others could need */
+        bool has_locks;        /* the node has cluster locks from before it went down */
+        uint64_t memory;       /* bytes for HA guests: the total, less what the host and other guests use */
         unsigned votes;
-        /* Since 1970; 0: not known. When it last said that the cluster knows its guests' disks, and was last a member.
+        /*
+         * When the node last reported that its guests' disks are published, and when it was last a member. Both are
+         * Unix times, or 0 if unknown.
          */
         uint64_t published_s, member_s;
 } HaNodeFacts;
@@ -86,15 +87,15 @@ typedef struct HaNodeFacts {
 typedef struct HaStorage {
         const char *id;
         HaNodeSet active;
-        HaNodeSet can_fence; /* by each node's own record, which its guard also goes by */
-        HaNodeSet fenced;    /* the storage has proved that it refuses them */
+        HaNodeSet can_fence; /* the nodes that the storage can fence, by their records, which their guards also use */
+        HaNodeSet fenced;    /* the nodes that the storage is proven to reject */
 } HaStorage;
 
 /* --- resources */
 
-/* The names are those of Proxmox VE. */
+/* The states of a resource, named as in Proxmox VE. */
 enum ha_state {
-        HA_STATE_NEW, /* it has no record */
+        HA_STATE_NEW, /* the resource has no record */
         HA_STATE_STOPPED,
         HA_STATE_STARTED,
         HA_STATE_REQUEST_STOP,
@@ -112,27 +113,30 @@ typedef struct HaRecord {
         uint64_t number;
         uint64_t order; /* changes whenever the owner has something new to do; its report repeats it */
         enum ha_state state;
-        int owner;              /* like the other nodes here, HA_NONE if it is no longer in the cluster */
-        int target;             /* of a move. In `fence`: of a migration, so the guest may run there */
-        int wish;               /* where a command sends it, until that move begins */
-        int home;               /* the node that it left for maintenance */
-        uint64_t boots;         /* the owner's, when the order was given: a start order ends with that boot */
-        int origin;             /* the node from which it has failed over, until it runs again */
-        int rescued_from;       /* the same, but it stays. Only for display, and valid with: */
-        uint64_t rescued_fence; /* `fences` of that node at the time; 0: it has never failed over */
-        /* Until it runs again, what its last node may have failed to publish: see KnownLayers in guest/newest.h. */
+        int owner;              /* the guest's node; any node index here is HA_NONE if that node was removed */
+        int target;             /* a move's target; the state `fence` keeps a migration's, as the guest may run there */
+        int wish;               /* the target that a command has requested, until the move begins */
+        int home;               /* the node that the guest has left because of maintenance */
+        uint64_t boots;         /* the owner's boot count at the time of the order; a reboot ends a start order */
+        int origin;             /* the node from which the guest has failed over, until the guest runs again */
+        int rescued_from;       /* the source of the last failover, for display; valid if rescued_fence is set */
+        uint64_t rescued_fence; /* the fence count of rescued_from at that failover, or 0 if there was none */
+        /*
+         * When the guest's last node last published its disks, and when that node was lost. Changes in between may be
+         * unknown (KnownLayers in newest.h). Both are cleared when the guest runs again.
+         */
         uint64_t published_s, lost_s;
-        HaNodeSet tried;   /* where it has failed to start, or to arrive when it had to leave its node */
-        HaNodeSet lacking; /* those of them that were unfit then, and get another try once they are fit */
+        HaNodeSet tried;   /* the nodes where a start of the guest, or its evacuation to them, has failed */
+        HaNodeSet lacking; /* the nodes in `tried` that were unfit then; they get another try once they are fit */
         unsigned restarts, relocations, failed_moves;
-        int stop_timeout_s;            /* of a command; HA_NONE: the default */
+        int stop_timeout_s;            /* the timeout of a stop command, or HA_NONE for the default */
         bool is_requested_target_live; /* the command was migrate, not relocate */
-        bool is_commanded;             /* the move under way */
+        bool is_commanded;             /* a command has requested the current move */
         bool is_evacuating;            /* failed_moves counts moves off a node in maintenance */
-        bool is_queued;                /* it has its node, and waits for its turn to start */
+        bool is_queued;                /* the guest has a node, and waits for its turn to start */
         bool is_guarded;     /* the owner has confirmed that it has the guest, and that its guard would pause it */
-        bool is_released;    /* HA leaves it alone */
-        bool is_unstoppable; /* it has survived a kill */
+        bool is_released;    /* HA leaves the guest alone */
+        bool is_unstoppable; /* the guest has survived a kill */
 } HaRecord;
 
 #define HA_RECORD_INIT                                                                                    \
@@ -145,11 +149,11 @@ typedef struct HaRecord {
 enum ha_outcome {
         HA_OUTCOME_NONE,
         HA_OUTCOME_RUNNING,
-        HA_OUTCOME_STOPPED, /* it does not run here */
-        HA_OUTCOME_ENDED,   /* it ran, and nobody has stopped it */
-        HA_OUTCOME_FAILED,  /* the start, stop or move; after a migration: the target will never resume it */
+        HA_OUTCOME_STOPPED, /* the guest does not run on this node */
+        HA_OUTCOME_ENDED,   /* the guest has ended although nobody stopped it */
+        HA_OUTCOME_FAILED,  /* the start, stop or move has failed; a migration's target will never resume the guest */
         HA_OUTCOME_BLOCKED, /* a start has to wait, as for a dead node's file lock */
-        HA_OUTCOME_MOVED,   /* the target has resumed it */
+        HA_OUTCOME_MOVED,   /* the migration's target has resumed the guest */
 };
 
 /* The owner's answer to an order. */
@@ -157,60 +161,60 @@ typedef struct HaReport {
         uint64_t order;
         enum ha_outcome outcome;
         uint64_t usec;     /* when this outcome was first heard of */
-        uint64_t ran_usec; /* HA_OUTCOME_ENDED: for how long */
+        uint64_t ran_usec; /* how long the guest ran, with HA_OUTCOME_ENDED */
 } HaReport;
 
 /* Whether a running guest still reaches its disks, after its node has lost a storage. */
 enum ha_reach {
         HA_REACH_OK,
-        HA_REACH_FAILS, /* with errors, so its node can release them */
-        HA_REACH_STUCK, /* writes may wait in its node's kernel, or its locks can't be released */
+        HA_REACH_FAILS, /* I/O fails with errors, so the node can release the disks */
+        HA_REACH_STUCK, /* writes may hang in the node's kernel, or the disks' locks can't be released */
 };
 
 typedef struct HaFacts {
         HaReport report;
         enum ha_reach reach;
-        uint64_t cut_off_usec; /* since when it has not, while another node has had its storages; or 0 */
-        uint64_t order_usec;   /* when its record was first read with the present order and place in the queue; or 0 */
+        uint64_t cut_off_usec; /* since when the guest has lacked its disks while another node has the storages, or 0 */
+        uint64_t order_usec;   /* when the record was first read with its present `order` and `is_queued`, or 0 */
         /*
-         * The answering node where it runs. Else the only one where it is defined, unless a silent node may hold its
-         * volumes: a definition may be an old one. Else HA_NONE.
+         * The answering node on which the guest runs. Otherwise the only node on which the guest is defined, unless a
+         * silent node may hold its volumes, because the definition may be a leftover. Otherwise HA_NONE.
          */
         int found_on;
         const int *storages;
         size_t n_storages;
-        size_t n_optional; /* it starts without so many at their end */
+        size_t n_optional; /* the number of storages at the list's end that a start does not need */
         uint64_t memory;   /* bytes */
         bool can_migrate;
-        bool has_block_job;       /* such as a backup, during which it does not migrate */
-        bool is_tied;             /* some of its data are only on its owner */
-        uint64_t start_order;     /* lower ones start first; UINT64_MAX if it has none */
-        HaNodeSet name_conflicts; /* where another domain has its name, so that libvirt would refuse it */
-        HaNodeSet
-                unfit; /* where a check has found that it would not start. A check can be wrong, so each gets one try */
+        bool has_block_job;       /* a block job, such as a backup, prevents a migration */
+        bool is_tied;             /* some of the guest's data exist only on its owner */
+        uint64_t start_order;     /* lower values start first; UINT64_MAX if none is set */
+        HaNodeSet name_conflicts; /* the nodes where libvirt would refuse the guest because its name is taken */
+        /* The nodes where a check predicts a failed start. A check can be wrong, so each node gets one try. */
+        HaNodeSet unfit;
 } HaFacts;
 
 typedef struct HaCluster {
         const HaPolicy *policy;
         enum ha_mode mode;
-        bool may_overcommit;     /* memory */
-        unsigned max_migrations; /* from one node, unless a command asks for more; 0: no limit */
+        bool may_overcommit;     /* guests may be placed on a node without enough free memory */
+        unsigned max_migrations; /* parallel migrations from one node, or 0 for no limit; commands may exceed it */
         unsigned fence_delay_s;
-        unsigned quorum;       /* the votes that it takes */
-        unsigned device_votes; /* of a quorum device */
+        unsigned quorum;       /* the votes that a quorum needs */
+        unsigned device_votes; /* the votes of a quorum device */
 
-        const HaNodeRecord *nodes; /* one for each of policy->nodes, like the facts */
+        const HaNodeRecord *nodes; /* like node_facts, this has one entry for each of policy->nodes */
         const HaNodeFacts *node_facts;
         const HaRecord *records; /* one for each of policy->resources; HA_RECORD_INIT if there is none */
         const HaFacts *facts;
         const HaStorage *storages;
 
         uint64_t now_usec;
-        uint64_t wall_usec; /* since 1970 */
-        /* This node's last pulse with quorum. `node_facts` must reflect every change of the membership before it. */
+        uint64_t wall_usec; /* the current time since 1970 */
+        /* When this node last confirmed its quorum. `node_facts` must reflect all earlier membership changes. */
         uint64_t quorum_check_usec;
         uint64_t manager_usec;    /* since when this node has been the manager, with quorum and without a break */
-        uint64_t cold_start_usec; /* when quorum came about among nodes that had all just booted; 0: it did not */
+        uint64_t cold_start_usec; /* when freshly booted nodes formed the quorum, or 0 if there was no such start */
 } HaCluster;
 
 /* --- why a resource is not as requested */
@@ -221,7 +225,7 @@ enum ha_reason {
         HA_REASON_NOT_FOUND,
         HA_REASON_DISARMED,
         HA_REASON_MISTYPED,
-        /* `subject` is a node */
+        /* For these reasons, HaStatus.subject is a node. */
         HA_REASON_NODE_LOST,
         HA_REASON_NODE_SILENT,
         HA_REASON_NODE_SHUT_DOWN,
@@ -232,14 +236,14 @@ enum ha_reason {
         HA_REASON_MAY_RUN,
         HA_REASON_NO_WATCHDOG,
         HA_REASON_UNGUARDED,
-        /* `subject` is a storage */
+        /* For these reasons, HaStatus.subject is a storage. */
         HA_REASON_MAY_WRITE,
         HA_REASON_STORAGE,
-        /* `subject` is a resource */
+        /* For these reasons, HaStatus.subject is a resource. */
         HA_REASON_APART,
         HA_REASON_TOGETHER,
         HA_REASON_START_ORDER,
-        /* no subject */
+        /* These reasons don't use HaStatus.subject. */
         HA_REASON_NO_NODE,
         HA_REASON_RULE,
         HA_REASON_PRIORITY,
@@ -256,14 +260,14 @@ enum ha_reason {
 typedef struct HaStatus {
         enum ha_reason reason;
         int subject;
-        uint64_t until_usec; /* the end of a wait; 0: not known */
+        uint64_t until_usec; /* when the wait ends, or 0 if that is unknown */
 } HaStatus;
 
 extern const char *const ha_state_names[HA_STATE_MAX];
 extern const char *const ha_proof_names[HA_PROOF_MAX];
 extern const char *const ha_reason_names[HA_REASON_MAX];
 
-/* The reason as a clause for people; "" if there is none. Returns `buf`. */
+/* Writes the status's reason to `buf` as a readable clause, or "" if there is no reason. Returns `buf`. */
 const char *ha_status_describe(const HaCluster *c, int resource, HaStatus status, char *buf, size_t size);
 /* The owner's answer to the record's present order. */
 enum ha_outcome ha_get_outcome(const HaRecord *r, const HaFacts *f);
@@ -275,7 +279,7 @@ bool ha_node_is_guarded(const HaNodeRecord *n);
 bool ha_waits_for_node(const HaRecord *r, const HaNodeRecord *n, int node);
 /* Whether the node is up, and can be given work. */
 bool ha_node_is_online(const HaNodeRecord *n, const HaNodeFacts *f);
-/* The manager among the nodes that are `alive`, or HA_NONE. `claiming`: those that say that they are it. */
+/* Chooses the manager among the `alive` nodes, or returns HA_NONE. The `claiming` nodes say that they are manager. */
 int ha_elect(HaNodeSet alive, HaNodeSet fenced, HaNodeSet claiming);
-/* Marks the node down, without a proof yet. The caller raises the number. */
+/* Marks the node down, without a proof yet. The caller raises the record's number. */
 void ha_node_set_down(HaNodeRecord *n);

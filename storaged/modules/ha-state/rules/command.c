@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A command leaves a wish in the record, and the manager grants it. So it survives a change of the manager. */
+/* A command only stores its request in the record, for the manager to carry out. So it survives a change of manager. */
 #include "modules/ha-state/rules/command.h"
 
 #include <limits.h>
@@ -46,13 +46,14 @@ static int check_target(const HaPlacer *p, int i, int node, bool is_live, struct
         const char *id = p->cluster->policy->resources[i].section->id, *name = p->cluster->policy->nodes[node];
         HaStatus status = ha_place_check_command(p, i, node);
         const HaFacts *f = &p->cluster->facts[i];
+        const bool would_stop_guest =
+                !(is_live && f->can_migrate) && ha_get_outcome(&p->records[i], f) == HA_OUTCOME_RUNNING;
         char why[256];
 
         if (node == p->records[i].owner)
                 return error_set_param(err, -EALREADY, "node", "%s is already on node '%s'", id, name);
-        /* The check may be wrong, but a guest is not stopped to find that out. */
-        if (status.reason == HA_REASON_NONE && f->unfit & ha_node_bit(node) && !(is_live && f->can_migrate) &&
-            ha_get_outcome(&p->records[i], f) == HA_OUTCOME_RUNNING)
+        /* The check that found the target unfit may be wrong, but a guest is not stopped to find that out. */
+        if (status.reason == HA_REASON_NONE && f->unfit & ha_node_bit(node) && would_stop_guest)
                 status = (HaStatus) { HA_REASON_UNFIT, node };
         if (status.reason == HA_REASON_NONE)
                 return 0;

@@ -33,14 +33,14 @@ void ha_decision_deinit(HaDecision *d)
         *d = (HaDecision) { 0 };
 }
 
-/* The other members are the node's own to write. */
+/* Compares the members that a decision may change. Only the node itself writes the other members. */
 static bool is_same_node(const HaNodeRecord *a, const HaNodeRecord *b)
 {
         return a->state == b->state && a->proof == b->proof && a->fences == b->fences &&
                a->is_in_maintenance == b->is_in_maintenance && a->is_evacuated == b->is_evacuated;
 }
 
-/* The other members change only with the order. */
+/* Compares two records of a resource. The members that are left out change only together with `order`. */
 static bool is_same_resource(const HaRecord *a, const HaRecord *b)
 {
         return a->order == b->order && a->wish == b->wish && a->home == b->home && a->origin == b->origin &&
@@ -64,7 +64,7 @@ bool ha_cluster_is_unchanged(const HaCluster *read, const HaCluster *now)
         for (int i = 0; i < read->policy->n_nodes; i++)
                 if (read->nodes[i].number != now->nodes[i].number)
                         return false;
-        /* The order tells a record from one that was removed and added again. */
+        /* Comparing `order` detects a record that was removed and added again. */
         for (int i = 0; i < read->policy->n_resources; i++)
                 if (read->records[i].number != now->records[i].number ||
                     read->records[i].order != now->records[i].order)
@@ -88,7 +88,7 @@ static void steer(HaRound *round, int i)
         ha_placer_update(&round->placer, i, &before);
 }
 
-/* Returns the nodes that have to reboot, because nothing else frees the disks of these guests. */
+/* Places the guests that have lost their disks. Returns the nodes that must reboot to free those disks. */
 static HaNodeSet steer_cut_off(HaRound *round)
 {
         HaNodeSet stuck = 0;
@@ -104,7 +104,7 @@ static HaNodeSet steer_cut_off(HaRound *round)
         return stuck;
 }
 
-/* Those that start first also choose first, in case there is not room for all. */
+/* Chooses nodes for all resources in their start order, because there may not be enough capacity for all. */
 static int steer_all(HaRound *round)
 {
         int n = round->c->policy->n_resources;
@@ -127,20 +127,21 @@ static int steer_all(HaRound *round)
         return 0;
 }
 
-/* Whether it is about to run. One that waits for a proof, a node or another try holds nobody up. */
+/* Whether the guest is about to run. A guest that waits for a proof, a node or a retry delays no other guest. */
 static bool is_starting(const HaRound *round, int i)
 {
         const HaRecord *r = &round->d->records[i];
 
         if (round->c->policy->resources[i].section->request != HA_REQUEST_STARTED || !r->is_guarded ||
-            round->d->statuses[i].reason != HA_REASON_NONE || !(round->placer.online & ha_node_bit(r->owner)) ||
-            ha_node_is_stopping(&round->d->nodes[r->owner]))
+            round->d->statuses[i].reason != HA_REASON_NONE)
+                return false;
+        if (!(round->placer.online & ha_node_bit(r->owner)) || ha_node_is_stopping(&round->d->nodes[r->owner]))
                 return false;
         return (r->state == HA_STATE_STARTED || r->state == HA_STATE_STOPPED || r->state == HA_STATE_RELOCATE) &&
                ha_get_outcome(r, &round->c->facts[i]) == HA_OUTCOME_NONE;
 }
 
-/* A start that hangs, as with a libvirtd that does not answer, must not keep all later guests down. */
+/* Whether a start takes too long. A start that hangs, as in libvirtd, must not keep all later guests down. */
 static bool is_overdue(HaRound *round, int i)
 {
         const HaRecord *before = &round->c->records[i];
@@ -150,16 +151,18 @@ static bool is_overdue(HaRound *round, int i)
                !round->d->records[i].is_queued && ha_round_is_due(round, since + HA_START_ORDER_S * USEC_PER_SEC);
 }
 
-/* The order holds across nodes. Resources with the same order start at once. */
+/* Lets the queued resources start in their order, across all nodes. Resources with the same order start together. */
 static void start_in_order(HaRound *round)
 {
         const HaFacts *facts = round->c->facts;
         int n = round->c->policy->n_resources, first = HA_NONE;
 
-        for (int i = 0; i < n; i++)
-                if (is_starting(round, i) && !is_overdue(round, i) &&
-                    (first == HA_NONE || facts[i].start_order < facts[first].start_order))
+        for (int i = 0; i < n; i++) {
+                if (!is_starting(round, i) || is_overdue(round, i))
+                        continue;
+                if (first == HA_NONE || facts[i].start_order < facts[first].start_order)
                         first = i;
+        }
         for (int i = 0; i < n; i++) {
                 if (!round->d->records[i].is_queued || !is_starting(round, i))
                         continue;
@@ -170,7 +173,7 @@ static void start_in_order(HaRound *round)
         }
 }
 
-/* The reason of a resource to which no stage has given one. */
+/* Returns the status of a resource for which no stage of the decision has set a reason. */
 static HaStatus explain(const HaRound *round, int i)
 {
         const HaCluster *c = round->c;
@@ -205,9 +208,10 @@ static void finish_evacuations(HaRound *round)
         for (int i = 0; i < round->c->policy->n_resources; i++) {
                 const HaRecord *r = &round->d->records[i];
                 enum ha_reason reason = round->d->statuses[i].reason;
+                const bool may_still_move =
+                        reason == HA_REASON_IN_PROGRESS || reason == HA_REASON_RETRY || reason == HA_REASON_NODE_SILENT;
 
-                if (r->state == HA_STATE_MIGRATE || r->state == HA_STATE_RELOCATE || reason == HA_REASON_IN_PROGRESS ||
-                    reason == HA_REASON_RETRY || reason == HA_REASON_NODE_SILENT)
+                if (r->state == HA_STATE_MIGRATE || r->state == HA_STATE_RELOCATE || may_still_move)
                         busy |= ha_node_bit(r->owner) | ha_node_bit(r->target);
         }
         for (int i = 0; i < round->c->policy->n_nodes; i++)
@@ -235,7 +239,7 @@ int ha_decide(const HaCluster *c, HaDecision *ret)
                         rebooting |= ha_node_bit(i);
         }
         for (int i = 0; i < n; i++) {
-                ret->records[i].tried &= ~rebooting; /* that may mend what kept it from starting there */
+                ret->records[i].tried &= ~rebooting; /* a reboot may fix what kept the guest from starting there */
                 ha_take_evidence(&round, i);
         }
         if (steer_all(&round) < 0)

@@ -1,36 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The manager's decision: a cluster in; new records, actions and reasons out. Pure.
+ * Computes the manager's decision from the cluster's state: new records, actions and reasons. This does no I/O.
  *
  * The manager decides after every event, after its own writes, and at `wake_usec`. Then it takes the lock, and drops
  * the decision unless ha_cluster_is_unchanged(). It writes the records whose number has changed, those of the nodes
- * first, and may die between any two. Only then it carries out the actions. It also settles the records of resources
- * that are no longer configured: see ha_judge_orphan().
+ * first, and may die between any two. Only then does it carry out the actions. It also reconciles the records of
+ * resources that are no longer configured: see ha_judge_orphan().
  */
 #include "modules/ha-state/rules/cluster.h"
 
-#define HA_PROOF_MARGIN_S 2u /* after the watchdog's timeout */
-#define HA_COLD_START_S 60u  /* for the other nodes to boot */
-#define HA_START_ORDER_S 30u /* so long may a start hold up the guests after it */
-#define HA_CUT_OFF_S 90u     /* for lost disks to return: longer than multipath queues, or a status is old */
-#define HA_REBOOT_S 600u     /* for a node to return from a reboot */
-#define HA_STABLE_S 60u      /* an earlier end is a failed start */
+#define HA_PROOF_MARGIN_S 2u /* the extra wait after the watchdog's timeout */
+#define HA_COLD_START_S 60u  /* the wait for the other nodes to boot */
+#define HA_START_ORDER_S 30u /* how long a start may delay the guests that come later in the start order */
+#define HA_CUT_OFF_S 90u     /* the wait for lost disks; exceeds multipath's queueing and a status's age */
+#define HA_REBOOT_S 600u     /* the wait for a node to return from a reboot */
+#define HA_STABLE_S 60u      /* a guest that ends sooner has failed to start */
 
 enum ha_action_kind {
-        /* These come with every decision until they have had their effect. Each runs once at a time for a node. */
-        HA_ACTION_FENCE,       /* at all storages; only while the record is down, and the node has not rebooted */
-        HA_ACTION_POWER_OFF,   /* off, status, ha_node_note_off(), on */
-        HA_ACTION_BREAK_LOCKS, /* its cluster locks */
+        /* Every decision repeats these actions until they have had their effect. Each runs once at a time per node. */
+        HA_ACTION_FENCE,       /* fence the node on all storages, only while it is down and has not rebooted */
+        HA_ACTION_POWER_OFF,   /* switch the node off, verify and record that, and switch it on */
+        HA_ACTION_BREAK_LOCKS, /* break the node's cluster locks */
         HA_ACTION_UNFENCE,
-        /* These come once, for tasks and alarms. */
+        /* These actions are reported only once, for task logs and alarms. */
         HA_ACTION_NODE_DOWN,
         HA_ACTION_NODE_UP,
-        HA_ACTION_NODE_SIDELINED, /* fenced so often that it stays in maintenance */
-        HA_ACTION_PROVEN,         /* the resource's copy on `node` is harmless, by the two proofs */
-        HA_ACTION_RECOVERED,      /* `node` is its new owner */
-        HA_ACTION_MOVED,          /* to `node` */
-        HA_ACTION_MOVE_FAILED,    /* to `node` */
+        HA_ACTION_NODE_SIDELINED, /* the node was fenced so often that it stays in maintenance */
+        HA_ACTION_PROVEN,         /* the resource's copy on `node` is proven to neither run nor write */
+        HA_ACTION_RECOVERED,      /* `node` is the resource's new owner */
+        HA_ACTION_MOVED,          /* the resource has moved to `node` */
+        HA_ACTION_MOVE_FAILED,    /* the move to `node` has failed */
         HA_ACTION_ERROR,
 };
 
@@ -41,21 +41,21 @@ typedef struct HaAction {
 } HaAction;
 
 typedef struct HaDecision {
-        HaNodeRecord *nodes; /* all of them, like those of the cluster */
+        HaNodeRecord *nodes; /* the records of all nodes, indexed like HaCluster.nodes */
         HaRecord *records;
-        HaStatus *statuses; /* of the resources */
+        HaStatus *statuses; /* one status for each resource */
         VEC(HaAction) actions;
-        uint64_t wake_usec; /* 0: only an event changes anything */
+        uint64_t wake_usec; /* when to decide again, or 0 to wait for an event */
 } HaDecision;
 
-/* `ret` needs ha_decision_deinit() even after a failure. 0 or -ENOMEM. */
+/* Makes a decision, and returns 0 or -ENOMEM. `ret` needs ha_decision_deinit() even after a failure. */
 int ha_decide(const HaCluster *c, HaDecision *ret);
-/* Frees what it owns; a zeroed one is fine. */
+/* Frees the decision's members. A zeroed decision is allowed. */
 void ha_decision_deinit(HaDecision *d);
 /* Whether a decision about `read` may still be written. Both have the same policy; only mode and records count. */
 bool ha_cluster_is_unchanged(const HaCluster *read, const HaCluster *now);
 
-/* For commands, which are written like decisions: begins one that changes nothing. 0 or -ENOMEM. */
+/* Initializes a decision that changes nothing, for a command to fill in. Returns 0 or -ENOMEM. */
 int ha_decision_init(HaDecision *d, const HaCluster *c);
 /* Raises the numbers of the records that differ from the cluster's. */
 void ha_decision_finish(HaDecision *d, const HaCluster *c);

@@ -2,6 +2,7 @@
 /* The edited text is read again, so a change is checked by the code that will later obey it. */
 #include "modules/ha-state/rules/edit.h"
 
+#include "base/alloc.h"
 #include "base/digest.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -27,11 +28,16 @@ static const Section *find_section(const HaEdit *edit, const SectionEdit *e)
         return NULL;
 }
 
-/* As Proxmox VE writes a comment. */
+static bool needs_encoding(unsigned char c)
+{
+        return c < ' ' || c > '~' || c == ':' || c == '%';
+}
+
+/* Appends a comment, percent-encoded as Proxmox VE does it. */
 static void add_encoded(StrBuf *b, const char *text)
 {
         for (const unsigned char *c = (const unsigned char *) text; *c; c++)
-                if (*c < ' ' || *c > '~' || *c == ':' || *c == '%')
+                if (needs_encoding(*c))
                         strbuf_addf(b, "%%%02X", *c);
                 else
                         strbuf_addc(b, (char) *c);
@@ -44,8 +50,10 @@ static int add_pairs(const HaEdit *edit, StrBuf *b, struct storaged_error *err)
 
                 if (!is_comment && str_has_control(p->value))
                         return error_set_param(err, -EINVAL, p->key, "%s has a control character: remove it", p->key);
-                /* Proxmox VE takes a rule with any `disable` for disabled. */
-                if ((is_comment && !*p->value) || (strcmp(p->key, "disable") == 0 && str_eq(p->value, "0")))
+                if (is_comment && !*p->value)
+                        continue;
+                /* Leave out `disable 0`, because Proxmox VE disables a rule whatever the value is. */
+                if (strcmp(p->key, "disable") == 0 && str_eq(p->value, "0"))
                         continue;
                 strbuf_addf(b, "\t%s ", p->key);
                 if (is_comment)
@@ -65,17 +73,22 @@ static int check_type(const HaEdit *edit, const char *type, struct storaged_erro
         return 0;
 }
 
+static bool is_one_line(const char *text)
+{
+        return text && !str_has_control(text);
+}
+
 static int add_section(const HaEdit *edit, SectionEdit *e, struct storaged_error *err)
 {
-        AUTO(freep) char *copy = strdup(edit->id);
+        AUTO(freep) char *copy = xstrdup(edit->id);
+        const char *type = edit->type;
         char *name = copy;
-        const char *type = edit->file == HA_FILE_RESOURCES ? strsep(&name, ":")
-                           : edit->file == HA_FILE_GROUPS  ? ha_type_names[HA_TYPE_GROUP]
-                                                           : edit->type;
 
-        if (!copy)
-                return -ENOMEM;
-        if (!type || !name || str_has_control(name) || str_has_control(type))
+        if (edit->file == HA_FILE_RESOURCES)
+                type = strsep(&name, ":");
+        else if (edit->file == HA_FILE_GROUPS)
+                type = ha_type_names[HA_TYPE_GROUP];
+        if (!is_one_line(type) || !is_one_line(name))
                 return error_set(err, -EINVAL, "a new %s needs a type, and a name of one line",
                                  ha_file_nouns[edit->file]);
         TRY(check_type(edit, type, err));
@@ -103,11 +116,10 @@ static int set_section(const HaEdit *edit, SectionEdit *e, const Section *s, str
 static int edit_file(const HaEdit *edit, const char *text, StrBuf *ret, struct storaged_error *err)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
-        int r = section_edit_begin(&e, text, strlen(text), EDIT_FLAGS);
-        const Section *s = r < 0 ? NULL : find_section(edit, &e);
+        const Section *s;
 
-        if (r < 0)
-                return r;
+        TRY(section_edit_begin(&e, text, strlen(text), EDIT_FLAGS));
+        s = find_section(edit, &e);
         if (s && edit->kind == HA_EDIT_ADD)
                 return error_set(err, -EEXIST, "%s ID '%s' already defined", ha_file_nouns[edit->file], edit->id);
         if (!s && edit->kind != HA_EDIT_ADD)
@@ -119,7 +131,7 @@ static int edit_file(const HaEdit *edit, const char *text, StrBuf *ret, struct s
                         TRY(add_section(edit, &e, err));
                 return section_edit_finish(&e, ret);
         }
-        /* A duplicate would take its place. */
+        /* Remove duplicates too, because one of them would take the removed section's place. */
         for (; s < e.file.sections + e.file.n_sections; s++)
                 if (is_section(edit, s))
                         section_edit_remove(&e, s);
@@ -149,14 +161,12 @@ static int purge_rules(const char *id, const char *text, StrBuf *ret)
 {
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         AUTO(ha_config_deinit) HaConfig config = { 0 };
-        int r = section_edit_begin(&e, text, strlen(text), EDIT_FLAGS)
-                        ?: ha_config_parse(&config, HA_FILE_RULES, text, strlen(text));
         bool is_changed = false;
         size_t i = 0;
 
-        if (r < 0)
-                return r;
-        VEC_EACH (rule, &config.files[HA_FILE_RULES]) { /* both are in the order of the file */
+        TRY(section_edit_begin(&e, text, strlen(text), EDIT_FLAGS));
+        TRY(ha_config_parse(&config, HA_FILE_RULES, text, strlen(text)));
+        VEC_EACH (rule, &config.files[HA_FILE_RULES]) { /* the rules and the sections are both in file order */
                 if (!strlist_has(&rule->resources, id))
                         continue;
                 while (e.file.sections[i].line != rule->line)
@@ -177,9 +187,13 @@ static const char *get_guest_name(const HaSection *s)
 /* systemd knows `web` and `web.service` as one unit. */
 static bool is_same_guest(const HaSection *a, const HaSection *b)
 {
-        const char *x = get_guest_name(a), *y = get_guest_name(b), *rest = str_skip(x, y) ?: str_skip(y, x);
+        const char *x = get_guest_name(a), *y = get_guest_name(b), *rest = str_skip(x, y);
 
-        return a->type == b->type && rest && (!*rest || (a->type == HA_TYPE_UNIT && str_eq(rest, ".service")));
+        if (!rest)
+                rest = str_skip(y, x);
+        if (a->type != b->type || !rest)
+                return false;
+        return !*rest || (a->type == HA_TYPE_UNIT && str_eq(rest, ".service"));
 }
 
 static int check_guest_is_new(const HaPolicy *before, const HaSection *added, struct storaged_error *err)
@@ -196,18 +210,17 @@ static int check_result(const HaEdit *edit, const HaPolicy *before, const StrBuf
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         AUTO(ha_config_deinit) HaConfig config = { 0 };
         AUTO(ha_policy_deinit) HaPolicy after = { 0 };
-        int r = section_edit_begin(&e, texts[edit->file].data, texts[edit->file].len, 0);
-        const Section *s = r < 0 ? NULL : find_section(edit, &e);
+        const Section *s;
 
-        if (r >= 0 && !s)
+        TRY(section_edit_begin(&e, texts[edit->file].data, texts[edit->file].len, 0));
+        s = find_section(edit, &e);
+        if (!s)
                 return error_set(err, -EINVAL, "invalid name '%s': use letters, digits, '-' and '_'", edit->id);
-        r = r ?: ha_section_check(edit->file, s, err);
+        TRY(ha_section_check(edit->file, s, err));
         for (enum ha_file i = 0; i < HA_FILE_MAX; i++)
-                r = r ?: ha_config_parse(&config, i, texts[i].data, texts[i].len);
-        if (r >= 0 && edit->file == HA_FILE_RESOURCES && edit->kind == HA_EDIT_ADD)
-                r = check_guest_is_new(before, ha_config_find(&config, edit->file, edit->id), err);
-        if (r != 0)
-                return r;
+                TRY(ha_config_parse(&config, i, texts[i].data, texts[i].len));
+        if (edit->file == HA_FILE_RESOURCES && edit->kind == HA_EDIT_ADD)
+                TRY(check_guest_is_new(before, ha_config_find(&config, edit->file, edit->id), err));
         TRY(ha_policy_init(&after, &config, before->nodes, (size_t) before->n_nodes, err));
         return ha_policy_check_change(before, &after, err);
 }
@@ -221,30 +234,37 @@ static int check_group_unused(const HaPolicy *policy, const char *group, struct 
         return 0;
 }
 
+static int edit_files(const HaEdit *edit, char *const texts[HA_FILE_MAX], const HaPolicy *policy,
+                      StrBuf ret[HA_FILE_MAX], struct storaged_error *err)
+{
+        const bool is_removal = edit->kind == HA_EDIT_REMOVE;
+        const bool purges_rules = is_removal && edit->file == HA_FILE_RESOURCES && edit->purges;
+
+        if (is_removal && edit->file == HA_FILE_GROUPS)
+                TRY(check_group_unused(policy, edit->id, err));
+        for (enum ha_file i = 0; i < HA_FILE_MAX; i++) {
+                strbuf_adds(&ret[i], "");
+                if (i == edit->file)
+                        TRY(edit_file(edit, texts[i], &ret[i], err));
+                else if (i == HA_FILE_RULES && purges_rules)
+                        TRY(purge_rules(edit->id, texts[i], &ret[i]));
+                else
+                        strbuf_adds(&ret[i], texts[i]);
+                TRY(strbuf_error(&ret[i]));
+        }
+        return is_removal ? 0 : check_result(edit, policy, ret, err);
+}
+
 int ha_edit_apply(const HaEdit *edit, char *const texts[HA_FILE_MAX], const HaPolicy *policy, StrBuf ret[HA_FILE_MAX],
                   struct storaged_error *err)
 {
-        bool is_removal = edit->kind == HA_EDIT_REMOVE;
         char digest[DIGEST_SHA1_HEX];
-        int r = 0;
+        int r;
 
         digest_sha1_hex(texts[edit->file], strlen(texts[edit->file]), digest);
         if (edit->digest && !str_eq(edit->digest, digest))
                 return error_set_param(err, -EINVAL, "digest",
                                        "detected modified configuration - file changed by other user? Try again.");
-        if (is_removal && edit->file == HA_FILE_GROUPS)
-                r = check_group_unused(policy, edit->id, err);
-        for (enum ha_file i = 0; r >= 0 && i < HA_FILE_MAX; i++) {
-                strbuf_adds(&ret[i], "");
-                if (i == edit->file)
-                        r = edit_file(edit, texts[i], &ret[i], err);
-                else if (i == HA_FILE_RULES && is_removal && edit->file == HA_FILE_RESOURCES && edit->purges)
-                        r = purge_rules(edit->id, texts[i], &ret[i]);
-                else
-                        strbuf_adds(&ret[i], texts[i]);
-                r = r ?: strbuf_error(&ret[i]);
-        }
-        if (r >= 0 && !is_removal)
-                r = check_result(edit, policy, ret, err);
+        r = edit_files(edit, texts, policy, ret, err);
         return r == -ENOMEM ? error_oom(err) : r;
 }

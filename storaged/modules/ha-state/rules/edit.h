@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Adds, changes and removes resources, groups and rules. Lines that a change does not touch keep their bytes. Pure. */
+/* Adds, changes and removes resources, groups and rules, without I/O. Untouched lines keep their bytes. */
 #include <storaged/types.h>
 
 #include "modules/ha-state/rules/policy.h"
@@ -8,20 +8,21 @@
 typedef struct HaEdit {
         enum { HA_EDIT_ADD, HA_EDIT_SET, HA_EDIT_REMOVE } kind;
         enum ha_file file;
-        const char *id;     /* of a resource with its type: vm:100 */
+        const char *id;     /* the section's id; a resource's id includes its type, as in vm:100 */
         const char *type;   /* may be NULL, except for a new rule */
-        const char *digest; /* of the file as the caller has read it; or NULL */
+        const char *digest; /* the digest of the file that the caller has read, or NULL */
         const struct storaged_pair *pairs;
         size_t n_pairs;
         const char *unset; /* keys to delete, separated by commas; or NULL */
         bool purges;       /* a removed resource also leaves the rules */
 } HaEdit;
 
-extern const char *const ha_file_nouns[HA_FILE_MAX]; /* as in the errors of Proxmox VE, which clients look for */
+extern const char *const ha_file_nouns[HA_FILE_MAX]; /* each file's noun in Proxmox VE's errors, which clients match */
 
 /*
- * `texts` are the files that `policy` was made of. Appends their new texts to `ret`; write those that differ in the
- * order of the files. Refuses a change of which a part would be ignored, but never the removal of a resource.
+ * Applies an edit to `texts`, the files from which `policy` was made, and appends the new texts to `ret`. The caller
+ * writes the changed files in this order. A change that would be partly ignored is refused, but the removal of a
+ * resource never is.
  */
 int ha_edit_apply(const HaEdit *edit, char *const texts[HA_FILE_MAX], const HaPolicy *policy, StrBuf ret[HA_FILE_MAX],
                   struct storaged_error *err);

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The changes of state that need no choice of node. All that keeps a guest from running twice is here: it leaves its
- * owner only if that reports it gone, has shut down, or is harmless by both proofs.
+ * Makes the changes of state that need no choice of node. This file keeps a guest from running twice: a guest leaves
+ * its owner only if the owner reports it gone, has shut down, or is proven to neither run it nor write to its disks.
  *
- * Whenever it is not known whether the guest runs, the resource enters `stopped`, where the owner only reports. And a
- * migration whose source no longer has the guest always ends at the target, which may have resumed it.
+ * Whenever it is not known whether the guest runs, the resource enters `stopped`, where the owner only reports. A
+ * migration whose source no longer has the guest always ends at the target, which may have resumed the guest.
  */
 #include "modules/ha-state/rules/round.h"
 
-/* One resource in a round. */
+/* The resource that is being decided on. */
 typedef struct Case {
         HaRound *round;
         int index;
@@ -76,30 +76,38 @@ static void release(const Case *k)
                 k->status->reason = HA_REASON_DISARMED;
 }
 
-/* Until an owner has confirmed it, the record follows the guest. True: nothing else happens in this round. */
+/*
+ * Moves the record to the node where the guest is found, until an owner has confirmed the guest. Returns true if
+ * nothing else may happen to the resource in this round.
+ */
 static bool follow(const Case *k)
 {
         HaRecord *r = k->record;
         int found = k->facts->found_on;
+        bool is_found_elsewhere;
 
         if (r->owner == HA_NONE) {
                 if (found == HA_NONE) {
                         k->status->reason = k->request == HA_REQUEST_IGNORED ? HA_REASON_NONE : HA_REASON_NOT_FOUND;
                         return true;
                 }
-                /* An earlier resource of this name must not lend it its reports. */
+                /*
+                 * Number the orders from the current time, so that reports about an earlier resource of this name don't
+                 * match.
+                 */
                 r->order = k->round->c->wall_usec > r->order ? k->round->c->wall_usec : r->order;
                 r->is_guarded = false;
                 ha_round_enter(k->round, k->index, HA_STATE_STOPPED, found);
                 return true;
         }
-        if (is_moving(r) && r->target == HA_NONE) /* it was removed from the cluster */
+        if (is_moving(r) && r->target == HA_NONE) /* the target was removed from the cluster */
                 enter(k, HA_STATE_STOPPED);
         if (is_to_be_released(k)) {
                 release(k);
                 return true;
         }
-        if (r->is_released || (!r->is_guarded && found != HA_NONE && found != r->owner)) {
+        is_found_elsewhere = found != HA_NONE && found != r->owner;
+        if (r->is_released || (!r->is_guarded && is_found_elsewhere)) {
                 r->is_released = false;
                 ha_round_enter(k->round, k->index, r->state == HA_STATE_ERROR ? HA_STATE_ERROR : HA_STATE_STOPPED,
                                found != HA_NONE ? found : r->owner);
@@ -116,7 +124,7 @@ static void arrive(const Case *k, enum ha_state state)
         HaRecord *r = k->record;
 
         act(k, HA_ACTION_MOVED, r->target);
-        if (r->is_evacuating && r->failed_moves > 0) /* those targets may take it another time */
+        if (r->is_evacuating && r->failed_moves > 0) /* the failed targets may accept the guest another time */
                 r->tried &= k->facts->unfit;
         r->failed_moves = 0;
         r->is_unstoppable = false;
@@ -190,7 +198,7 @@ static void take_report(const Case *k)
         } else if (r->state == HA_STATE_STARTED && r->boots != owner->boots) {
                 enter(k, HA_STATE_STOPPED);
         } else if (r->state == HA_STATE_STOPPED && outcome != HA_OUTCOME_NONE) {
-                /* `disabled` is the way out of an error, so it does not lead back into the same one. */
+                /* Requesting `disabled` clears an error, so don't repeat the stop that has caused the error. */
                 r->is_unstoppable &= outcome == HA_OUTCOME_RUNNING && k->request == HA_REQUEST_DISABLED;
                 if (outcome == HA_OUTCOME_RUNNING && !r->is_unstoppable)
                         enter(k, HA_STATE_STARTED);
@@ -199,7 +207,7 @@ static void take_report(const Case *k)
 
 /* --- requests */
 
-/* Whether it stays with an owner that has shut down. */
+/* Whether the resource stays with an owner that has shut down. */
 static bool awaits_owner(const Case *k)
 {
         const HaNodeRecord *n = &k->round->d->nodes[k->record->owner];
@@ -226,14 +234,14 @@ static void take_request(const Case *k)
 
 /* --- owners that are gone */
 
-/* A node on which a guest that no guard knows may run unseen, or HA_NONE. */
+/* Returns a node on which an unguarded guest may be running unnoticed, or HA_NONE. */
 static int find_unaccounted_node(const HaRound *round)
 {
         for (int i = 0; i < round->c->policy->n_nodes; i++) {
                 const HaNodeRecord *n = &round->d->nodes[i];
+                const bool has_strong_proof = n->proof != HA_PROOF_NONE && n->proof != HA_PROOF_WATCHDOG;
 
-                if (!ha_node_is_online(n, &round->c->node_facts[i]) && n->state != HA_NODE_LEFT &&
-                    (n->proof == HA_PROOF_NONE || n->proof == HA_PROOF_WATCHDOG))
+                if (!ha_node_is_online(n, &round->c->node_facts[i]) && n->state != HA_NODE_LEFT && !has_strong_proof)
                         return i;
         }
         return HA_NONE;
@@ -250,7 +258,7 @@ static enum ha_proof prove_not_running(const Case *k)
                 *k->status = (HaStatus) { HA_REASON_UNGUARDED, unaccounted };
         else if (n->state == HA_NODE_LEFT)
                 return HA_PROOF_LEFT;
-        else if (n->state == HA_NODE_UP && is_member) /* it was down when the resource entered `fence` */
+        else if (n->state == HA_NODE_UP && is_member) /* the node was down when the resource entered `fence` */
                 return HA_PROOF_REBOOT;
         else if (n->proof != HA_PROOF_NONE)
                 return n->proof;
@@ -263,8 +271,8 @@ static enum ha_proof prove_not_running(const Case *k)
 }
 
 /*
- * A paused guest's writes may still wait in its node's kernel. Where the storage can fence, only that counts. Where it
- * can't, the guard has let the watchdog reset the node.
+ * Returns the proof that the old copy can't write. A paused guest's writes may still wait in its node's kernel, so a
+ * storage that can fence must have done so. With any other storage, the guard has let the watchdog reset the node.
  */
 static enum ha_proof prove_not_writing(const Case *k, enum ha_proof does_not_run)
 {
@@ -303,7 +311,10 @@ static void take_proofs(const Case *k)
                 enter(k, HA_STATE_RECOVERY);
 }
 
-/* If it has not run since an earlier loss, that one counts. What a node says after a reboot is of no use. */
+/*
+ * Records when the owner was lost, and when it last published the guest's disks. An earlier loss stays if the guest has
+ * not run since. What a node reports after a reboot is ignored.
+ */
 static void note_loss(const Case *k)
 {
         const HaNodeFacts *f = &k->round->c->node_facts[k->record->owner];
@@ -321,12 +332,13 @@ static void take_owner_down(const Case *k)
 {
         HaRecord *r = k->record;
         int target = r->state == HA_STATE_MIGRATE ? r->target : HA_NONE;
+        const bool is_active = r->state == HA_STATE_STARTED || r->state == HA_STATE_REQUEST_STOP || is_moving(r);
+        const bool may_recover = k->request != HA_REQUEST_DISABLED && k->round->c->mode == HA_ARMED;
 
         drop_requested_target(k);
         if (r->state == HA_STATE_RELOCATE)
                 act(k, HA_ACTION_MOVE_FAILED, r->target);
-        if (r->state == HA_STATE_STARTED || r->state == HA_STATE_REQUEST_STOP || is_moving(r) ||
-            (r->state == HA_STATE_STOPPED && k->request != HA_REQUEST_DISABLED && k->round->c->mode == HA_ARMED)) {
+        if (is_active || (r->state == HA_STATE_STOPPED && may_recover)) {
                 note_loss(k);
                 enter(k, HA_STATE_FENCE);
                 r->target = target;
@@ -355,8 +367,9 @@ static void take_owner_left(const Case *k)
                 enter(k, HA_STATE_FREEZE);
                 return;
         }
-        if (k->request == HA_REQUEST_DISABLED || (k->request == HA_REQUEST_STOPPED && will_return) ||
-            !ha_round_is_due(k->round, ha_node_get_grace(c, r->owner)))
+        if (k->request == HA_REQUEST_DISABLED || (k->request == HA_REQUEST_STOPPED && will_return))
+                return;
+        if (!ha_round_is_due(k->round, ha_node_get_grace(c, r->owner)))
                 return;
         if (will_return && r->home == HA_NONE)
                 r->home = r->owner;
@@ -379,7 +392,7 @@ void ha_take_evidence(HaRound *round, int resource)
         if (r->is_guarded)
                 take_report(&k);
         take_request(&k);
-        /* A migration may hand it to a node that is gone, too. */
+        /* Repeat for each new owner, because a migration may hand the guest to a node that is gone, too. */
         do {
                 owner = r->owner;
                 if (round->d->nodes[owner].state == HA_NODE_DOWN)

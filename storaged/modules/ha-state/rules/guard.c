@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * storaged may stall between reading a record and acting on it, while the node is lost, replaced and back again. So its
- * word counts only if the pulse has had no gap since it asked.
+ * The guard trusts a request of storaged only if the quorum checks have had no gap since storaged read the records.
+ * storaged may stall between reading and acting, while the node is lost, loses its guests, and returns.
  */
 #include "modules/ha-state/rules/guard.h"
 

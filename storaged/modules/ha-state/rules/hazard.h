@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The setups in which high availability can't be safe. Pure. */
+/* Finds the setups in which high availability can't be safe. This does no I/O. */
 #include <stdbool.h>
 
 #include "base/vec.h"
@@ -8,8 +8,8 @@
 typedef struct HaSetupNode {
         const char *name;
         enum {
-                HA_SETUP_SILENT, /* it does not answer, and has never taken part in HA */
-                HA_SETUP_OLD,    /* its release is too old (core/nodes/releases.h) */
+                HA_SETUP_SILENT, /* the node does not answer, and has never taken part in HA */
+                HA_SETUP_OLD,    /* the node's release is too old (releases.h) */
                 HA_SETUP_KNOWN,
         } answer;
         bool is_proxmox, has_pacemaker, lacks_watchdog, is_watchdog_busy;
@@ -19,17 +19,17 @@ typedef struct HaSetup {
         const HaSetupNode *nodes;
         size_t n_nodes;
         bool is_cluster, is_fencing_automatic;
-        const char *split_option;  /* membership_get_split_option() */
+        const char *split_option;  /* the result of membership_get_split_option() */
         const char *fencing_error; /* why `fencing: auto` is not in force, as with too short a timeout; or "" */
 } HaSetup;
 
 typedef struct HaHazard {
-        const char *code; /* of doctor */
+        const char *code; /* the code that doctor shows */
         char object[64], text[320], action[160];
 } HaHazard;
 
 typedef VEC(HaHazard) HaHazards;
 
 void ha_hazards_deinit(HaHazards *list);
-/* Appends them, the most basic first. 0 or -ENOMEM. */
+/* Appends the setup's hazards, the most basic first. Returns 0 or -ENOMEM. */
 int ha_hazards_find(const HaSetup *s, HaHazards *ret);

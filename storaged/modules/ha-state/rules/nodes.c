@@ -2,9 +2,9 @@
 /*
  * A lost node is marked down and fenced, and comes up again after a reboot.
  *
- * The time that it has been out is counted up to the manager's last pulse, not up to now: it may have returned since,
- * with the news still under way. And the pulse must be later than the reading of its record, because the node may thaw
- * its guests until that says `down`.
+ * A node's absence is counted up to the manager's last quorum check, not up to now, because the node may have returned
+ * since, unnoticed. That quorum check must be later than the reading of the node's record, because the node may thaw
+ * its guests until the record says `down`.
  */
 #include "modules/ha-state/rules/round.h"
 
@@ -89,7 +89,7 @@ bool ha_node_is_out_on_standby(HaRound *round, int node)
                is_out_long_enough(round, node);
 }
 
-/* If nobody waits for a lost node, its fence would only cost it a reboot. */
+/* Whether anything waits for the lost node. If not, a fence would only cost the node a reboot. */
 static bool is_waited_for(const HaCluster *c, int node)
 {
         if (!c->node_facts[node].is_idle || c->node_facts[node].has_locks)
@@ -105,10 +105,13 @@ bool ha_node_can_be_spared(const HaRound *round, int node)
         const HaCluster *c = round->c;
         unsigned votes = c->device_votes;
 
-        for (int i = 0; i < c->policy->n_nodes; i++)
-                if (i != node && c->node_facts[i].is_member && round->d->nodes[i].state == HA_NODE_UP &&
-                    round->d->nodes[i].shutdown == HA_SHUTDOWN_NONE)
+        for (int i = 0; i < c->policy->n_nodes; i++) {
+                const HaNodeRecord *n = &round->d->nodes[i];
+                const bool stays_up = n->state == HA_NODE_UP && n->shutdown == HA_SHUTDOWN_NONE;
+
+                if (i != node && c->node_facts[i].is_member && stays_up)
                         votes += c->node_facts[i].votes;
+        }
         return votes >= c->quorum && !c->node_facts[node].has_other_guests;
 }
 
@@ -118,8 +121,9 @@ void ha_give_up_node(HaRound *round, int node)
                 const HaRecord *r = &round->d->records[i];
                 bool is_active =
                         r->state == HA_STATE_STARTED || r->state == HA_STATE_MIGRATE || r->state == HA_STATE_RELOCATE;
+                bool still_works = is_active && round->c->facts[i].reach == HA_REACH_OK;
 
-                if (r->target == node || (r->owner == node && is_active && round->c->facts[i].reach == HA_REACH_OK))
+                if (r->target == node || (r->owner == node && still_works))
                         return;
         }
         if (ha_node_can_be_spared(round, node))
@@ -132,8 +136,9 @@ void ha_judge_node(HaRound *round, int node)
         HaNodeRecord *n = &round->d->nodes[node];
 
         if (n->state == HA_NODE_UP) {
-                if (round->c->mode == HA_ARMED &&
-                    (f->is_fenced_by_hand || (is_waited_for(round->c, node) && is_out_long_enough(round, node))))
+                if (round->c->mode != HA_ARMED)
+                        return;
+                if (f->is_fenced_by_hand || (is_waited_for(round->c, node) && is_out_long_enough(round, node)))
                         mark_down(round, node);
         } else if (n->state == HA_NODE_DOWN && n->proof == HA_PROOF_NONE && ha_node_is_guarded(n)) {
                 if (is_out_long_enough(round, node))
@@ -141,7 +146,7 @@ void ha_judge_node(HaRound *round, int node)
         }
         if (n->state != HA_NODE_DOWN)
                 return;
-        /* A node that is only paused may still finish a command on a storage, until that has fenced it. */
+        /* A node that is only paused keeps its locks until it is fenced, as it may still finish a storage command. */
         if (f->has_locks && (n->proof == HA_PROOF_WATCHDOG ? f->is_fence_complete : n->proof != HA_PROOF_NONE))
                 act(round, HA_ACTION_BREAK_LOCKS, node);
         if (n->proof == HA_PROOF_REBOOT) {

@@ -1,32 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Requirements drop nodes, and may leave none. Preferences then narrow the set, but never empty it. The members of a
- * bundle are placed one by one, each with the needs of all; the first that sets out draws the others after it.
+ * Requirements remove nodes from the candidates, and may leave none. Preferences then narrow the set, but never empty
+ * it. The members of a bundle are placed one by one, each with the requirements of all, and follow the first member
+ * that moves.
  *
- * A resource holds the nodes where it may run or is going. One that is about to start only claims its node: that keeps
- * others away if they have a choice, but never drives out one that runs.
+ * A resource "holds" the nodes where it may be running or is moving to. A resource that is about to start only "claims"
+ * its node. A claim keeps other resources away if they have a choice, but never displaces a running resource.
  */
 #include "modules/ha-state/rules/place.h"
 
-#define HOLDER_WEIGHT (UINT64_C(1) << 32) /* more than any number of claims */
+#define HOLDER_WEIGHT (UINT64_C(1) << 32) /* a running resource outweighs any number of starting ones */
 
-/* What bears on the place of a resource. */
-typedef struct Survey {
+/* The constraints on the placement of one resource. */
+typedef struct Constraints {
         int resource;
         const HaRecord *record;
         const HaBundle *bundle;
 
-        /* of its bundle */
+        /* These members combine all resources of the bundle. */
         HaNodeSet held, tried, homes, name_conflicts, without_data;
-        HaNodeSet unfit;          /* apart from where each is, unless it has failed there */
-        HaNodeSet heading, stuck; /* where others are going; where those are that can't be moved */
+        HaNodeSet unfit;          /* unfit nodes; a member's own node counts only after a failure there */
+        HaNodeSet heading, stuck; /* the other members' destinations, and the nodes of immovable members */
         bool has_failback;
         uint64_t memory, memory_on[HA_NODES_MAX];
-        uint64_t weights[HA_NODES_MAX]; /* of the others on each node */
+        uint64_t weights[HA_NODES_MAX]; /* how strongly the other members draw the resource to each node */
 
-        /* of those to keep apart */
+        /* The nodes that are used, being left, or claimed by resources that must run apart from this resource. */
         HaNodeSet taken, vacated, claimed;
-} Survey;
+} Constraints;
 
 static bool wants_to_run(const HaPlacer *p, int i, const HaRecord *r)
 {
@@ -36,9 +37,11 @@ static bool wants_to_run(const HaPlacer *p, int i, const HaRecord *r)
 
 static HaNodeSet holds(const HaRecord *r, bool is_to_run)
 {
+        const bool is_at_rest = r->state == HA_STATE_STOPPED || (r->state == HA_STATE_FREEZE && !is_to_run);
+
         if (r->is_released || r->state == HA_STATE_RECOVERY)
                 return 0;
-        if ((r->state == HA_STATE_STOPPED || (r->state == HA_STATE_FREEZE && !is_to_run)) && !r->is_unstoppable)
+        if (is_at_rest && !r->is_unstoppable)
                 return is_to_run ? ha_node_bit(r->wish) : 0;
         return ha_node_bit(r->owner) | ha_node_bit(r->target) | ha_node_bit(r->wish);
 }
@@ -94,7 +97,7 @@ void ha_placer_init(HaPlacer *p, const HaCluster *c, const HaNodeRecord *nodes, 
                 count(p, i, &records[i], 1);
 }
 
-static void survey_member(const HaPlacer *p, int i, bool is_holding, Survey *s)
+static void add_member_constraints(const HaPlacer *p, int i, bool is_holding, Constraints *s)
 {
         const HaRecord *r = &p->records[i];
         HaNodeSet held = get_held(p, i);
@@ -120,18 +123,18 @@ static void survey_member(const HaPlacer *p, int i, bool is_holding, Survey *s)
                 s->weights[r->owner] += held ? HOLDER_WEIGHT : 1;
 }
 
-static void survey(const HaPlacer *p, int resource, Survey *s)
+static void gather_constraints(const HaPlacer *p, int resource, Constraints *s)
 {
         const HaResource *resources = p->cluster->policy->resources;
         bool is_holding = get_held(p, resource) != 0;
 
-        *s = (Survey) { .resource = resource,
-                        .record = &p->records[resource],
-                        .bundle = resources[resource].bundle,
-                        .has_failback = true };
+        *s = (Constraints) { .resource = resource,
+                             .record = &p->records[resource],
+                             .bundle = resources[resource].bundle,
+                             .has_failback = true };
         VEC_EACH (i, &s->bundle->members)
                 if (*i == resource || is_wanted(p, *i))
-                        survey_member(p, *i, is_holding, s);
+                        add_member_constraints(p, *i, is_holding, s);
         VEC_EACH (other, &s->bundle->apart) {
                 VEC_EACH (i, &resources[*other].bundle->members) {
                         HaNodeSet held = get_held(p, *i), kept = held & get_destination(&p->records[*i]) ?: held;
@@ -143,8 +146,8 @@ static void survey(const HaPlacer *p, int resource, Survey *s)
         }
 }
 
-/* One of those to keep apart that holds a node of the set. */
-static int find_rival(const HaPlacer *p, const Survey *s, HaNodeSet set)
+/* Returns a resource that must run apart from this resource and uses a node of the set, or HA_NONE. */
+static int find_conflict(const HaPlacer *p, const Constraints *s, HaNodeSet set)
 {
         VEC_EACH (other, &s->bundle->apart)
                 VEC_EACH (i, &p->cluster->policy->resources[*other].bundle->members)
@@ -153,8 +156,8 @@ static int find_rival(const HaPlacer *p, const Survey *s, HaNodeSet set)
         return HA_NONE;
 }
 
-/* A guest that runs stays as long as it reaches its disks, whatever the state of its storage. */
-static HaStatus require_storages(const HaPlacer *p, const Survey *s, HaNodeSet *set)
+/* Removes the nodes that lack a storage. A running guest may stay while it reaches its disks, whatever the status. */
+static HaStatus require_storages(const HaPlacer *p, const Constraints *s, HaNodeSet *set)
 {
         VEC_EACH (i, &s->bundle->members) {
                 const HaFacts *f = &p->cluster->facts[*i];
@@ -172,7 +175,7 @@ static HaStatus require_storages(const HaPlacer *p, const Survey *s, HaNodeSet *
         return (HaStatus) { 0 };
 }
 
-static HaNodeSet with_memory(const HaPlacer *p, const Survey *s, HaNodeSet set)
+static HaNodeSet with_memory(const HaPlacer *p, const Constraints *s, HaNodeSet set)
 {
         HaNodeSet fitting = 0;
 
@@ -185,8 +188,8 @@ static HaNodeSet with_memory(const HaPlacer *p, const Survey *s, HaNodeSet set)
         return fitting;
 }
 
-/* Drops the nodes on which it must not run. Returns what has dropped the last one. */
-static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
+/* Removes the nodes on which the resource must not run. Returns the reason that removed the last node. */
+static HaStatus require(const HaPlacer *p, const Constraints *s, HaNodeSet *set)
 {
         HaNodeSet before;
         HaStatus status;
@@ -211,9 +214,12 @@ static HaStatus require(const HaPlacer *p, const Survey *s, HaNodeSet *set)
         before = *set;
         *set &= ~s->taken & ~(s->vacated & ~ha_node_bit(s->record->owner));
         if (!*set)
-                return (HaStatus) { HA_REASON_APART, find_rival(p, s, before) };
+                return (HaStatus) { HA_REASON_APART, find_conflict(p, s, before) };
         /* Guests that have shared a node, with balloons or overcommitted memory, must be able to start there again. */
-        *set = with_memory(p, s, *set) ?: p->cluster->may_overcommit ? *set : *set & ha_node_bit(s->record->owner);
+        before = *set;
+        *set = with_memory(p, s, before);
+        if (!*set)
+                *set = p->cluster->may_overcommit ? before : before & ha_node_bit(s->record->owner);
         return (HaStatus) { *set ? HA_REASON_NONE : HA_REASON_MEMORY };
 }
 
@@ -222,7 +228,7 @@ static HaNodeSet prefer(HaNodeSet set, HaNodeSet better)
         return set & better ?: set;
 }
 
-static HaNodeSet prefer_priority(const Survey *s, HaNodeSet set)
+static HaNodeSet prefer_priority(const Constraints *s, HaNodeSet set)
 {
         const HaNodeRule *rule = s->bundle->rule;
         HaNodeSet best = 0;
@@ -238,8 +244,8 @@ static HaNodeSet prefer_priority(const Survey *s, HaNodeSet set)
         return best;
 }
 
-/* The nodes of the set with the most of its bundle; empty if none has any. */
-static HaNodeSet with_most_members(const Survey *s, HaNodeSet set)
+/* Returns the nodes of the set that have the most members of the bundle, or an empty set if no node has any. */
+static HaNodeSet with_most_members(const Constraints *s, HaNodeSet set)
 {
         HaNodeSet best = 0;
         uint64_t top = 1;
@@ -263,7 +269,7 @@ static int pick_emptiest(const HaPlacer *p, HaNodeSet set)
         return best;
 }
 
-static int pick(const HaPlacer *p, const Survey *s, HaNodeSet set)
+static int pick(const HaPlacer *p, const Constraints *s, HaNodeSet set)
 {
         HaNodeSet own = ha_node_bit(s->record->owner);
 
@@ -285,18 +291,20 @@ HaChoice ha_place(const HaPlacer *p, int resource)
 {
         HaNodeSet set = UINT64_MAX;
         HaChoice choice = { HA_NONE };
-        Survey s;
+        Constraints s;
 
-        survey(p, resource, &s);
+        gather_constraints(p, resource, &s);
         choice.status = require(p, &s, &set);
         if (!set)
                 return choice;
         choice.node = pick(p, &s, set);
         set = ha_node_bit(choice.node);
         if (s.vacated & set)
-                return (HaChoice) { choice.node, { HA_REASON_APART, find_rival(p, &s, set) } };
+                return (HaChoice) { choice.node, { HA_REASON_APART, find_conflict(p, &s, set) } };
+        if (!(s.held & ~set))
+                return choice;
         VEC_EACH (i, &s.bundle->members)
-                if (s.held & ~set && *i != resource && is_wanted(p, *i) && get_held(p, *i) & ~set)
+                if (*i != resource && is_wanted(p, *i) && get_held(p, *i) & ~set)
                         return (HaChoice) { choice.node, { HA_REASON_TOGETHER, *i } };
         return choice;
 }
@@ -304,9 +312,9 @@ HaChoice ha_place(const HaPlacer *p, int resource)
 HaStatus ha_place_check(const HaPlacer *p, int resource, int node)
 {
         HaNodeSet set = ha_node_bit(node);
-        Survey s;
+        Constraints s;
 
-        survey(p, resource, &s);
+        gather_constraints(p, resource, &s);
         s.taken |= s.vacated;
         return require(p, &s, &set);
 }
@@ -315,12 +323,12 @@ HaStatus ha_place_check_command(const HaPlacer *p, int resource, int node)
 {
         HaStatus status = ha_place_check(p, resource, node);
         HaNodeSet set = UINT64_MAX;
-        Survey s;
+        Constraints s;
 
         if (status.reason != HA_REASON_NONE)
                 return status;
-        survey(p, resource, &s);
-        (void) require(p, &s, &set); /* `node` stays in it */
+        gather_constraints(p, resource, &s);
+        (void) require(p, &s, &set); /* the set keeps at least `node` */
         if (s.has_failback && !(prefer_priority(&s, set) & ha_node_bit(node)))
                 return (HaStatus) { HA_REASON_PRIORITY };
         return status;

@@ -1,33 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Where a resource belongs. Pure. */
+/* Chooses the node for a resource. This does no I/O. */
 #include "modules/ha-state/rules/cluster.h"
 
-#define HA_MOVE_REPEATS 3u /* of a failed move that no command has asked for */
+#define HA_MOVE_REPEATS 3u /* how often a failed automatic move is repeated */
 
 typedef struct HaPlacer {
         const HaCluster *cluster;
-        const HaRecord *records; /* as decided so far */
-        HaNodeSet online;        /* up, and answering */
-        HaNodeSet draining;      /* in maintenance, or shutting down */
+        const HaRecord *records; /* the records as decided so far */
+        HaNodeSet online;        /* the nodes that are up and answer */
+        HaNodeSet draining;      /* the nodes that are in maintenance or shut down */
         int n_moving;
         int guests[HA_NODES_MAX];
-        uint64_t used[HA_NODES_MAX]; /* memory */
+        uint64_t used[HA_NODES_MAX]; /* the memory in use on each node */
 } HaPlacer;
 
 typedef struct HaChoice {
-        int node; /* HA_NONE: there is no lawful one */
-        /* Why there is none. With a node: HA_REASON_APART until another has left it, or HA_REASON_TOGETHER. */
+        int node; /* HA_NONE if no node is allowed */
+        /*
+         * Why no node is allowed. If a node was chosen, the reason may be HA_REASON_TOGETHER, or HA_REASON_APART until
+         * a conflicting resource has left that node.
+         */
         HaStatus status;
 } HaChoice;
 
-/* Borrows the records, and counts what the nodes carry. */
+/* Counts the guests and their memory on each node. The placer borrows the records. */
 void ha_placer_init(HaPlacer *p, const HaCluster *c, const HaNodeRecord *nodes, const HaRecord *records);
-/* Counts a resource anew, whose record was `before`. */
+/* Updates the counts after a resource's record has changed from `before`. */
 void ha_placer_update(HaPlacer *p, int resource, const HaRecord *before);
-/* The best node, which is its owner unless there is a reason to move. */
+/* Returns the best node for the resource, which is its owner unless there is a reason to move. */
 HaChoice ha_place(const HaPlacer *p, int resource);
-/* Why the resource must not run on that node now; HA_REASON_NONE if it may. */
+/* Returns why the resource must not run on the node now, or HA_REASON_NONE if it may. */
 HaStatus ha_place_check(const HaPlacer *p, int resource, int node);
-/* The same for a command, which is also refused if failback would undo it. */
+/* Like ha_place_check(), but also refuses a commanded move that failback would undo. */
 HaStatus ha_place_check_command(const HaPlacer *p, int resource, int node);

@@ -1,23 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What would happen if nodes lost their power now: for `ha-manager plan` and doctor. Pure. */
+/* Predicts what would happen if nodes lost their power now, for `ha-manager plan` and doctor. This does no I/O. */
 #include "modules/ha-state/rules/decide.h"
 
 typedef struct HaFate {
         int resource;
-        int from, to;    /* to HA_NONE: it stays, and does not run */
-        HaStatus status; /* why it stays */
-        bool is_lost;    /* it should run, and would not */
+        int from, to;    /* `to` is HA_NONE if the resource stays, and does not run */
+        HaStatus status; /* why the resource stays */
+        bool is_lost;    /* the resource should run, and would not */
 } HaFate;
 
 typedef struct HaPlan {
-        VEC(HaFate) fates; /* of the resources on those nodes; without quorum, also on armed ones. Sorted by id */
-        size_t n_lost;     /* 0: the failure is absorbed */
+        /*
+         * The resources on the failing nodes, sorted by id. If the quorum is lost, those on armed nodes are included.
+         */
+        VEC(HaFate) fates;
+        size_t n_lost; /* the number of resources that would not restart */
         bool has_quorum;
-        unsigned wait_s; /* from Corosync's report of the loss to the starts */
+        unsigned wait_s; /* the time from Corosync's report of the loss until the guests start */
 } HaPlan;
 
-/* Needs no times in `c`. `ret` needs ha_plan_deinit() even after a failure. 0 or -ENOMEM. */
+/*
+ * Predicts the effects of losing the `failing` nodes. The times in `c` are not used. Returns 0 or -ENOMEM; `ret` always
+ * needs ha_plan_deinit().
+ */
 int ha_plan_failure(const HaCluster *c, HaNodeSet failing, HaPlan *ret);
-/* Frees what it owns; a zeroed one is fine. */
+/* Frees the plan's members. A zeroed plan is allowed. */
 void ha_plan_deinit(HaPlan *plan);

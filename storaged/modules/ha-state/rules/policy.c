@@ -104,7 +104,7 @@ static int add_node_rule(HaPolicy *p, const HaSection *s, HaNodeRule *rule)
         return 0;
 }
 
-/* The first of p->rules are the groups. */
+/* Applies a resource's group. p->rules begins with the groups, in their configured order. */
 static int join_group(HaPolicy *p, const HaConfig *config, int resource)
 {
         const HaSection *s = p->resources[resource].section, *group = ha_config_find(config, HA_FILE_GROUPS, s->group);
@@ -216,20 +216,19 @@ static int add_resource_rule(HaPolicy *p, const HaSection *s)
 static int add_rules(HaPolicy *p, const HaConfig *config)
 {
         HaNodeRule *next = p->rules;
-        int r = 0;
 
         VEC_EACH (s, &config->files[HA_FILE_GROUPS])
-                r = r ?: read_node_rule(p, s, HA_FILE_GROUPS, next++);
+                TRY(read_node_rule(p, s, HA_FILE_GROUPS, next++));
         VEC_EACH (s, &config->files[HA_FILE_RULES])
                 if (s->type == HA_TYPE_NODE_AFFINITY && !s->is_disabled)
-                        r = r ?: add_node_rule(p, s, next++);
+                        TRY(add_node_rule(p, s, next++));
         for (int i = 0; i < p->n_resources; i++)
                 if (p->resources[i].section->group)
-                        r = r ?: join_group(p, config, i);
+                        TRY(join_group(p, config, i));
         VEC_EACH (s, &config->files[HA_FILE_RULES])
                 if (s->type == HA_TYPE_RESOURCE_AFFINITY && !s->is_disabled)
-                        r = r ?: add_resource_rule(p, s);
-        return r;
+                        TRY(add_resource_rule(p, s));
+        return 0;
 }
 
 int ha_policy_init(HaPolicy *p, const HaConfig *config, const char *const *nodes, size_t n_nodes,

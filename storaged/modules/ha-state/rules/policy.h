@@ -2,14 +2,15 @@
 #pragma once
 /*
  * The configuration in the form that placement needs: names are indexes, groups and node rules are one thing, and
- * resources to keep together are bundles. A rule that conflicts with earlier ones is left out and reported. Pure.
+ * resources to keep together are bundles. A rule that conflicts with earlier rules is left out and reported. These
+ * functions do no I/O.
  */
 #include <stdint.h>
 
 #include "wire/config/ha-config.h"
 
 #define HA_NODES_MAX 64
-#define HA_NONE (-1) /* in place of an index */
+#define HA_NONE (-1) /* the index that stands for no node or resource */
 
 typedef uint64_t HaNodeSet;
 
@@ -25,7 +26,7 @@ static inline int ha_first_node(HaNodeSet set)
         return set ? __builtin_ctzll(set) : HA_NONE;
 }
 
-/* Declares `node`, each index in the set in turn. */
+/* Loops over the indexes in the set, and declares the loop variable `node`. */
 #define HA_EACH_NODE(node, set) \
         for (int node = ha_first_node(set); node >= 0; node = ha_first_node((set) & ~UINT64_C(1) << node))
 
@@ -33,20 +34,20 @@ static inline int ha_first_node(HaNodeSet set)
 typedef struct HaNodeRule {
         const HaSection *section;
         HaNodeSet allowed;
-        uint16_t ranks[HA_NODES_MAX]; /* 1 + the priority; 0: the node is not named */
+        uint16_t ranks[HA_NODES_MAX]; /* each node's priority plus 1, or 0 if the rule does not name the node */
 } HaNodeRule;
 
 /* Resources that run on one node. Most bundles have one member. */
 typedef struct HaBundle {
-        VEC(int) members;       /* empty if it was merged into another */
-        VEC(int) apart;         /* the resources that must run elsewhere than it; each stands for its bundle */
-        const HaNodeRule *rule; /* of any member, for all; or NULL */
+        VEC(int) members;       /* empty if the bundle was merged into another */
+        VEC(int) apart;         /* the resources whose bundles must run on other nodes */
+        const HaNodeRule *rule; /* a member's node rule, which applies to all members, or NULL */
 } HaBundle;
 
 typedef struct HaResource {
         const HaSection *section;
         HaBundle *bundle;
-        bool has_failback; /* with the nofailback of its group */
+        bool has_failback; /* false if the resource or its group turns failback off */
 } HaResource;
 
 typedef struct HaPolicy {
@@ -56,17 +57,20 @@ typedef struct HaPolicy {
         int n_resources;
         HaBundle *bundles;
         HaNodeRule *rules;
-        IgnoredLines ignored[HA_FILE_MAX]; /* in addition to those of the configuration */
+        IgnoredLines ignored[HA_FILE_MAX]; /* the ignored lines, in addition to those in HaConfig */
 } HaPolicy;
 
-/* Borrows `config` and `nodes`. `p` needs ha_policy_deinit() even after a failure. -E2BIG: too many nodes. */
+/*
+ * Builds the policy, which borrows `config` and `nodes`. Returns -E2BIG for too many nodes. `p` needs
+ * ha_policy_deinit() even after a failure.
+ */
 int ha_policy_init(HaPolicy *p, const HaConfig *config, const char *const *nodes, size_t n_nodes,
                    struct storaged_error *err);
-/* Frees what it owns; a zeroed one is fine. */
+/* Frees the policy's members. A zeroed policy is allowed. */
 void ha_policy_deinit(HaPolicy *p);
 /* The index of the node with this name, or HA_NONE. */
 int ha_policy_find_node(const HaPolicy *p, const char *name);
 /* The index of the resource with this id, or HA_NONE. */
 int ha_policy_find_resource(const HaPolicy *p, const char *id);
-/* For adding or changing a section: -EINVAL if `after` ignores something that `before` does not. */
+/* Checks a new or changed section. Returns -EINVAL if `after` ignores something that `before` does not. */
 int ha_policy_check_change(const HaPolicy *before, const HaPolicy *after, struct storaged_error *err);

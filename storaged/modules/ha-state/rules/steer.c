@@ -5,7 +5,7 @@
  */
 #include "modules/ha-state/rules/round.h"
 
-#define START_PAUSE_USEC (2 * USEC_PER_SEC) /* both double with each failure */
+#define START_PAUSE_USEC (2 * USEC_PER_SEC) /* this pause and the next double with each failure */
 #define MOVE_PAUSE_USEC (10 * USEC_PER_SEC)
 #define DOUBLINGS_MAX 5u
 
@@ -71,7 +71,7 @@ static bool awaits_turn(const HaRound *round, int i)
         return n >= c->max_migrations;
 }
 
-/* A move that no command has asked for. False: it has failed too often. */
+/* Begins or postpones an automatic move. Returns false if the move has failed too often. */
 static bool try_move(HaRound *round, int i, int node)
 {
         HaRecord *r = &round->d->records[i];
@@ -96,7 +96,7 @@ static bool try_move(HaRound *round, int i, int node)
         return true;
 }
 
-/* It does not run, and starts only where it may. */
+/* Queues the start of a stopped guest, or first moves the guest to a node where it may run. */
 static void start(HaRound *round, int i)
 {
         HaRecord *r = &round->d->records[i];
@@ -140,11 +140,14 @@ static void recover(HaRound *round, int i, enum ha_request request)
                 queue_start(round, i, choice.node);
         } else {
                 ha_round_enter(round, i, HA_STATE_STOPPED, choice.node);
-                round->placer.guests[choice.node]++; /* or all that are stopped would go to one node */
+                round->placer.guests[choice.node]++; /* otherwise all stopped guests would go to one node */
         }
 }
 
-/* max_restart more tries on the node, then max_relocate other nodes. If there is none, its own counts as one. */
+/*
+ * Retries a failed start max_restart times on the same node, and then on max_relocate other nodes. If no other node is
+ * available, a retry on the owner counts as a relocation.
+ */
 static void repeat_start(HaRound *round, int i)
 {
         const HaSection *config = round->c->policy->resources[i].section;
@@ -175,13 +178,14 @@ static void repeat_start(HaRound *round, int i)
         r->relocations++;
 }
 
-/* It runs, and keeps running where it is if there is no better node. */
+/* Moves a running guest if there is a better node, and otherwise leaves it where it is. */
 static void keep_running(HaRound *round, int i)
 {
         HaRecord *r = &round->d->records[i];
         HaChoice choice;
+        bool has_better_node, awaits_block_job;
 
-        /* The other nodes stay in `tried`, or failback would send it back to where it can't start. */
+        /* The other nodes stay in `tried`, or failback would return the guest to a node where it can't start. */
         r->tried &= ~ha_node_bit(r->owner);
         if (r->restarts + r->relocations > 0 &&
             ha_round_is_due(round, round->c->facts[i].report.usec + HA_STABLE_S * USEC_PER_SEC))
@@ -189,17 +193,19 @@ static void keep_running(HaRound *round, int i)
         if (r->home == r->owner && !(round->placer.draining & ha_node_bit(r->owner)))
                 r->home = HA_NONE;
         choice = ha_place(&round->placer, i);
+        has_better_node = choice.node != HA_NONE && choice.node != r->owner;
+        awaits_block_job = r->failed_moves > 0 && round->c->facts[i].has_block_job &&
+                           round->d->nodes[r->owner].shutdown == HA_SHUTDOWN_NONE;
         if (choice.node != r->owner && !round->c->facts[i].can_migrate &&
             round->c->facts[i].unfit & ha_node_bit(choice.node))
-                round->d->statuses[i] = (HaStatus) { HA_REASON_UNFIT, choice.node }; /* a try would stop it */
-        else if (choice.node != HA_NONE && choice.node != r->owner && r->failed_moves > 0 &&
-                 round->c->facts[i].has_block_job && round->d->nodes[r->owner].shutdown == HA_SHUTDOWN_NONE)
-                set_reason(round, i, HA_REASON_RETRY); /* when that job has ended */
-        else if (choice.node != HA_NONE && choice.node != r->owner)
+                round->d->statuses[i] = (HaStatus) { HA_REASON_UNFIT, choice.node }; /* a move would stop the guest */
+        else if (has_better_node && awaits_block_job)
+                set_reason(round, i, HA_REASON_RETRY);
+        else if (has_better_node)
                 (void) try_move(round, i, choice.node);
         else if (choice.status.reason != HA_REASON_NONE)
                 round->d->statuses[i] = choice.status;
-        else if (round->placer.n_moving == 0) /* another's move may hide the better node only until it fails, too */
+        else if (round->placer.n_moving == 0) /* another guest's move may hide the better node until that move fails */
                 r->failed_moves = 0;
 }
 
@@ -211,16 +217,21 @@ static bool lacks_storage(const HaCluster *c, int i, int node)
         return false;
 }
 
-/* It is killed only for a node on which it would start. That may be its own, if only its open files are dead. */
+/*
+ * Restarts a guest that has lost its disks, but only if some node could start it. That may be the guest's own node, if
+ * only the open files are dead.
+ */
 static void rescue(HaRound *round, int i)
 {
         const HaFacts *f = &round->c->facts[i];
         const HaRecord *r = &round->d->records[i];
         const uint64_t due = f->cut_off_usec > 0 ? f->cut_off_usec + HA_CUT_OFF_S * USEC_PER_SEC : 0;
         const HaChoice choice = ha_place(&round->placer, i);
+        const bool has_fit_node = ha_node_bit(choice.node) & ~f->unfit;
+        const bool restarts_in_place =
+                f->reach == HA_REACH_FAILS && !lacks_storage(round->c, i, r->owner) && !has_fit_node;
 
-        if (f->reach == HA_REACH_FAILS && !lacks_storage(round->c, i, r->owner) && due > 0 &&
-            !(ha_node_bit(choice.node) & ~f->unfit) && ha_round_is_due(round, due))
+        if (restarts_in_place && due > 0 && ha_round_is_due(round, due))
                 ha_round_enter(round, i, HA_STATE_REQUEST_STOP, r->owner);
         else if (choice.node == HA_NONE)
                 round->d->statuses[i] = choice.status;
@@ -246,15 +257,18 @@ static bool has_fit_alternative(HaRound *round, int i)
         return ha_node_bit(node) & ~round->c->facts[i].unfit;
 }
 
-/* The other nodes may lack something that no check knows of, or its last changes. So the one where it ran gets a try.
+/*
+ * Sends a guest that can't start after a failover back to the node where it last ran. The other nodes may lack the
+ * guest's last changes, or something that no check detects.
  */
 static void return_to_origin(HaRound *round, int i)
 {
         HaRecord *r = &round->d->records[i];
         const int node = r->origin;
 
-        if (node == HA_NONE || r->is_unstoppable || round->c->mode != HA_ARMED ||
-            ha_place_check(&round->placer, i, node).reason != HA_REASON_NONE)
+        if (node == HA_NONE || r->is_unstoppable || round->c->mode != HA_ARMED)
+                return;
+        if (ha_place_check(&round->placer, i, node).reason != HA_REASON_NONE)
                 return;
         r->origin = HA_NONE;
         r->tried |= ha_node_bit(r->owner);
@@ -267,10 +281,10 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         HaRecord *r = &round->d->records[i];
         HaNodeSet unfit = outcome == HA_OUTCOME_ENDED ? 0 : round->c->facts[i].unfit & ha_node_bit(r->owner);
 
-        /* The check may be wrong, as when a hook creates the bridge. A start that had to wait has not confirmed it. */
+        /* A node may be wrongly called unfit, as when a hook creates the bridge. A blocked start proves nothing. */
         if (unfit && outcome == HA_OUTCOME_BLOCKED && !has_fit_alternative(round, i))
                 unfit = 0;
-        if (outcome == HA_OUTCOME_ENDED) /* what kept it from migrating does not keep it from starting elsewhere */
+        if (outcome == HA_OUTCOME_ENDED) /* a guest that could not migrate may still start elsewhere */
                 r->failed_moves = 0;
         if (outcome == HA_OUTCOME_RUNNING) {
                 r->is_queued = false;
@@ -284,7 +298,7 @@ static void steer_started(HaRound *round, int i, enum ha_outcome outcome)
         } else if (r->is_queued) {
                 start(round, i);
         } else if (outcome != HA_OUTCOME_NONE && (unfit || lacks_storage(round->c, i, r->owner))) {
-                /* That is its node's failure, and uses up no try. */
+                /* The node is at fault, so the failure does not count against the guest's tries. */
                 r->tried |= unfit;
                 r->lacking |= unfit;
                 ha_round_enter(round, i, HA_STATE_STOPPED, r->owner);
@@ -307,12 +321,11 @@ void ha_steer(HaRound *round, int resource)
         HaRecord *r = &round->d->records[resource];
         enum ha_outcome outcome = ha_get_outcome(r, &round->c->facts[resource]);
         bool is_online = round->placer.online & ha_node_bit(r->owner);
+        bool is_idle_and_movable = r->state == HA_STATE_STOPPED && r->is_guarded && request != HA_REQUEST_DISABLED;
 
         if (r->is_released || request == HA_REQUEST_IGNORED)
                 return;
-        if (r->state == HA_STATE_RECOVERY ||
-            (r->state == HA_STATE_STOPPED && r->is_guarded && request != HA_REQUEST_DISABLED &&
-             ha_node_is_out_on_standby(round, r->owner))) {
+        if (r->state == HA_STATE_RECOVERY || (is_idle_and_movable && ha_node_is_out_on_standby(round, r->owner))) {
                 r->wish = HA_NONE;
                 recover(round, resource, request);
                 return;
@@ -321,7 +334,7 @@ void ha_steer(HaRound *round, int resource)
                 return_to_origin(round, resource);
         if (r->state != HA_STATE_STARTED && r->state != HA_STATE_STOPPED)
                 return;
-        if (request != HA_REQUEST_STARTED) /* a new request tries these nodes again */
+        if (request != HA_REQUEST_STARTED) /* the next request to start tries the unfit nodes again */
                 r->tried &= ~round->c->facts[resource].unfit;
         r->tried &= ~(r->lacking & round->placer.online & ~round->c->facts[resource].unfit);
         r->lacking &= r->tried;
