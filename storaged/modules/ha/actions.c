@@ -5,6 +5,7 @@
  */
 #include "modules/ha/actions.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/try.h"
@@ -16,23 +17,25 @@
 
 typedef struct Action {
         enum ha_action_kind kind;
-        uint64_t fences; /* of the node's record, when it was last found to be wanted */
+        uint64_t fences; /* the node's fence count when the action was last found to be needed */
         char node[256];
 } Action;
 
-/* 1 or 0. The node may have rebooted since the decision, or another node may be the manager. */
+/* Returns 1 if the action is still needed, else 0. The node may have rebooted, or the manager may have changed. */
 static int is_wanted(Job *j, const char *name, void *data, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
         Action *action = data;
-        int r = job_ha_view_load(j, &v, err), node = r < 0 ? HA_NONE : ha_policy_find_node(&v.store.policy, name);
+        int node;
 
+        TRY(job_ha_view_load(j, &v, err));
+        node = ha_policy_find_node(&v.store.policy, name);
         if (node == HA_NONE || v.cluster.manager_usec == 0 || v.store.nodes[node].state != HA_NODE_DOWN)
-                return r;
+                return 0;
         if (ha_view_explain(&v, &d) < 0)
                 return error_oom(err);
-        /* An explanation takes no account of the pulse, so it must not lend the node a proof. */
+        /* Require a stored proof: ha_view_explain() ignores the quorum checks, so its own proofs don't count. */
         if (action->kind == HA_ACTION_BREAK_LOCKS && v.store.nodes[node].proof == HA_PROOF_NONE)
                 return 0;
         action->fences = v.store.nodes[node].fences;
@@ -77,7 +80,7 @@ static int note_off(Job *j, const Action *a, struct storaged_error *err)
         return record.number == s.nodes[node].number ? 0 : job_ha_store_write_node(j, &s, node, &record, err);
 }
 
-/* It is switched on even if the proof could not be written: its reboot is a proof, too. */
+/* Switches the node off and on. It is switched on even if `off` can't be recorded, as a reboot is a proof too. */
 static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Action *a = data;
@@ -92,21 +95,19 @@ static int cycle_power(Job *j, void *data, json_object **ret, struct storaged_er
 }
 
 typedef struct Kind {
-        BackgroundTask background_task; /* its name is also the type of its task */
+        BackgroundTask background_task; /* its name is also the type of the task that users see */
         int (*run)(Job *j, void *action, json_object **ret, struct storaged_error *err);
 } Kind;
 
 static const Kind kinds[HA_ACTION_UNFENCE + 1];
 
-/* The task works on a copy, because it may outlast this job when storaged ends. */
+/* Runs the action as a task. The task gets a copy of the action, because it may outlive this job at shutdown. */
 static int run_task(Job *j, const Action *a, struct storaged_error *err)
 {
-        AUTO(freep) Action *copy = malloc(sizeof(*copy));
+        AUTO(freep) Action *copy = xcalloc(1, sizeof(*copy));
         const Kind *k = &kinds[a->kind];
         JobCall *call;
 
-        if (!copy)
-                return error_oom(err);
         call = job_call_new(j, err, "waiting for the task %s", k->background_task.name);
         if (!call)
                 return err->code;
@@ -123,14 +124,17 @@ static int run_task(Job *j, const Action *a, struct storaged_error *err)
         return job_call_wait(call, NULL, NULL, NULL, err);
 }
 
-/* It ends only when it is no longer wanted, so that one without effect is not begun again at once. */
+/* Repeats the action, with pauses, while it is needed. Otherwise an action without effect would restart at once. */
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         Action *a = data;
         int r = is_wanted(j, a->node, a, err);
 
-        if (r > 0)
-                r = run_task(j, a, err) ?: is_wanted(j, a->node, a, err);
+        if (r > 0) {
+                r = run_task(j, a, err);
+                if (r == 0)
+                        r = is_wanted(j, a->node, a, err);
+        }
         background_task_schedule(job_get_core(j), &ha_manager_background_task, 0);
         return r > 0 ? BACKGROUND_E_AGAIN : r;
 }
@@ -152,13 +156,14 @@ static const Kind kinds[HA_ACTION_UNFENCE + 1] = {
         [HA_ACTION_UNFENCE] = { ACTION_BACKGROUND_TASK("unfence", "HA: can't unfence node %s"), change_fence },
 };
 
-/* After a failure here, it comes again with the next decision. */
+/* Starts the action's background task. If that fails, the next decision asks for the action again. */
 static void begin(Core *c, enum ha_action_kind kind, const char *node)
 {
-        Action *a = background_task_has(c, &kinds[kind].background_task, node) ? NULL : calloc(1, sizeof(*a));
+        Action *a;
 
-        if (!a)
+        if (background_task_has(c, &kinds[kind].background_task, node))
                 return;
+        a = xcalloc(1, sizeof(*a));
         a->kind = kind;
         (void) snprintf(a->node, sizeof(a->node), "%s", node);
         (void) background_task_add(c, &kinds[kind].background_task, node, a);

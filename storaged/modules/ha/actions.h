@@ -3,5 +3,5 @@
 /* Carries out the actions of the manager's decisions. */
 #include "modules/ha/view.h"
 
-/* Does not wait. An action that is already under way for that node is not begun again. */
+/* Begins an action without waiting, unless the same action is already under way for the node. */
 void ha_action_begin(Core *c, const HaView *v, const HaAction *a);

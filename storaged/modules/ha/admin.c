@@ -2,6 +2,7 @@
 /* Each change is made by the node that gets the request, under HA_LOCK. None waits for the manager. */
 #include "modules/ha/admin.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -10,6 +11,7 @@
 #include "modules/ha-state/rules/command.h"
 #include "modules/ha/adopt.h"
 #include "modules/ha/setup.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define REMOVAL_PATIENCE_S 2
@@ -35,11 +37,10 @@ static int apply(const HaStore *s, const HaEdit *edit, Texts *ret, struct storag
 
 static int make_directory(Core *c, void *data, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/ha", c->paths.cluster);
+        AUTO(freep) char *path = xasprintf("%s/ha", c->paths.cluster);
+        int r = fs_mkdir_p(path, 0755);
 
         (void) data;
-        r = r < 0 ? r : fs_mkdir_p(path, 0755);
         return r < 0 ? error_set(err, r, "can't create %s/ha: %s", c->paths.cluster, fs_strerror(r)) : 0;
 }
 
@@ -61,7 +62,9 @@ static const char *get_pair(const HaEdit *edit, const char *key)
         return NULL;
 }
 
-/* For a new resource, or new volumes. It turns autostart off, so all else that can refuse the change comes first. */
+/*
+ * Adopts the guest of a new resource, or of one with new volumes. That turns autostart off, so all checks come first.
+ */
 static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -83,16 +86,25 @@ static int adopt(Job *j, const HaEdit *edit, char **ret_xml, struct storaged_err
         return job_ha_adopt(j, resource, ret_xml, err);
 }
 
-/* A failover would not wait for the fence of a volume that the unit still has open, and nobody would release it. */
+static bool may_be_running(enum ha_state state)
+{
+        return state != HA_STATE_NEW && state != HA_STATE_STOPPED && state != HA_STATE_RECOVERY &&
+               state != HA_STATE_ERROR;
+}
+
+/*
+ * Refuses to take a volume from a unit that may be running. A failover would not wait for the fence of that volume, and
+ * nobody would release it.
+ */
 static int check_volumes(const HaStore *s, int resource, const HaEdit *edit, struct storaged_error *err)
 {
         const StrList *old = &s->policy.resources[resource].section->volumes;
-        const char *volumes = get_pair(edit, "volumes") ?: strstr(edit->unset ?: "", "volumes") ? "" : NULL;
-        enum ha_state state = s->records[resource].state;
+        const char *volumes = get_pair(edit, "volumes");
         AUTO(strlist_deinit) StrList kept = STRLIST_INIT;
 
-        if (!volumes || !ha_store_is_managed(s, resource) || state == HA_STATE_NEW || state == HA_STATE_STOPPED ||
-            state == HA_STATE_RECOVERY || state == HA_STATE_ERROR)
+        if (!volumes && edit->unset && strstr(edit->unset, "volumes"))
+                volumes = "";
+        if (!volumes || !ha_store_is_managed(s, resource) || !may_be_running(s->records[resource].state))
                 return 0;
         if (strlist_split(&kept, volumes, ",; ") < 0)
                 return error_oom(err);
@@ -105,6 +117,7 @@ static int check_volumes(const HaStore *s, int resource, const HaEdit *edit, str
 
 static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error *err)
 {
+        const bool deletes_domain = edit->unset && strstr(edit->unset, "domain");
         int i = ha_policy_find_resource(&s->policy, edit->id);
         const char *state = get_pair(edit, "state"), *domain = get_pair(edit, "domain");
 
@@ -113,8 +126,7 @@ static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error
         if (s->records[i].state == HA_STATE_ERROR && state && !str_eq(state, "disabled"))
                 return error_set(err, -EBUSY, "service '%s' in error state, must be disabled and fixed first",
                                  edit->id);
-        if ((domain && !str_eq(domain, ha_resource_get_name(s->policy.resources[i].section))) ||
-            (edit->unset && strstr(edit->unset, "domain")))
+        if ((domain && !str_eq(domain, ha_resource_get_name(s->policy.resources[i].section))) || deletes_domain)
                 return error_set_param(err, -EINVAL, "domain", "the domain of %s is fixed: remove it and add it again",
                                        edit->id);
         return check_volumes(s, i, edit, err);
@@ -123,23 +135,27 @@ static int check_set(const HaStore *s, const HaEdit *edit, struct storaged_error
 static int break_lock(Core *c, void *data, struct storaged_error *err)
 {
         (void) data, (void) err;
-        (void) cluster_lock_break_idle(c->paths.cluster, 0, HA_LOCK, REMOVAL_PATIENCE_S); /* else the caller waits */
+        /* If the lock can't be broken, the caller waits for it. */
+        (void) cluster_lock_break_idle(c->paths.cluster, 0, HA_LOCK, REMOVAL_PATIENCE_S);
         return 0;
 }
 
-/* A storaged that hangs must not keep a resource under HA. Once it has lost the lock, its writes fail. */
+/*
+ * Locks the store, and breaks an idle lock if necessary, because a hung storaged must not keep a resource under HA. The
+ * writes of that storaged fail once it has lost the lock.
+ */
 static int lock_for_removal(Job *j, HaStore *s, struct storaged_error *err)
 {
         int r = job_lock(j, HA_LOCK, false, REMOVAL_PATIENCE_S * USEC_PER_SEC, &s->lock, err);
 
-        if (r != -ETIMEDOUT) {
-                if (r < 0)
-                        return r;
+        if (r >= 0)
                 return job_ha_store_load(j, s, err);
-        }
+        if (r != -ETIMEDOUT)
+                return r;
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
-        r = membership_is_majority(job_get_core(j)->members) ? job_in_io_thread(j, break_lock, NULL, err) : 0;
-        return r ?: job_ha_store_lock(j, s, err);
+        if (membership_is_majority(job_get_core(j)->members))
+                TRY(job_in_io_thread(j, break_lock, NULL, err));
+        return job_ha_store_lock(j, s, err);
 }
 
 static bool has_definition(Job *j, const char *id)
@@ -150,15 +166,15 @@ static bool has_definition(Job *j, const char *id)
         return job_ha_definition_read(j, id, &xml, &ignored) >= 0 && xml;
 }
 
-/* The guest's node may be dead, so this may be the only definition within reach. */
+/* Removes a resource's files, but keeps a local copy of its definition, because the guest's node may be dead. */
 static int forget(Job *j, const HaStore *s, const char *id, struct storaged_error *err)
 {
         AUTO(freep) char *xml = NULL;
-        int r = job_ha_definition_read(j, id, &xml, err);
 
-        if (r >= 0 && xml)
-                r = definition_set_aside(job_get_core(j), id, "removed", xml, err);
-        return r < 0 ? r : job_ha_store_forget(j, s, id, err);
+        TRY(job_ha_definition_read(j, id, &xml, err));
+        if (xml)
+                TRY(definition_set_aside(job_get_core(j), id, "removed", xml, err));
+        return job_ha_store_forget(j, s, id, err);
 }
 
 int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
@@ -168,34 +184,39 @@ int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
         AUTO(freep) char *xml = NULL;
-        int r = is_new || get_pair(edit, "volumes") ? adopt(j, edit, &xml, err) : 0;
+        bool lacks_section;
+        int r;
 
-        if (r >= 0)
-                r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
+        if (is_new || get_pair(edit, "volumes"))
+                TRY(adopt(j, edit, &xml, err));
+        r = is_removal ? lock_for_removal(j, &s, err) : job_ha_store_lock(j, &s, err);
         /* A damaged record must not keep a resource under HA. The files are read before the records. */
         if (r == -EBADMSG && is_removal && s.policy.n_resources > 0) {
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
                 r = 0;
         }
-        r = r ?: apply(&s, edit, &t, err);
-        if (r == -ENOENT && is_removal && s.lock && has_definition(j, edit->id)) { /* its section was deleted by hand */
+        if (r == 0)
+                r = apply(&s, edit, &t, err);
+        lacks_section = r == -ENOENT && s.lock;
+        if (is_removal && lacks_section && has_definition(j, edit->id)) { /* the section was deleted by hand */
                 *err = (struct storaged_error) STORAGED_ERROR_INIT;
                 return forget(j, &s, edit->id, err);
         }
-        if (r >= 0 && is_resource && edit->kind == HA_EDIT_SET)
-                r = check_set(&s, edit, err);
-        if (r >= 0 && is_new)
-                r = forget(j, &s, edit->id, err);
-        /* Its UUID tells the guest that was checked from a namesake that appears before the manager has found it. */
-        if (r >= 0 && is_new && xml)
-                r = job_ha_definition_write(j, edit->id, xml, err);
-        r = r ?: write_texts(j, &s, &t, err);
-        if (r >= 0 && is_removal) {
-                struct storaged_error ignored = STORAGED_ERROR_INIT; /* what is left is an orphan, and does no harm */
+        TRY(r);
+        if (is_resource && edit->kind == HA_EDIT_SET)
+                TRY(check_set(&s, edit, err));
+        if (is_new)
+                TRY(forget(j, &s, edit->id, err));
+        /* Publish the UUID now, as another domain of this name may appear before the manager has found the guest. */
+        if (is_new && xml)
+                TRY(job_ha_definition_write(j, edit->id, xml, err));
+        TRY(write_texts(j, &s, &t, err));
+        if (is_removal) {
+                struct storaged_error ignored = STORAGED_ERROR_INIT; /* a leftover record does no harm */
 
                 (void) forget(j, &s, edit->id, &ignored);
         }
-        return r;
+        return 0;
 }
 
 int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_error *err)
@@ -235,35 +256,29 @@ static int lock_resource(Job *j, const char *id, HaView *v, struct storaged_erro
         return r != HA_NONE ? r : error_set(err, -ENOENT, "resource '%s' is not HA managed", id);
 }
 
-static int describe_move(const HaPolicy *p, const HaDecision *d, int resource, int node, json_object *o)
+static json_object *describe_move(const HaPolicy *p, const HaDecision *d, int resource, int node)
 {
-        AUTO_JSON *along = json_object_new_array();
-        int r = json_add_string(o, "sid", p->resources[resource].section->id)
-                        ?: json_add_string(o, "requested-node", p->nodes[node]);
+        AUTO_JSON *along = json_array();
 
         VEC_EACH (i, &p->resources[resource].bundle->members)
                 if (*i != resource && d->records[*i].wish == node)
-                        r = r ?: json_push(along, json_object_new_string(p->resources[*i].section->id));
-        return r < 0 || !along || json_object_array_length(along) == 0
-                       ? r
-                       : json_add(o, "comigrated-resources", TAKE(along));
+                        json_array_append(along, json_string(p->resources[*i].section->id));
+        return JSON_OBJECT(J_STRING("sid", p->resources[resource].section->id),
+                           J_STRING("requested-node", p->nodes[node]),
+                           J_IF(json_object_array_length(along) > 0, J_VALUE("comigrated-resources", TAKE(along))));
 }
 
 int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_object **ret, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
-        AUTO_JSON *o = json_object_new_object();
-        int i = lock_resource(j, id, &v, err), to = i < 0 ? i : ha_locate_node(&v.store.policy, "node", node, err);
+        int i, to;
 
-        if (to < 0)
-                TRY(to);
-        else
-                TRY(ha_command_move(&v.cluster, i, to, is_live, &d, err));
-        if (describe_move(&v.store.policy, &d, i, to, o) < 0)
-                return error_oom(err);
+        i = TRY(lock_resource(j, id, &v, err));
+        to = TRY(ha_locate_node(&v.store.policy, "node", node, err));
+        TRY(ha_command_move(&v.cluster, i, to, is_live, &d, err));
         TRY(job_ha_view_write(j, &v, &d, err));
-        *ret = TAKE(o);
+        *ret = describe_move(&v.store.policy, &d, i, to);
         return 0;
 }
 
@@ -274,12 +289,13 @@ int job_ha_stop(Job *j, const char *id, unsigned timeout_s, struct storaged_erro
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
         AUTO(texts_deinit) Texts t = { 0 };
-        int i = lock_resource(j, id, &v, err);
-        int r = i < 0 ? i : ha_command_stop(&v.cluster, i, timeout_s, &d, err);
+        int i = TRY(lock_resource(j, id, &v, err));
 
-        r = r ?: apply(&v.store, &edit, &t, err) ?: job_ha_view_write(j, &v, &d, err);
-        if (r < 0 || v.store.policy.resources[i].section->request == HA_REQUEST_DISABLED)
-                return r;
+        TRY(ha_command_stop(&v.cluster, i, timeout_s, &d, err));
+        TRY(apply(&v.store, &edit, &t, err));
+        TRY(job_ha_view_write(j, &v, &d, err));
+        if (v.store.policy.resources[i].section->request == HA_REQUEST_DISABLED)
+                return 0;
         return write_texts(j, &v.store, &t, err);
 }
 
@@ -287,10 +303,10 @@ int job_ha_set_maintenance(Job *j, const char *node, bool is_on, struct storaged
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
-        int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
+        int i;
 
-        if (i < 0)
-                return i;
+        TRY(job_ha_view_lock(j, &v, err));
+        i = TRY(ha_locate_node(&v.store.policy, "node", node, err));
         TRY(ha_command_maintenance(&v.cluster, i, is_on, &d, err));
         return job_ha_view_write(j, &v, &d, err);
 }
@@ -299,14 +315,13 @@ int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
-        int i = job_ha_view_lock(j, &v, err) ?: ha_locate_node(&v.store.policy, "node", node, err);
+        int i;
 
-        if (i < 0)
-                TRY(i);
-        else
-                TRY(ha_command_confirm_off(&v.cluster, i, &d, err));
+        TRY(job_ha_view_lock(j, &v, err));
+        i = TRY(ha_locate_node(&v.store.policy, "node", node, err));
+        TRY(ha_command_confirm_off(&v.cluster, i, &d, err));
         TRY(job_ha_view_write(j, &v, &d, err));
-        /* without HA resources, no agent reads the record */
+        /* Update the membership here, because no agent reads the record while there are no HA resources. */
         membership_set_confirmed_off(job_get_core(j)->members, node, true);
         return 0;
 }
@@ -314,8 +329,10 @@ int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err)
 int job_ha_set_mode(Job *j, enum ha_mode mode, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int r = mode == HA_ARMED && ha_is_used(job_get_core(j)) ? job_ha_check_setup(j, "arm HA", err) : 0;
 
-        return r ?: job_ha_store_lock(j, &s, err) ?: ha_command_check_mode(s.mode, mode, err)
-                ?: job_ha_store_write_mode(j, &s, mode, err);
+        if (mode == HA_ARMED && ha_is_used(job_get_core(j)))
+                TRY(job_ha_check_setup(j, "arm HA", err));
+        TRY(job_ha_store_lock(j, &s, err));
+        TRY(ha_command_check_mode(s.mode, mode, err));
+        return job_ha_store_write_mode(j, &s, mode, err);
 }

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What administrators change: the files below ha/, the mode, and the records by a command. */
+/* The changes that administrators make: edits of the files below ha/, the mode, and commands. */
 #include "modules/ha-state/rules/edit.h"
 #include "modules/ha/view.h"
 
 int job_ha_configure(Job *j, const HaEdit *edit, struct storaged_error *err);
-/* *ret: {"sid", "requested-node", "comigrated-resources"?} */
+/* Requests a migration or relocation. *ret gets {"sid", "requested-node", "comigrated-resources"?}. */
 int job_ha_move(Job *j, const char *id, const char *node, bool is_live, json_object **ret, struct storaged_error *err);
 int job_ha_stop(Job *j, const char *id, unsigned timeout_s, struct storaged_error *err);
 int job_ha_set_maintenance(Job *j, const char *node, bool is_on, struct storaged_error *err);
 int job_ha_confirm_off(Job *j, const char *node, struct storaged_error *err);
 int job_ha_set_mode(Job *j, enum ha_mode mode, struct storaged_error *err);
 
-/* The index of a node, or -EINVAL with `err` at `param`. */
+/* Returns the index of a node, or -EINVAL with an error about the parameter `param`. */
 int ha_locate_node(const HaPolicy *p, const char *param, const char *name, struct storaged_error *err);
 /* Sets the `domain` of a resource whose guest was renamed. Users can't change that option. */
 int job_ha_set_domain(Job *j, const char *id, const char *name, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All nodes check first, so a refusal changes nothing. */
+/* An adoption begins with a dry run on all nodes, so a refusal changes nothing. */
 #include "modules/ha/adopt.h"
 
 #include "base/alloc.h"
@@ -23,37 +23,27 @@ static void adoption_free(void *data)
 {
         Adoption *a = data;
 
-        if (a)
-                ha_guest_deinit(&a->guest);
+        ha_guest_deinit(&a->guest);
         free(a);
 }
 
 static int adopt_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
-        AUTO_JSON *answer = json_object_new_object();
-        json_object *storages = json_ensure(answer, "storages", json_object_new_array);
+        AUTO_JSON *storages = json_array();
         AUTO(domain_deinit) Domain domain = { 0 };
         HaSighting seen = { 0 };
         Adoption *a = data;
-        int r;
 
-        if (!a || !storages)
-                return error_oom(err);
-        r = a->guest.runner->find(j, &a->guest, false, &seen, err);
-        if (r >= 0)
-                r = a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err);
-        if (r >= 0 && a->with_definition && profile.is_known && a->guest.runner == &ha_domain_runner)
-                r = job_domain_read(j, a->guest.name, &domain, err);
-        if (r < 0)
-                return r;
-        JSON_SET(answer, J_STRING("xml", domain.xml));
-        r = json_add_bool01(answer, "found", profile.is_known) ?: json_add_bool01(answer, "running", seen.pid > 0) ?: json_add_uint(answer, "memory", profile.memory);
-        for (size_t i = 0; r >= 0 && i < profile.storages.n; i++)
-                r = json_push_unique(storages, profile.storages.items[i]);
-        if (r < 0)
-                return error_oom(err);
-        *ret = TAKE(answer);
+        TRY(a->guest.runner->find(j, &a->guest, false, &seen, err));
+        TRY(a->guest.runner->adopt(j, &a->guest, a->is_dry_run, &profile, err));
+        if (a->with_definition && profile.is_known && a->guest.runner == &ha_domain_runner)
+                TRY(job_domain_read(j, a->guest.name, &domain, err));
+        VEC_EACH (storage, &profile.storages)
+                alloc_check(json_push_unique(storages, *storage) >= 0);
+        *ret = JSON_OBJECT(J_VALUE("storages", TAKE(storages)), J_STRING("xml", domain.xml),
+                           J_BOOL01("found", profile.is_known), J_BOOL01("running", seen.pid > 0),
+                           J_UINT("memory", profile.memory));
         return 0;
 }
 
@@ -68,22 +58,22 @@ void ha_adopt_here(Core *c, const HaAdoption *adoption, reply_fn fn, void *userd
                 fn(userdata, NULL, &err);
                 return;
         }
-        a = calloc(1, sizeof(*a));
-        if (a && (strlist_split(&volumes, adoption->volumes ?: "", ",") < 0 ||
-                  ha_guest_set(&a->guest, &(HaSection) { .type = str_skip(id, "unit:") ? HA_TYPE_UNIT : HA_TYPE_VM,
-                                                         .id = id,
-                                                         .domain = (char *) adoption->domain,
-                                                         .volumes = volumes }) < 0))
-                adoption_free(TAKE(a));
-        if (a) {
-                a->is_dry_run = adoption->is_dry_run;
-                a->with_definition = adoption->with_definition && !adoption->is_dry_run;
-        }
+        alloc_check(strlist_split(&volumes, adoption->volumes ?: "", ",") >= 0);
+        a = xcalloc(1, sizeof(*a));
+        ha_guest_set(&a->guest, &(HaSection) { .type = str_skip(id, "unit:") ? HA_TYPE_UNIT : HA_TYPE_VM,
+                                               .id = id,
+                                               .domain = (char *) adoption->domain,
+                                               .volumes = volumes });
+        a->is_dry_run = adoption->is_dry_run;
+        a->with_definition = adoption->with_definition && !adoption->is_dry_run;
         job_begin(c, &(JobSpec) { .name = "adopt", .id = id, .run = adopt_run, .data = a, .free_data = adoption_free },
                   fn, userdata);
 }
 
-/* 1 or 0. The command deletes the record under the lock; a mistake in the file leaves it. */
+/*
+ * Returns 1 if a command has removed the resource, else 0. A command deletes the record under the lock, whereas a
+ * mistake in resources.cfg leaves the record.
+ */
 static int was_removed(Job *j, const char *id, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -100,10 +90,11 @@ static int was_removed(Job *j, const char *id, struct storaged_error *err)
 static int give_back_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Adoption *a = data;
-        int r = a ? was_removed(j, a->guest.id, err) : error_oom(err);
 
         (void) ret;
-        return r <= 0 ? r : job_domain_do(j, a->guest.name, DOMAIN_AUTOSTART_ON, err);
+        if (TRY(was_removed(j, a->guest.id, err)) == 0)
+                return 0;
+        return job_domain_do(j, a->guest.name, DOMAIN_AUTOSTART_ON, err);
 }
 
 static void on_given_back(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -116,17 +107,16 @@ static void on_given_back(void *userdata, const Reply *reply, const struct stora
 void ha_give_back(Core *c, const char *id, const char *name)
 {
         const HaSection section = { .type = HA_TYPE_VM, .id = (char *) id, .domain = (char *) name };
-        Adoption *a = calloc(1, sizeof(*a));
+        Adoption *a = xcalloc(1, sizeof(*a));
 
-        if (a && ha_guest_set(&a->guest, &section) < 0)
-                adoption_free(TAKE(a));
+        ha_guest_set(&a->guest, &section);
         job_begin(c,
                   &(JobSpec) {
                           .name = "autostart", .id = id, .run = give_back_run, .data = a, .free_data = adoption_free },
                   on_given_back, NULL);
 }
 
-/* --- on the node that adds it */
+/* --- on the node that adds the resource */
 
 static int ask(Job *j, const HaSection *s, const StrList *nodes, bool is_dry_run, Answers *ret,
                struct storaged_error *err)
@@ -146,7 +136,7 @@ static int ask(Job *j, const HaSection *s, const StrList *nodes, bool is_dry_run
                        err);
 }
 
-/* A unit exists on all nodes, and a domain on one. */
+/* Chooses the answer of the guest's node: the only node that defines the domain, or that runs the unit. */
 static int choose(const HaSection *s, const Answers *answers, const NodeAnswer **ret, struct storaged_error *err)
 {
         const char *key = s->type == HA_TYPE_UNIT ? "running" : "found";

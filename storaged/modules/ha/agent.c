@@ -10,11 +10,13 @@
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
 
+#include "base/alloc.h"
 #include "base/boot-id.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/parse.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
 #include "core/nodes/guard-client.h"
@@ -37,8 +39,8 @@
 #define STARTS_AT_ONCE 8
 #define START_TURN_USEC (30 * USEC_PER_SEC) /* a start that hangs for longer leaves its turn to another */
 #define MEASURE_USEC (60 * USEC_PER_SEC)
-#define HOST_MEMORY_MAX (UINT64_C(2) << 30) /* or an eighth */
-#define MEMORY_STEP (UINT64_C(64) << 20)    /* so that the report does not change all the time */
+#define HOST_MEMORY_MAX (UINT64_C(2) << 30) /* the host's reserve, or an eighth of all memory if that is less */
+#define MEMORY_STEP (UINT64_C(64) << 20)    /* rounding keeps the report from changing all the time */
 
 HaAgent *ha_agent_get(Core *c)
 {
@@ -74,7 +76,7 @@ void ha_agent_end(Core *c)
 static int on_definition(sd_event_source *source, const struct inotify_event *event, void *core)
 {
         (void) source, (void) event;
-        if (!ha_is_used(core)) /* the record of a lost node's guest may be left */
+        if (!ha_is_used(core)) /* a lost node's guest may still have a record */
                 background_task_schedule(core, &ha_use_background_task, 0);
         background_task_schedule(core, &ha_agent_background_task, 0);
         return 0;
@@ -86,7 +88,9 @@ static void watch_domains(Core *c, const char *top, sd_event_source **source)
 
         if (*source || str_printf(&path, "%s/%s/libvirt/qemu", c->paths.root, top) < 0)
                 return;
-        /* libvirt may create this folder only with the first definition, and without resources no round would follow.
+        /*
+         * Create the folder: libvirt may do so only with the first definition, and without resources no later round
+         * would set up the watch.
          */
         if (str_eq(top, "etc"))
                 (void) mkdir(path, 0755);
@@ -114,16 +118,17 @@ static bool is_same_guest(const HaGuest *g, const HaSection *resource)
         return is_same;
 }
 
-static int update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
+static void update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
 {
         const HaSection *section = s->policy.resources[i].section;
         const HaRecord *record = &s->records[i];
         bool was_defined = r->is_defined, is_managed = record->state != HA_STATE_NEW && !record->is_released;
-        int n = str_set(&r->target, record->target == HA_NONE ? NULL : s->policy.nodes[record->target]);
+        const bool enters_fence = record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE;
 
-        if (n >= 0 && !is_same_guest(&r->guest, section)) {
+        str_assign(&r->target, record->target == HA_NONE ? NULL : s->policy.nodes[record->target]);
+        if (!is_same_guest(&r->guest, section)) {
                 strmap_remove(&a->by_id, &r->by_id);
-                n = ha_guest_set(&r->guest, section);
+                ha_guest_set(&r->guest, section);
                 strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
                 r->is_stale = r->has_new_config = true;
         }
@@ -140,11 +145,12 @@ static int update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
 
                 r->is_stale |= record->order != r->record.order || !str_eq(uuid.text, r->uuid.text);
         }
-        if (!r->is_known ||
-            (local_resource_is_domain(r) && record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE))
-                ha_fitness_doubt(r);
+        if (!r->is_known || (local_resource_is_domain(r) && enters_fence))
+                ha_fitness_schedule_check(r);
         r->record = *record;
-        /* A unit exists on all nodes. A stopped one begins where its volumes are held, or else on the first node. */
+        /*
+         * A unit exists on all nodes. A new, stopped unit belongs to the holder of its volumes, or to the first node.
+         */
         if (local_resource_is_domain(r))
                 r->is_defined =
                         !local_resource_has_name_conflict(r) && ha_domain_query(r->core, r->guest.name).inode != 0;
@@ -154,35 +160,38 @@ static int update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
         r->is_stale |= r->is_defined != was_defined;
         if (!r->is_defined || !is_managed || r->outcome != HA_OUTCOME_MOVED)
                 r->moved_usec = 0;
-        return n;
 }
 
-static int update_all(Core *c, HaAgent *a, const HaStore *s)
+static bool should_run_here(const LocalResource *r)
+{
+        return r->is_owner && r->is_defined && r->is_wanted;
+}
+
+static void update_all(Core *c, HaAgent *a, const HaStore *s)
 {
         LocalResource *r, *next;
-        int n = 0;
 
         LIST_FOREACH (r, &a->local_resources, entry)
                 r->is_removed = true;
-        for (int i = 0; n >= 0 && i < s->policy.n_resources; i++) {
+        for (int i = 0; i < s->policy.n_resources; i++) {
                 const HaSection *section = s->policy.resources[i].section;
 
-                r = local_resource_find(c, section->id) ?: local_resource_new(a, c, section);
+                r = local_resource_find(c, section->id);
                 if (!r)
-                        return -ENOMEM;
+                        r = local_resource_new(a, c, section);
                 r->is_removed = false;
-                n = r->is_busy ? 0 : update(a, r, s, i);
+                if (!r->is_busy)
+                        update(a, r, s, i);
         }
-        for (r = LIST_FIRST(&a->local_resources); n >= 0 && r; r = next) {
+        for (r = LIST_FIRST(&a->local_resources); r; r = next) {
                 next = LIST_NEXT(r, entry);
                 if (!r->is_removed || r->is_busy || r->n_at_gate > 0)
                         continue;
-                if (local_resource_is_domain(r) && r->is_owner && r->is_defined && r->is_wanted)
+                if (local_resource_is_domain(r) && should_run_here(r))
                         ha_give_back(c, r->guest.id, r->guest.name);
                 definition_forget(c, r->guest.id);
                 local_resource_free(a, r);
         }
-        return n;
 }
 
 static int load_report(Core *c, void *report, struct storaged_error *err)
@@ -190,7 +199,7 @@ static int load_report(Core *c, void *report, struct storaged_error *err)
         return ha_node_report_load(&c->paths, c->node, report, err);
 }
 
-/* Each order is carried out once, also across a restart of storaged. */
+/* Restores the answers from this node's last report, so that no order is repeated after a restart of storaged. */
 static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
 {
         AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
@@ -210,27 +219,41 @@ static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
         return n;
 }
 
-/* A source whose copy is gone gives the target some time to resume its own. */
+/*
+ * Describes the guest for ha_agent_next(). A migration's source whose process is gone counts as busy for a while, so
+ * that the target can resume the guest.
+ */
 static HaLocal describe(LocalResource *r)
 {
+        const bool stays_here = r->is_owner && r->record.is_guarded && r->record.target == HA_NONE;
         bool may_migrate = local_resource_is_domain(r) && !local_resource_has_name_conflict(r);
         enum migration_role role = may_migrate ? migration_get_role(r->core, r->guest.name) : MIGRATION_NONE;
         HaLocal local = { r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE, r->is_defined, r->is_starting, r->answered };
 
-        r->orphan_usec = role == MIGRATION_SOURCE && r->pid == 0 ? r->orphan_usec ?: now_usec() : 0;
+        if (role != MIGRATION_SOURCE || r->pid != 0)
+                r->orphan_usec = 0;
+        else if (r->orphan_usec == 0)
+                r->orphan_usec = now_usec();
         r->is_stale |= r->is_migrating && role == MIGRATION_NONE;
         r->is_migrating = role != MIGRATION_NONE;
-        local.is_busy |= r->n_at_gate > 0; /* it may be admitted by a record from before the present order */
-        /* The manager may give it back to a source that still waits for a dead target. That migration is over, too. */
-        if (role == MIGRATION_TARGET ||
-            (r->orphan_usec > 0 && r->is_owner && r->record.is_guarded && r->record.target == HA_NONE))
+        local.is_busy |= r->n_at_gate > 0; /* the gate may admit the guest by an older record */
+        /* The manager may return the guest to a source that waits for a dead target. Discard that migration, too. */
+        if (role == MIGRATION_TARGET || (r->orphan_usec > 0 && stays_here))
                 local.copy = HA_COPY_INCOMING;
         else if (role == MIGRATION_SOURCE && r->is_owner)
                 local.is_busy |= r->pid > 0 || now_usec() < r->orphan_usec + RESUME_PATIENCE_USEC;
         return local;
 }
 
-/* `s` is NULL if the records can't be used. Returns the time until it needs another round; 0: none. */
+static bool must_stop_for_shutdown(const HaAgent *a, const LocalResource *r)
+{
+        return a->is_stopping && r->is_managed && r->pid > 0 && !r->is_migrating;
+}
+
+/*
+ * Begins the resource's next job, if one is due. `s` is NULL if the records can't be used. Returns the time until the
+ * resource needs another round, or 0 if it needs none.
+ */
 static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsigned *n_starts)
 {
         enum ha_step step = HA_STEP_WAIT;
@@ -242,7 +265,7 @@ static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsi
                 return MAX(r->retry_usec - now_usec(), 1);
         local = describe(r);
         r->is_stale |= manual_start_was_resumed(r);
-        if (a->is_stopping && r->is_managed && r->pid > 0 && !r->is_migrating) {
+        if (must_stop_for_shutdown(a, r)) {
                 local_resource_begin(r, HA_STEP_STOP);
         } else if (r->is_stale || r->is_starting) {
                 local_resource_begin(r, HA_STEP_WAIT);
@@ -311,9 +334,11 @@ static uint64_t measure_memory(const HaAgent *a)
         for (size_t i = 0; i < names.n; i++) {
                 AUTO(freep) char *path = NULL, *statm = NULL;
 
-                if (parse_u64(names.items[i], &pid) >= 0 && guest_process_is_qemu((pid_t) pid) &&
-                    !is_ha_guest(a, (pid_t) pid) && str_printf(&path, "/proc/%s/statm", names.items[i]) >= 0 &&
-                    fs_read_file(path, 256, &statm, NULL) >= 0 && strchr(statm, ' ')) {
+                if (parse_u64(names.items[i], &pid) < 0 || !guest_process_is_qemu((pid_t) pid) ||
+                    is_ha_guest(a, (pid_t) pid))
+                        continue;
+                path = xasprintf("/proc/%s/statm", names.items[i]);
+                if (fs_read_file(path, 256, &statm, NULL) >= 0 && strchr(statm, ' ')) {
                         pages = strtoull(strchr(statm, ' '), NULL, 10);
                         used += pages * (uint64_t) getpagesize();
                 }
@@ -331,36 +356,35 @@ static bool is_libvirt_stuck(const HaAgent *a)
         return false;
 }
 
-static int add_row(HaNodeReport *report, const LocalResource *r)
+static void add_row(HaNodeReport *report, const LocalResource *r)
 {
         const char *obstacle = ha_fitness_get_obstacle(r);
-        /* Until a storaged that has restarted has looked, its last word stands. */
+        /* After a restart of storaged, the last report stays valid until the guest has been inspected. */
         const bool was_running =
                 !r->is_known && r->is_owner && r->record.is_guarded && r->outcome == HA_OUTCOME_RUNNING;
-        HaReportRow row = { NULL,
-                            r->answered,
-                            r->outcome,
-                            r->ran_usec,
-                            .is_running =
-                                    (local_resource_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
-                            r->is_defined,
-                            r->is_held_elsewhere,
-                            local_resource_has_name_conflict(r),
-                            .is_unfit = obstacle != NULL,
-                            .reach = r->reach };
+        const bool concerns_this_node =
+                r->is_owner || r->pid != 0 || r->is_defined || local_resource_has_name_conflict(r) || obstacle;
+        HaReportRow row;
 
-        if (r->is_removed || (!r->is_known && r->answered == 0) ||
-            (r->record.is_guarded && !r->is_owner && r->pid == 0 && !r->is_defined && !row.has_name_conflict &&
-             !obstacle))
-                return 0;
-        if (str_set(&row.id, r->guest.id) >= 0 && str_set(&row.error, r->error) >= 0 &&
-            str_set(&row.why_unfit, report->rows.n < EXPLAINED_ROWS_MAX ? obstacle : NULL) >= 0 &&
-            VEC_PUSH(&report->rows, row) >= 0)
-                return 0;
-        free(row.id);
-        free(row.error);
-        free(row.why_unfit);
-        return -ENOMEM;
+        if (r->is_removed || (!r->is_known && r->answered == 0))
+                return;
+        if (r->record.is_guarded && !concerns_this_node)
+                return;
+        row = (HaReportRow) {
+                .id = xstrdup(r->guest.id),
+                .order = r->answered,
+                .outcome = r->outcome,
+                .ran_usec = r->ran_usec,
+                .error = xstrdup(r->error),
+                .is_running = (local_resource_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
+                .is_defined = r->is_defined,
+                .is_held_elsewhere = r->is_held_elsewhere,
+                .has_name_conflict = local_resource_has_name_conflict(r),
+                .is_unfit = obstacle != NULL,
+                .why_unfit = report->rows.n < EXPLAINED_ROWS_MAX ? xstrdup(obstacle) : NULL,
+                .reach = r->reach,
+        };
+        VEC_APPEND(&report->rows, row);
 }
 
 static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
@@ -368,7 +392,6 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
         AUTO(ha_node_report_deinit) HaNodeReport report = { 0 };
         Core *c = job_get_core(j);
         const LocalResource *r;
-        int n = 0;
 
         if (!a->has_reported && (c->is_config_unknown || storage_table_count_unknown(c->storages) > 0))
                 return 0;
@@ -378,25 +401,24 @@ static int write_report(Job *j, HaAgent *a, struct storaged_error *err)
         }
         memcpy(report.boot_id, a->boot_id, sizeof(report.boot_id));
         report.has_other_guests = a->has_other_guests;
-        report.memory = is_libvirt_stuck(a) ? 0 : a->memory; /* so that no guest is sent here to wait */
-        for (size_t i = 0; n >= 0 && i < c->config->n_storages; i++) {
+        report.memory = is_libvirt_stuck(a) ? 0 : a->memory; /* 0 keeps the manager from sending guests here */
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
                 if (core_find_usable(c, s->id, NULL) && storage_get_status(c, s)->state == STORAGE_ACTIVE)
-                        n = strlist_adds(&report.storages, s->id);
+                        strlist_append(&report.storages, s->id);
         }
-        if (n >= 0)
-                n = strlist_adds(&report.storages, HA_FIRMWARE_STORAGE);
+        strlist_append(&report.storages, HA_FIRMWARE_STORAGE);
         LIST_FOREACH (r, &a->local_resources, entry)
-                n = n < 0 ? n : add_row(&report, r);
+                add_row(&report, r);
         a->has_reported = true;
-        return n < 0 ? error_oom(err) : job_ha_report_write(j, &report, err);
+        return job_ha_report_write(j, &report, err);
 }
 
 /* --- a round */
 
-/* HA may have been in use until a moment ago, or until this storaged was started. */
-static bool has_guard_background_tasks(const Core *c)
+/* Whether the agent or the guard has state left from a time when HA was used, perhaps before storaged started. */
+static bool has_leftover_state(const Core *c)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
 
@@ -404,16 +426,36 @@ static bool has_guard_background_tasks(const Core *c)
                (guard_state_read(c->paths.root, &guard, NULL) >= 0 && guard.is_in_charge);
 }
 
-/* The round that finds an order only looks for the guest. The next one starts it. */
+static bool has_failover_order(const LocalResource *r)
+{
+        return r->is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
+               r->answered != r->record.order && !r->record.is_queued;
+}
+
+/* Whether the next round starts a guest after a failover. The round that finds the order only inspects the guest. */
 static bool is_about_to_recover(const HaAgent *a)
 {
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
-                    r->answered != r->record.order && !r->record.is_queued && r->is_busy && r->step == HA_STEP_WAIT)
+                if (has_failover_order(r) && r->is_busy && r->step == HA_STEP_WAIT)
                         return true;
         return false;
+}
+
+/* Reads the store, and joins if necessary. Returns 1 if this node may act on the records, else 0. */
+static int prepare_round(Job *j, HaAgent *a, HaStore *s, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        if (!membership_is_quorate(c->members))
+                TRY(job_ha_own_node_check_stranded(j, err));
+        TRY(membership_check_quorum(c->members, err));
+        TRY(job_ha_store_load(j, s, err));
+        update_all(c, a, s);
+        TRY(recall_answers(j, a, err));
+        TRY(job_ha_own_node_check_majority(j, s, err));
+        return job_ha_own_node_keep(j, s, err);
 }
 
 static int run_round(Job *j, void *data, struct storaged_error *err)
@@ -425,22 +467,16 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        if (!ha_is_used(c) && !has_guard_background_tasks(c))
+        if (!ha_is_used(c) && !has_leftover_state(c))
                 return 0;
         a = ha_agent_get(c);
         if (!a)
                 return error_oom(err);
         watch_domains(c, "etc", &a->definitions);
         watch_domains(c, "run", &a->statuses);
-        if (!a->guard)
-                (void) guard_watch(c, &ha_agent_background_task, &a->guard,
-                                   err); /* a join fails without it, and says why */
-        r = membership_is_quorate(c->members) ? 0 : job_ha_own_node_check_stranded(j, err);
-        r = r ?: membership_check_quorum(c->members, err) ?: job_ha_store_load(j, &s, err);
-        if (r >= 0)
-                r = update_all(c, a, &s) < 0 ? error_oom(err) : recall_answers(j, a, err);
-        if (r >= 0)
-                r = job_ha_own_node_check_majority(j, &s, err) ?: job_ha_own_node_keep(j, &s, err);
+        if (!a->guard) /* if the guard is missing, the join reports that */
+                (void) guard_watch(c, &ha_agent_background_task, &a->guard, err);
+        r = prepare_round(j, a, &s, err);
         if (r != -ECANCELED && a->has_answers)
                 drive_all(c, a, r > 0 ? &s : NULL);
         is_urgent = is_about_to_recover(a);
@@ -454,8 +490,11 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* A guest that no node guards yet may have been started or moved by hand. False if there is none. */
-static bool doubt_unguarded(HaAgent *a)
+/*
+ * Schedules an inspection of each unguarded guest, which may have been started or moved by hand. Returns false if there
+ * is no such guest.
+ */
+static bool invalidate_unguarded(HaAgent *a)
 {
         bool has_any = false;
         LocalResource *r;
@@ -468,15 +507,16 @@ static bool doubt_unguarded(HaAgent *a)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
+        HaAgent *a = ha_module_state(c)->agent;
+        const bool has_reported = a && a->has_reported;
         const StorageConfig *s = e->trigger == WAKE_ON_STATUS && c->config ? config_find(c->config, e->storage) : NULL;
 
-        if (!ha_is_used(c) && !ha_module_state(c)->agent && e->trigger != WAKE_ON_READY)
+        if (!ha_is_used(c) && !a && e->trigger != WAKE_ON_READY)
                 return;
         /* Most refreshes of a status change nothing. */
-        if (s && ha_module_state(c)->agent && ha_module_state(c)->agent->has_reported &&
-            storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
+        if (s && has_reported && storage_get_status(c, s)->since_usec + USEC_PER_SEC < now_usec())
                 return;
-        if (e->trigger == WAKE_ON_VOLUME && ha_module_state(c)->agent && !doubt_unguarded(ha_module_state(c)->agent))
+        if (e->trigger == WAKE_ON_VOLUME && a && !invalidate_unguarded(a))
                 return;
         background_task_schedule(c, &ha_agent_background_task, 0);
 }

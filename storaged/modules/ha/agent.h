@@ -6,27 +6,27 @@
 
 extern const BackgroundTask ha_agent_background_task;
 
-/* Tells migrations which guests HA has, and the signs of life whether they are published. */
+/* Registers the agent's callbacks, which tell migrations about HA guests, and heartbeats about unpublished disks. */
 void ha_agent_open(void);
-/* After the jobs have ended. */
+/* Frees the agent. Call this after all jobs have ended. */
 void ha_agent_end(Core *c);
 /* Whether a guest of this node may have disks that the cluster does not know of. */
 bool ha_agent_is_behind(const Core *c);
 /* Fails unless the domain may start here. */
 int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err);
-/* The same for a request, such as that of a unit's ExecStartPre. Copies the name. */
+/* Replies whether a domain or unit may start here, as a unit's ExecStartPre asks. The name is copied. */
 void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata);
 
-/* libvirt's hook has failed for the domain. libvirt passes on only the text of that error. */
+/* Records the code with which libvirt's hook has refused the domain, because libvirt passes on only the text. */
 void ha_agent_note_refusal(const Core *c, const char *name, int code);
 
 enum ha_shutdown_phase {
-        HA_PHASE_POWEROFF, /* these two apply the shutdown policy, and reply when no HA guest runs here */
+        HA_PHASE_POWEROFF, /* poweroff and reboot apply the shutdown policy, and reply when no HA guest runs here */
         HA_PHASE_REBOOT,
-        HA_PHASE_LEAVE, /* the other guests have stopped, too */
+        HA_PHASE_LEAVE, /* the guests outside HA have stopped, too */
 };
 
-/* The node is shutting down. It starts no HA guest until its next boot. */
+/* Runs one phase of this node's shutdown. The node then starts no HA guest until its next boot. */
 void ha_agent_shut_down(Core *c, enum ha_shutdown_phase phase, reply_fn fn, void *userdata);
 /* Whether the agent itself is starting that domain. */
 bool ha_agent_is_starting(Core *c, const char *name);

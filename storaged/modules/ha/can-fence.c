@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record names a storage before the guard relies on it, and for as long as the guard does. */
+/* This node's record lists a storage before the guard relies on its fence, and for as long as the guard does. */
 #include "modules/ha/can-fence.h"
 
 #include "base/alloc.h"
@@ -15,10 +15,12 @@
 #include "modules/ha/module-state.h"
 #include "modules/ha/local-resource.h"
 
-#define ASK_USEC (300 * USEC_PER_SEC) /* nothing announces a new export hook */
+#define ASK_USEC (300 * USEC_PER_SEC) /* the storages are polled, as no event announces a new export hook */
 #define DELAY_USEC USEC_PER_SEC
 
-/* A storage that is not active, or does not answer, stays as it is in `before`; then the result is BACKGROUND_E_AGAIN.
+/*
+ * Lists the storages that can fence this node. An inactive or silent storage stays listed if it is in `before`, and
+ * makes the result BACKGROUND_E_AGAIN.
  */
 static int ask_storages(Job *j, const StrList *before, StrList *ret, struct storaged_error *err)
 {
@@ -35,7 +37,7 @@ static int ask_storages(Job *j, const StrList *before, StrList *ret, struct stor
                 is_active = storage_get_status(c, s)->state == STORAGE_ACTIVE;
                 if (!is_active)
                         result = BACKGROUND_E_AGAIN;
-                if ((is_active || strlist_has(before, s->id)))
+                if (is_active || strlist_has(before, s->id))
                         strlist_append(is_active ? &active : ret, s->id);
         }
         r = job_fencing_list_able(j, &active, ret, &silent, err);
@@ -64,7 +66,7 @@ static bool is_up(const Core *c, const HaStore *s)
                str_eq(s->nodes[s->self].boot_id, ha_module_state(c)->agent->boot_id);
 }
 
-/* Swaps `list` with the record's. */
+/* Writes `list` to this node's record, and returns the previous list in its place. */
 static int write_list(Job *j, StrList *list, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -106,14 +108,16 @@ static int keep_flag(Job *j, struct storaged_error *err)
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         AUTO(ha_store_deinit) HaStore s = { 0 };
         const Core *c = job_get_core(j);
-        int none, r = job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err)
-                              ?: guard_state_read(c->paths.root, &guard, err);
+        int none;
 
-        if (r < 0 || !guard.is_in_charge || guard.can_be_fenced)
-                return r;
-        r = job_ha_store_load_one(j, "", &s, &none, err) ?: job_held_or_damaged(j, c->node, &held, err);
-        if (r < 0 || !is_up(c, &s))
-                return r;
+        TRY(job_lock(j, FENCEABLE_LOCK, true, FENCEABLE_LOCK_WAIT_USEC, &lock, err));
+        TRY(guard_state_read(c->paths.root, &guard, err));
+        if (!guard.is_in_charge || guard.can_be_fenced)
+                return 0;
+        TRY(job_ha_store_load_one(j, "", &s, &none, err));
+        TRY(job_held_or_damaged(j, c->node, &held, err));
+        if (!is_up(c, &s))
+                return 0;
         return ha_can_fence_all(&s.can_fence[s.self], &held) ? job_guard_set_fenceable(j, true, err) : 0;
 }
 
@@ -139,13 +143,17 @@ static int run(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
+static bool is_relevant_action(const HaAgent *a, const char *action)
+{
+        /* An activation shows that its storage is back, and the next retry may be minutes away. */
+        return str_eq(action, "deactivate_volume") || (str_eq(action, "activate_volume") && a->ask_storages_usec == 0);
+}
+
 static void on_event(Core *c, const BackgroundEvent *e)
 {
         if (!ha_module_state(c)->agent || !ha_is_used(c))
                 return;
-        /* An activation shows that its storage is back, and the next retry may be minutes away. */
-        if (e->trigger == WAKE_ON_VOLUME && !str_eq(e->action, "deactivate_volume") &&
-            !(str_eq(e->action, "activate_volume") && ha_module_state(c)->agent->ask_storages_usec == 0))
+        if (e->trigger == WAKE_ON_VOLUME && !is_relevant_action(ha_module_state(c)->agent, e->action))
                 return;
         if (e->trigger == WAKE_ON_CONFIG)
                 ha_module_state(c)->agent->ask_storages_usec = 0;

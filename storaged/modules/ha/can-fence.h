@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Keeps the list of storages that can fence this node in its record, and the guard's flag (ha/store/fenceable.h). */
+/* Updates the list of storages that can fence this node, and the guard's flag (modules/ha-state/fenceable.h). */
 #include "core/job/background-task.h"
 
-/* The agent also wants it after each join. */
+/* The agent also schedules this task after each join. */
 extern const BackgroundTask ha_can_fence_background_task;

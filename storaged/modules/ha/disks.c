@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An order to start proves nothing about a lease, whose holder need not be the last owner. So each holder is judged. */
+/*
+ * Each lease's holder is checked separately. An order to start proves nothing about it: it need not be the last owner.
+ */
 #include "modules/ha/disks.h"
 
 #include "base/alloc.h"
@@ -16,7 +18,7 @@
 #include "wire/json-rows.h"
 
 #define TAKEOVERS_AT_ONCE 8
-#define IMAGE_LOCK "QEMU (image lock)" /* as the plugins of files name that holder */
+#define IMAGE_LOCK "QEMU (image lock)" /* the holder's name in the answers of file storages */
 
 enum ha_holder ha_judge_holder(const HaNodeRecord *n, bool can_fence)
 {
@@ -46,9 +48,8 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
 {
         const char *holders[2], *volname;
         size_t n = volume_list_other_holders(v, job_get_core(j)->node, holders);
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = json_empty_object();
         char storage[STORAGE_ID_MAX];
-        int r;
 
         TRY(volid_split(v->volid, storage, &volname, err));
         for (size_t i = 0; i < n; i++) {
@@ -69,18 +70,16 @@ static int take(Job *j, const HaStore *s, const VolumeRecords *v, StrList *activ
                                           NULL, err));
                 } else {
                         JSON_SET(args, J_BOOL01("force", true));
-                        if ((verdict == HA_HOLDER_GONE &&
-                             json_add_bool01(json_ensure(args, "reset_nodes", json_object_new_object), holders[i],
-                                             true) < 0))
-                                return error_oom(err);
+                        if (verdict == HA_HOLDER_GONE)
+                                JSON_SET(json_ensure(args, "reset_nodes", json_empty_object),
+                                         J_BOOL01(holders[i], true));
                 }
         }
         if (!json_get(args, "force"))
                 return 0;
-        r = call(j, VOLUME_ACTIVATE, v->volid, args, err);
-        if (r >= 0)
-                strlist_append(active, v->volid);
-        return r;
+        TRY(call(j, VOLUME_ACTIVATE, v->volid, args, err));
+        strlist_append(active, v->volid);
+        return 0;
 }
 
 static bool is_elsewhere(const VolumeRecords *v, const char *node)
@@ -93,10 +92,11 @@ static int take_one(Job *j, size_t i, void *data, struct storaged_error *err)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) VolumeRecords *v = NULL;
         const Taking *t = data;
-        int none, r = job_read_records(j, t->volumes->items[i], &v, err);
+        int none;
 
-        if (r < 0 || !is_elsewhere(v, job_get_core(j)->node))
-                return r;
+        TRY(job_read_records(j, t->volumes->items[i], &v, err));
+        if (!is_elsewhere(v, job_get_core(j)->node))
+                return 0;
         /* The nodes' records are read anew each time, since a takeover may take long. */
         TRY(job_ha_store_load_one(j, "", &s, &none, err));
         return take(j, &s, v, t->active, err);
@@ -135,7 +135,7 @@ static int end_ticket(Job *j, const char *volid, struct storaged_error *err)
         return take(j, &s, v, &active, err);
 }
 
-/* Continues after a failure. */
+/* Ends the migrations of volumes that wait for a dead node. One volume's failure does not stop the others. */
 static int end_tickets(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
@@ -168,7 +168,8 @@ const BackgroundTask ha_tickets_background_task = {
         .name = "ha",
         .id = "tickets",
         .wake_on = WAKE_ON_MEMBERS,
-        .files = WATCHED_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"), /* the latter also when we join */
+        /* This node's own join also changes a node record, and so wakes the task. */
+        .files = WATCHED_FILES("priv/storaged/tickets*", "priv/storaged/ha/nodes*"),
         .on_event = on_event,
         .run = end_tickets,
         .retry_first_usec = USEC_PER_SEC,
@@ -176,7 +177,7 @@ const BackgroundTask ha_tickets_background_task = {
         .failure = "can't end a migration with a dead node yet",
 };
 
-/* If the storage can't tell, the start will. */
+/* Whether QEMU has locked the image. Returns false if the storage can't tell, because the start will show it. */
 static bool is_locked(Job *j, const char *storage, const char *volname)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Is high availability ready for the failure of a node? What has already gone wrong is in the list of problems. */
+/* Checks that HA is ready for the failure of a node. problems.c reports what has already gone wrong. */
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/options.h"
@@ -32,7 +32,7 @@ static void report_failure(Doctor *d, json_object *failure)
         for (size_t i = 0; (fate = json_get_row(json_get(failure, "resources"), i)); i++)
                 if (json_get_int(fate, "lost", 0) && n_lost++ == 0)
                         first = fate;
-        /* HA_DISARMED says that once, for all nodes. */
+        /* The problem HA_DISARMED reports a disarmed HA once, for all nodes. */
         if (!first || str_skip(json_get_string(first, "reason") ?: "", "HA is disarmed"))
                 return;
         if (n_lost > 1)
@@ -41,7 +41,7 @@ static void report_failure(Doctor *d, json_object *failure)
         doctor_row(d, "warning", "HA_FAILURE_NOT_ABSORBED", node, action,
                    "if node '%s' failed, %s%s would not restart: %s", node, json_get_string(first, "sid"), others,
                    json_get_string(first, "reason") ?: "no node can take it");
-        if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM)) /* a missing vote is its cause */
+        if (str_eq(json_get_string(first, "reason"), HA_FAILURE_PLAN_NO_QUORUM)) /* the offline node is the cause */
                 (void) json_add_string(json_get_row(d->rows, json_count_rows(d->rows) - 1), "member",
                                        find_offline_node(d->core));
 }
@@ -49,8 +49,11 @@ static void report_failure(Doctor *d, json_object *failure)
 static int report_failure_plan(Doctor *d, struct storaged_error *err)
 {
         AUTO_JSON *failure_plan = NULL, *options = NULL;
-        int r = job_ha_failure_plan(d->job, NULL, &failure_plan, err) ?: job_read_options(d->job, &options, err);
+        int r = job_ha_failure_plan(d->job, NULL, &failure_plan, err);
         json_object *row;
+
+        if (r == 0)
+                r = job_read_options(d->job, &options, err);
 
         for (size_t i = 0; (row = json_get_row(json_get(failure_plan, "problems"), i)); i++)
                 doctor_row(d, "error", json_get_string(row, "code"), json_get_string(row, "object"),

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The task of a failover. It only watches the manager: it shows both proofs for each guest, and when each part ended.
- */
+/* The task that logs a failover. It only observes the manager, and shows each guest's proofs and times. */
 #include "modules/ha/view.h"
 
-/* Takes the news of a decision that is in force. Without memory, a failover goes on without its task. */
+/* Logs a decision that is in force. If memory is short, the failover continues without its task. */
 void ha_failover_tasks_follow(Core *c, const HaView *v, const HaDecision *d);
-/* Ends all tasks, with that error. NULL: there are no resources any more. */
+/* Ends all failover tasks with the error `why`, which is NULL if no resources are left. */
 void ha_failover_tasks_end(const char *why);

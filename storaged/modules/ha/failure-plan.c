@@ -18,7 +18,7 @@ typedef struct FailurePlan {
         const Core *core;
         StrBuf json;
         unsigned detect_s, restart_s;
-        char obstacle[640]; /* the first one */
+        char obstacle[640]; /* the first reason why the cluster is not ready */
 } FailurePlan;
 
 static bool is_local(const FailurePlan *o, size_t storage)

@@ -3,7 +3,10 @@
 /* What the failure of a node would do, and one sentence that says whether the cluster is ready for it. */
 #include "core/job/job.h"
 
-/* *ret is an HaOutlook of modules/ha/ha.answers. `failing`: nodes that fail together; NULL: each node in turn. */
+/*
+ * Predicts the joint failure of the nodes in `failing`, or of each node in turn if that is NULL. *ret gets an HaOutlook
+ * of modules/ha/ha.answers.
+ */
 int job_ha_failure_plan(Job *j, const char *failing, json_object **ret, struct storaged_error *err);
 
-#define HA_FAILURE_PLAN_NO_QUORUM "the other nodes would have no quorum" /* a "reason" of a resource */
+#define HA_FAILURE_PLAN_NO_QUORUM "the other nodes would have no quorum" /* a resource's "reason" in the plan */

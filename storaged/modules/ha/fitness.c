@@ -7,13 +7,14 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "core/job/record.h"
 #include "modules/ha/agent.h"
 #include "modules/ha/module-state.h"
 
 #define FIT_USEC (300 * USEC_PER_SEC)
-#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* nothing announces that libvirtd hangs, or that a file is gone */
+#define SPOT_CHECK_USEC (15 * USEC_PER_SEC) /* no event announces a hung libvirtd or a missing file */
 #define UNFIT_USEC (10 * USEC_PER_SEC)
 #define DOUBLINGS_MAX 3u
 
@@ -26,7 +27,7 @@ const char *ha_fitness_get_obstacle(const LocalResource *r)
         return local_resource_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
 }
 
-void ha_fitness_doubt(LocalResource *r)
+void ha_fitness_schedule_check(LocalResource *r)
 {
         r->fit_due_usec = 0;
         background_task_schedule(r->core, &ha_fitness_background_task, 0);
@@ -34,16 +35,16 @@ void ha_fitness_doubt(LocalResource *r)
 
 void ha_fitness_note_failure(LocalResource *r, const char *why)
 {
-        if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has seen it */
+        if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has already found the cause */
                 return;
-        (void) str_set(&r->unfit, why);
+        str_assign(&r->unfit, why);
         r->fit_due_usec = r->unfit_until_usec = now_usec() + (UNFIT_USEC << MIN(r->n_unfit_starts, DOUBLINGS_MAX));
         r->n_unfit_starts++;
         background_task_schedule(r->core, &ha_fitness_background_task, UNFIT_USEC);
 }
 
-/* Those of guests and containers come and go. */
-static uint64_t look_at_interfaces(void)
+/* Returns a checksum of the network interfaces, without those of guests and containers, which come and go. */
+static uint64_t hash_interfaces(void)
 {
         struct if_nameindex *all = if_nameindex();
         uint64_t sum = 0;
@@ -56,12 +57,12 @@ static uint64_t look_at_interfaces(void)
         return sum;
 }
 
-/* Doubts all answers if the node has changed. */
+/* Schedules a check of all resources if this node's network, libvirt setup or packages have changed. */
 static void follow_node(Core *c)
 {
         static const char *const places[] = { "/run/libvirt/storage", "/etc/libvirt/secrets", "/etc/libvirt/nwfilter",
                                               "/etc/libvirt/qemu/networks", "/var/log/dpkg.log" };
-        uint64_t sum = look_at_interfaces();
+        uint64_t sum = hash_interfaces();
         LocalResource *r;
 
         for (size_t i = 0; i < ELEMENTSOF(places); i++) {
@@ -73,7 +74,7 @@ static void follow_node(Core *c)
         }
         if (sum != ha_module_state(c)->agent->node_seen)
                 LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
-                        ha_fitness_doubt(r);
+                        ha_fitness_schedule_check(r);
         ha_module_state(c)->agent->node_seen = sum;
 }
 
@@ -89,7 +90,7 @@ static void take_answer(LocalResource *r, int code, const struct storaged_error 
         if (code == 0 && now_usec() < r->unfit_until_usec)
                 r->fit_due_usec = r->unfit_until_usec;
         else if (!is_down)
-                (void) str_set(&r->unfit, code < 0 ? why->text : NULL); /* else the next check notes it */
+                str_assign(&r->unfit, code < 0 ? why->text : NULL);
 }
 
 void job_ha_fitness_check(Job *j, LocalResource *r)
@@ -111,7 +112,7 @@ void job_ha_fitness_check(Job *j, LocalResource *r)
         }
 }
 
-/* One resource in each run. While libvirt is down, one check speaks for all domains. */
+/* Checks one resource in each run. While libvirt is down, the result applies to all domains. */
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -151,7 +152,7 @@ static void on_event(Core *c, const BackgroundEvent *e)
                 AUTO(freep) char *name = NULL;
 
                 if (record_name(r->guest.id, &name) >= 0 && str_eq(str_skip(file + 1, name), ".xml"))
-                        ha_fitness_doubt(r);
+                        ha_fitness_schedule_check(r);
         }
 }
 

@@ -7,11 +7,11 @@
 
 extern const BackgroundTask ha_fitness_background_task;
 
-/* Checks it now. Unless it is busy, it may have been freed when this returns. */
+/* Checks now whether the guest would start here. A resource that is not busy may be freed during this call. */
 void job_ha_fitness_check(Job *j, LocalResource *r);
-/* Has it checked soon. */
-void ha_fitness_doubt(LocalResource *r);
-/* Why it would not start here; borrowed, or NULL. */
+/* Schedules a new check of whether the guest would start here. */
+void ha_fitness_schedule_check(LocalResource *r);
+/* Returns why the guest would not start here (borrowed), or NULL. */
 const char *ha_fitness_get_obstacle(const LocalResource *r);
-/* A start has failed for a reason that the check does not see. This node gets another try after a pause. */
+/* Declares this node unfit after a start has failed for a reason that no check detects. That ends after a pause. */
 void ha_fitness_note_failure(LocalResource *r, const char *why);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The agent of high availability on one node. */
+/* The routes of one node's HA agent. */
 #include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/guest/follow.h"
 #include "modules/ha/adopt.h"
 #include "modules/ha/agent.h"
@@ -19,7 +20,7 @@ static void gate(Request *r)
 {
         const char *domain = request_get(r, "domain"), *unit = request_get(r, "unit");
 
-        if (domain) /* for the hook of an earlier release */
+        if (domain) /* the libvirt hook of an earlier release relies on this */
                 background_task_schedule(r->core, &follow_background_task, 0);
         if (!domain == !unit)
                 request_fail_status(r, 400, "domain", "give either domain or unit");
@@ -47,23 +48,13 @@ static void shut_down(Request *r)
         ha_agent_shut_down(r->core, phase, request_on_reply, r);
 }
 
-static int run_join(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_join(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        const Request *r = data;
-        int result = job_ha_node_join(j, request_get(r, "member"), request_get(r, "boot"),
-                                      (unsigned) params_get_int(&r->params, "watchdog", 0), err);
+        const unsigned watchdog_s = (unsigned) params_get_int(&r->params, "watchdog", 0);
+        int result = TRY(job_ha_node_join(j, request_get(r, "member"), request_get(r, "boot"), watchdog_s, err));
 
-        if (result < 0)
-                return result;
-        *ret = json_object_new_object();
-        JSON_SET(*ret, J_BOOL01("up", result == HA_JOIN_RESUME));
+        *ret = JSON_OBJECT(J_BOOL01("up", result == HA_JOIN_RESUME));
         return 0;
-}
-
-static void join(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { "hajoin", request_get(r, "member"), .run = run_join, .data = r },
-                  request_on_reply, r);
 }
 
 static const ParamSpec join_params[] = {
@@ -108,7 +99,7 @@ const Route ha_agent_routes[] = {
           .handler = adopt },
         { "POST", "/nodes/{node}/ha-join", join_params, .permission = PERMIT_NODES,
           .description = "Records the return of another node, which can't write to the cluster directory.",
-          .handler = join },
+          .job = { "hajoin", "{member}", run_join } },
         { "POST", "/nodes/{node}/ha-shutdown", shutdown_params, .permission = PERMIT("/", PRIV_SYS_MODIFY),
           .description = "Announces that this node shuts down. It starts no HA guest until its next boot.",
           .handler = shut_down },

@@ -6,6 +6,7 @@
 #include "api/request.h"
 #include "base/alloc.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/nodes/nodes.h"
 #include "modules/ha/admin.h"
 #include "modules/ha/failure-plan.h"
@@ -14,12 +15,15 @@
 #include "modules/ha/status.h"
 #include "wire/json.h"
 
-/* The privilege on / does not reach a guest with NoAccess. */
+/* Refuses a request that names a hidden guest, because a privilege on / does not override a guest's NoAccess. */
 static int check_resources(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
+        const char *named = request_get(r, "sid");
 
-        if (strlist_split(&ids, request_get(r, "sid") ?: request_get(r, "resources") ?: "", ",; ") < 0 ||
+        if (!named)
+                named = request_get(r, "resources");
+        if (strlist_split(&ids, named ?: "", ",; ") < 0 ||
             (request_get(r, "domain") && strlist_adds(&ids, request_get(r, "domain")) < 0))
                 return error_oom(err);
         VEC_EACH (id, &ids)
@@ -28,26 +32,36 @@ static int check_resources(const Request *r, struct storaged_error *err)
         return 0;
 }
 
+static int check_request(Request *r, struct storaged_error *err)
+{
+        TRY(check_resources(r, err));
+        TRY(ha_check_host(r->core, err));
+        return str_eq(r->route->method, "GET") ? 0 : node_check_quorum(r->core, NULL, err);
+}
+
 static void begin(Request *r, int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int n = check_resources(r, &err) ?: ha_check_host(r->core, &err);
+        int n = check_request(r, &err);
 
-        if (n >= 0 && !str_eq(r->route->method, "GET"))
-                n = node_check_quorum(r->core, NULL, &err);
         if (n < 0)
                 request_fail(r, n, &err);
         else
                 job_begin(r->core, &(JobSpec) { .name = "ha", .id = "", .run = run, .data = r }, request_on_reply, r);
 }
 
-/* The id that the request names, or NULL. The caller frees *ret. */
+/* Reads the section's id from the request. The caller frees *ret, which stays NULL if the request has no id. */
 static int get_id(const Request *r, enum ha_file file, char **ret, struct storaged_error *err)
 {
-        const char *id = request_get(r, file == HA_FILE_RESOURCES ? "sid" : file == HA_FILE_GROUPS ? "group" : "rule");
+        static const char *const params[HA_FILE_MAX] = {
+                [HA_FILE_RESOURCES] = "sid",
+                [HA_FILE_GROUPS] = "group",
+                [HA_FILE_RULES] = "rule",
+        };
+        const char *id = request_get(r, params[file]);
         AUTO(freep) char *typed = NULL;
 
-        /* Ansible sends only what follows the colon. */
+        /* The type defaults to vm, because Ansible sends the id without a type. */
         if (id && file == HA_FILE_RESOURCES) {
                 typed = xasprintf("%s%s", strchr(id, ':') ? "" : "vm:", id);
                 return ha_resource_id_parse(typed, ret, err);
@@ -67,12 +81,14 @@ static int run_read(Job *j, void *data, json_object **ret, struct storaged_error
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO(freep) char *id = NULL;
         AUTO(freep) char *sid = NULL;
-        int n = get_id(r, file, &id, err) ?: resource ? ha_resource_id_parse(resource, &sid, err) : 0;
 
         (void) ret;
-        return n ?: job_ha_store_load(j, &s, err)
-                ?: ha_sections_write(&s, file, &(HaSectionFilter) { id, request_get(r, "type"), sid }, job_get_text(j),
-                                     err);
+        TRY(get_id(r, file, &id, err));
+        if (resource)
+                TRY(ha_resource_id_parse(resource, &sid, err));
+        TRY(job_ha_store_load(j, &s, err));
+        return ha_sections_write(&s, file, &(HaSectionFilter) { id, request_get(r, "type"), sid }, job_get_text(j),
+                                 err);
 }
 
 static int check_delete(const Request *r, struct storaged_error *err)
@@ -97,18 +113,21 @@ static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error
         const Request *r = data;
         struct storaged_pair pairs[16];
         AUTO(freep) char *id = NULL;
-        HaEdit edit = { .kind = str_eq(r->route->method, "POST")  ? HA_EDIT_ADD
-                                : str_eq(r->route->method, "PUT") ? HA_EDIT_SET
-                                                                  : HA_EDIT_REMOVE,
-                        .file = (enum ha_file) r->route->op,
+        HaEdit edit = { .file = (enum ha_file) r->route->op,
                         .type = request_get(r, "type"),
                         .digest = request_get(r, "digest"),
                         .pairs = pairs,
                         .unset = request_get(r, "delete"),
                         .purges = params_get_bool(&r->params, "purge", true) };
-        int n = get_id(r, edit.file, &id, err);
 
         (void) ret;
+        if (str_eq(r->route->method, "POST"))
+                edit.kind = HA_EDIT_ADD;
+        else if (str_eq(r->route->method, "PUT"))
+                edit.kind = HA_EDIT_SET;
+        else
+                edit.kind = HA_EDIT_REMOVE;
+        TRY(get_id(r, edit.file, &id, err));
         edit.id = id;
         for (const ParamSpec *p = r->route->params; p && p->name && edit.n_pairs < ELEMENTSOF(pairs); p++) {
                 const char *value = p->arg ? request_get(r, p->name) : NULL;
@@ -118,7 +137,8 @@ static int run_edit(Job *j, void *data, json_object **ret, struct storaged_error
                 if (value)
                         pairs[edit.n_pairs++] = (struct storaged_pair) { p->arg, value };
         }
-        return n ?: check_delete(r, err) ?: job_ha_configure(j, &edit, err);
+        TRY(check_delete(r, err));
+        return job_ha_configure(j, &edit, err);
 }
 
 static void on_sections(Request *r)
@@ -126,7 +146,7 @@ static void on_sections(Request *r)
         begin(r, str_eq(r->route->method, "GET") ? run_read : run_edit);
 }
 
-/* --- the others; `op` is one of these */
+/* --- status and commands; the route's `op` is an enum op */
 
 enum op { STATUS, MANAGER_STATUS, PLAN, MIGRATE, RELOCATE, STOP, MAINTENANCE, CONFIRM_OFF, DISARM, ARM };
 
@@ -180,15 +200,10 @@ static void on_op(Request *r)
         begin(r, run_op);
 }
 
-static int run_probe(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int run_probe(Job *j, Request *r, json_object **ret, struct storaged_error *err)
 {
-        (void) data;
+        (void) r;
         return job_ha_probe_setup(j, ret, err);
-}
-
-static void probe(Request *r)
-{
-        job_begin(r->core, &(JobSpec) { .name = "ha", .id = "setup", .run = run_probe }, request_on_reply, r);
 }
 
 static void list_index(Request *r)
@@ -321,6 +336,6 @@ const Route ha_routes[] = {
         WRITE("POST", "/nodes/{member}/confirm-off", NULL, CONFIRM_OFF, on_op,
               "States that a lost node is powered off, so that its guests restart."),
         { "GET", "/nodes/{node}/ha/setup", .permission = PERMIT_NODES,
-          .description = "What on this node decides whether HA is safe.", .handler = probe },
+          .description = "What on this node decides whether HA is safe.", .job = { "ha", "setup", run_probe } },
         { 0 },
 };

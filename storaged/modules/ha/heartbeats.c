@@ -11,7 +11,7 @@
 #define PAUSE_USEC (10 * USEC_PER_MSEC)
 #define PACKET_MAX 1024
 
-/* Negative: the connection is lost. */
+/* Adds all pending heartbeats to `heard`. Fails if the connection is lost. */
 static int receive(int fd, json_object *heard)
 {
         for (;;) {
@@ -27,14 +27,14 @@ static int receive(int fd, json_object *heard)
         }
 }
 
-bool job_heartbeats_exchange(Job *j, int *fd, json_object *beat, json_object *heard)
+bool job_heartbeats_exchange(Job *j, int *fd, json_object *heartbeat, json_object *heard)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
         AUTO_JSON *packet = TEXTS("node", c->node);
         AUTO(freep) char *socket = NULL;
         uint64_t end_usec = now_usec() + ECHO_USEC;
-        int r = json_add(packet, "beat", json_object_get(beat));
+        int r = json_add(packet, "beat", json_object_get(heartbeat));
 
         if (*fd < 0 && str_printf(&socket, "%s" WATCH_SOCKET, c->paths.root) >= 0)
                 *fd = watch_connect(socket);
@@ -43,8 +43,10 @@ bool job_heartbeats_exchange(Job *j, int *fd, json_object *beat, json_object *he
                             : (int) send(*fd, json_text(packet), strlen(json_text(packet)),
                                          MSG_DONTWAIT | MSG_NOSIGNAL);
         while (r >= 0 && now_usec() < end_usec) {
-                r = job_sleep(j, PAUSE_USEC, &ignored) ?: receive(*fd, heard);
-                if (r >= 0 && json_get_uint(json_get(heard, c->node), "usec", 0) == json_get_uint(beat, "usec", 0))
+                r = job_sleep(j, PAUSE_USEC, &ignored);
+                if (r == 0)
+                        r = receive(*fd, heard);
+                if (r >= 0 && json_get_uint(json_get(heard, c->node), "usec", 0) == json_get_uint(heartbeat, "usec", 0))
                         return true;
         }
         if (r < 0)

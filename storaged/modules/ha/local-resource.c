@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A job that fails is repeated after a pause, and has answered nothing. A step that fails is an answer: the job
- * succeeds, and the manager decides about another try.
+ * Carries out the manager's orders for one resource. A job that fails leaves the order unanswered, and is repeated
+ * after a pause. A failed start, stop or move is different: it is reported to the manager, which decides about another
+ * try.
  */
 #include "modules/ha/local-resource.h"
 
+#include <assert.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/param.h>
 #include <sys/syscall.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/timer.h"
@@ -28,13 +31,13 @@
 
 #define RETRY_USEC (2 * USEC_PER_SEC)
 #define POLL_USEC (100 * USEC_PER_MSEC)
-#define FIRMWARE_POLL_USEC USEC_PER_SEC /* a boot writes hundreds of times */
+#define FIRMWARE_POLL_USEC USEC_PER_SEC /* a booting guest writes its firmware state hundreds of times */
 #define WATCH_USEC USEC_PER_SEC
 #define STOP_TIMEOUT_S 60
 #define ASK_AGAIN_USEC (5 * USEC_PER_SEC) /* a guest that is booting misses the power button */
 #define DEFINE_AGAIN_USEC (8 * USEC_PER_SEC)
-#define BLOCKED_USEC (30 * USEC_PER_SEC)   /* then another node gets its turn */
-#define RESTORE_USEC (3600 * USEC_PER_SEC) /* a script may copy its disks meanwhile */
+#define BLOCKED_USEC (30 * USEC_PER_SEC)   /* a start that is blocked for longer is left to another node */
+#define RESTORE_USEC (3600 * USEC_PER_SEC) /* the wait for `virsh restore`; a script may be copying the disks */
 #define KILL_WAIT_USEC (20 * USEC_PER_SEC)
 
 LocalResource *local_resource_find(const Core *c, const char *id)
@@ -61,12 +64,9 @@ const char *local_resource_find_other_id(const Core *c, const char *guest)
 
 LocalResource *local_resource_new(HaAgent *a, Core *c, const HaSection *resource)
 {
-        LocalResource *r = calloc(1, sizeof(*r));
+        LocalResource *r = xcalloc(1, sizeof(*r));
 
-        if (!r || ha_guest_set(&r->guest, resource) < 0) {
-                free(r);
-                return NULL;
-        }
+        ha_guest_set(&r->guest, resource);
         r->core = c;
         r->is_stale = true;
         LIST_INSERT_HEAD(&a->local_resources, r, entry);
@@ -116,7 +116,7 @@ static bool has_changed(const LocalResource *r)
         return differs(ha_domain_query(r->core, r->guest.name), &r->synced);
 }
 
-/* As after libvirtd was down when the guest was given to this node. */
+/* Whether a stopped guest has yet to be defined here, as when libvirtd was down while the guest was assigned. */
 static bool lacks_definition(const LocalResource *r)
 {
         return !r->is_defined && r->pid == 0 && r->record.state == HA_STATE_STOPPED &&
@@ -142,11 +142,11 @@ bool local_resource_is_unpublished(const LocalResource *r)
                differs(ha_domain_query_live(r->core, r->guest.name), &r->profiled);
 }
 
-/* --- its UEFI variables and TPM state */
+/* --- the guest's UEFI variables and TPM state */
 
-static uint64_t look_at_firmware(const LocalResource *r)
+static uint64_t hash_firmware_files(const LocalResource *r)
 {
-        uint64_t sum = r->firmware.n; /* so that missing files differ from unknown ones */
+        uint64_t sum = r->firmware.n; /* a list of missing files must differ from an empty list */
 
         for (size_t i = 0; i < r->firmware.n; i++) {
                 FsSeen seen;
@@ -156,7 +156,7 @@ static uint64_t look_at_firmware(const LocalResource *r)
         return sum;
 }
 
-/* While it migrates, the record may pass to the target at any time. */
+/* Whether to publish the firmware state. That is not done in a migration, where the owner may change at any time. */
 static bool may_save_firmware(const LocalResource *r)
 {
         return local_resource_is_domain(r) && r->is_owner && r->is_managed && r->record.state != HA_STATE_MIGRATE &&
@@ -165,7 +165,7 @@ static bool may_save_firmware(const LocalResource *r)
 
 bool local_resource_has_new_firmware(const LocalResource *r)
 {
-        return may_save_firmware(r) && (r->is_firmware_due || look_at_firmware(r) != r->firmware_seen) &&
+        return may_save_firmware(r) && (r->is_firmware_due || hash_firmware_files(r) != r->firmware_seen) &&
                now_usec() >= r->firmware_retry_usec;
 }
 
@@ -181,12 +181,12 @@ static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *local_r
         return 0;
 }
 
-/* A failure is logged, and is no reason to keep the guest down on this node. */
+/* Publishes the guest's UEFI variables and TPM state. A failure is logged, and must not keep the guest down here. */
 static int save_firmware(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
-        const uint64_t seen = look_at_firmware(r);
+        const uint64_t seen = hash_firmware_files(r);
         StrList old = r->firmware;
         int n;
 
@@ -197,7 +197,7 @@ static int save_firmware(Job *j, LocalResource *r, struct storaged_error *err)
                 log_warning("%s: can't copy its UEFI variables and TPM state to the cluster: %s", r->guest.id,
                             err->text);
         if (n != -EAGAIN)
-                (void) str_set(&r->firmware_error, n < 0 ? err->text : NULL);
+                str_assign(&r->firmware_error, n < 0 ? err->text : NULL);
         r->is_firmware_due = n < 0;
         r->firmware_retry_usec = now_usec() + FIRMWARE_POLL_USEC / 2;
         r->firmware_seen = seen;
@@ -207,7 +207,7 @@ static int save_firmware(Job *j, LocalResource *r, struct storaged_error *err)
         return n;
 }
 
-/* --- its process */
+/* --- the guest's process */
 
 static int on_end(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
@@ -254,33 +254,35 @@ static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
         return 0;
 }
 
-/* A start that has passed the gate since the search began must stay known to the guard. */
-static int tell_guard(Job *j, const LocalResource *r, const HaSighting *seen, struct storaged_error *err)
+/* Updates the guard's entry for the guest. The entry stays if a start has passed the gate since the search began. */
+static int update_guard(Job *j, const LocalResource *r, const HaSighting *seen, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         const char *cgroup = seen->cgroup[0] ? seen->cgroup : NULL;
         const GuardGuest *known = NULL;
-        int n = r->is_managed ? guard_state_read(r->core->paths.root, &guard, err) : 0;
+        const bool may_be_about_to_run = r->is_starting || r->is_admitted || r->n_at_gate > 0;
 
-        if (n < 0 || !r->is_managed)
-                return n;
+        if (!r->is_managed)
+                return 0;
+        TRY(guard_state_read(r->core->paths.root, &guard, err));
         VEC_EACH (g, &guard.guests)
                 if (str_eq(g->id, r->guest.id))
                         known = g;
         if (r->pid == 0)
-                return known && !r->is_starting && !r->is_admitted && r->n_at_gate == 0
-                               ? job_guard_forget(j, r->guest.id, err)
-                               : 0;
+                return known && !may_be_about_to_run ? job_guard_forget(j, r->guest.id, err) : 0;
         if (known && !known->is_starting && (cgroup ? str_eq(known->cgroup, cgroup) : known->pid == r->pid))
                 return 0;
         return job_guard_name(j, r->guest.id, cgroup ? 0 : r->pid, cgroup, err);
 }
 
-/* It may reach the disk through a link or a pool. Only libvirt can tell, which the gate can't ask from its hook. */
+/*
+ * Whether the local domain writes to a volume of the HA guest, perhaps through a link or a pool. Only libvirt can tell,
+ * so the gate, which runs in libvirt's hook, can't check this.
+ */
 static bool writes_to_guest(Job *j, const LocalResource *r)
 {
         AUTO(strlist_deinit) StrList shared = STRLIST_INIT, written = STRLIST_INIT;
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order asks again */
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* the next order repeats the check */
 
         if (job_ha_list_shared_volumes(j, r->guest.id, &shared, &ignored) < 0 ||
             r->guest.runner->list_volumes(j, &r->guest, &written, NULL, &ignored) < 0)
@@ -291,7 +293,10 @@ static bool writes_to_guest(Job *j, const LocalResource *r)
         return false;
 }
 
-/* A guest that is known must be found even while the cluster directory is down, so that it can be stopped. */
+/*
+ * Finds out whether the local domain is the HA guest. A known UUID keeps its result while the cluster directory is
+ * down, so that the guest can still be stopped.
+ */
 static int identify(Job *j, LocalResource *r, struct storaged_error *err)
 {
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
@@ -322,32 +327,29 @@ static bool may_be_starting(const LocalResource *r)
         return r->n_at_gate > 0;
 }
 
-/* A process that we know is alive for as long as its pidfd says so, whatever libvirt or systemd believe. */
+/*
+ * Searches for the guest's process. A known process is alive while its pidfd says so, whatever libvirt or systemd say.
+ */
 static int find(Job *j, LocalResource *r, bool is_thorough, HaSighting *seen, struct storaged_error *err)
 {
-        int n = job_local_resource_follow_rename(j, r, err);
-
-        if (n < 0)
-                return n;
+        TRY(job_local_resource_follow_rename(j, r, err));
         is_thorough &= !is_libvirt_silent(r) || may_be_starting(r);
-        n = r->guest.runner->find(j, &r->guest, is_thorough, seen, err);
-        if (n >= 0 && local_resource_is_domain(r))
-                n = identify(j, r, err);
-        if (n >= 0 && local_resource_has_name_conflict(r)) {
+        TRY(r->guest.runner->find(j, &r->guest, is_thorough, seen, err));
+        if (local_resource_is_domain(r))
+                TRY(identify(j, r, err));
+        if (local_resource_has_name_conflict(r)) {
                 *seen = (HaSighting) { 0 };
                 r->is_starting = r->is_defined = false;
                 TRY(track(r, 0, err));
-                return tell_guard(j, r, seen, err);
+                return update_guard(j, r, seen, err);
         }
-        if (n >= 0 && (!local_resource_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid)))
-                n = track(r, seen->pid, err);
-        if (n < 0)
-                return n;
+        if (!local_resource_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid))
+                TRY(track(r, seen->pid, err));
         r->guest.memory = seen->memory;
         r->is_starting = r->pid == 0 && (seen->is_starting || seen->pid > 0);
         if (local_resource_is_domain(r))
                 r->is_defined = ha_domain_query(r->core, r->guest.name).inode != 0;
-        return is_thorough || r->pid > 0 ? tell_guard(j, r, seen, err) : 0;
+        return is_thorough || r->pid > 0 ? update_guard(j, r, seen, err) : 0;
 }
 
 static int refresh(Job *j, LocalResource *r, struct storaged_error *err)
@@ -357,11 +359,9 @@ static int refresh(Job *j, LocalResource *r, struct storaged_error *err)
 
 static int wait_for_end(Job *j, const LocalResource *r, uint64_t deadline, struct storaged_error *err)
 {
-        int n = 0;
-
-        while (n >= 0 && local_resource_is_alive(r) && now_usec() < deadline)
-                n = job_sleep(j, POLL_USEC, err);
-        return n;
+        while (local_resource_is_alive(r) && now_usec() < deadline)
+                TRY(job_sleep(j, POLL_USEC, err));
+        return 0;
 }
 
 /* --- steps */
@@ -372,9 +372,8 @@ static int answer(LocalResource *r, enum ha_outcome outcome, const struct storag
         r->outcome = outcome;
         r->ran_usec = 0;
         if (outcome == HA_OUTCOME_RUNNING && r->step == HA_STEP_REPORT && r->record.failed_moves > 0)
-                return 0; /* the status still needs the reason of that failure */
-        free(r->error);
-        r->error = why ? strdup(why->text) : NULL;
+                return 0; /* keep the failed move's error for the status */
+        str_assign(&r->error, why ? why->text : NULL);
         if (why)
                 log_warning("%s: %s", r->guest.id, why->text);
         return 0;
@@ -383,21 +382,18 @@ static int answer(LocalResource *r, enum ha_outcome outcome, const struct storag
 static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
 {
         FsSeen before = ha_domain_query(r->core, r->guest.name), live = ha_domain_query_live(r->core, r->guest.name);
-        int n = job_local_resource_follow_rename(j, r, err);
+        int n;
 
-        if (n < 0)
-                return n;
+        TRY(job_local_resource_follow_rename(j, r, err));
         if (local_resource_has_name_conflict(r))
                 return error_set(err, -EEXIST,
                                  "node '%s' has another domain named '%s': rename it with virsh domrename",
                                  r->core->node, r->guest.name);
         if (is_libvirt_silent(r))
                 return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
-        /* libvirt refuses the cluster's definition while another UUID has its name. */
+        /* libvirt refuses the cluster's definition while a domain with another UUID has the same name. */
         if (r->identity == HA_IDENTITY_COPY && r->record.is_guarded && r->pid == 0) {
-                n = r->guest.runner->undefine(j, &r->guest, err);
-                if (n < 0)
-                        return n;
+                TRY(r->guest.runner->undefine(j, &r->guest, err));
                 r->identity = HA_IDENTITY_UNKNOWN;
         }
         n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
@@ -415,33 +411,38 @@ static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
 
 static int clean_up(Job *j, LocalResource *r, struct storaged_error *err)
 {
+        const bool is_stopped = r->pid == 0 && !r->is_starting;
         struct storaged_error why = STORAGED_ERROR_INIT;
 
-        /* The next owner asks for what is still held here. */
-        if (r->pid == 0 && !r->is_starting && r->guest.runner->clean_up &&
-            r->guest.runner->clean_up(j, &r->guest, &why) < 0)
+        /* A failure is only logged, because the next owner asks for the volumes that are still held here. */
+        if (is_stopped && r->guest.runner->clean_up && r->guest.runner->clean_up(j, &r->guest, &why) < 0)
                 log_warning("%s: %s", r->guest.id, why.text);
         return job_check_stop(j, err);
 }
 
-/* A guest that can't run here leaves all the same. */
+/* Refuses a planned move that would lose snapshots or checkpoints. A guest that can't run here moves anyway. */
 static int check_history(const LocalResource *r, struct storaged_error *err)
 {
-        if (r->lacks_history && (r->record.is_commanded || r->record.is_evacuating) && r->reach == HA_REACH_OK)
+        const bool is_planned_move = r->record.is_commanded || r->record.is_evacuating;
+
+        if (r->lacks_history && is_planned_move && r->reach == HA_REACH_OK)
                 return error_set(err, -EFBIG,
                                  "it would lose its snapshots and checkpoints, for which the cluster directory has no "
                                  "room: delete some");
         return 0;
 }
 
-/* The next node must get the last state of the guest, which may have changed while it shut down. */
+/* Publishes the guest's final state for the next node, because the state may have changed during the shutdown. */
 static int hand_over(Job *j, LocalResource *r, struct storaged_error *err)
 {
         if (!local_resource_is_domain(r))
                 return 0;
         if (domain_has_managed_save(r->core, r->guest.name))
                 return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
-        return (r->step == HA_STEP_STOP && has_changed(r) ? synchronize(j, r, err) : 0) ?: save_firmware(j, r, err) ?: check_history(r, err);
+        if (r->step == HA_STEP_STOP && has_changed(r))
+                TRY(synchronize(j, r, err));
+        TRY(save_firmware(j, r, err));
+        return check_history(r, err);
 }
 
 static int answer_stopped(Job *j, LocalResource *r)
@@ -464,31 +465,51 @@ static int report(Job *j, LocalResource *r, struct storaged_error *err)
                 n = synchronize(j, r, err);
         if (n < 0 && (!is_optional || n == -ECANCELED))
                 return n;
-        n = find(j, r, false, &(HaSighting) { 0 }, err);
-        if (n < 0)
-                return n;
+        TRY(find(j, r, false, &(HaSighting) { 0 }, err));
         if (r->pid == 0 || (r->record.state == HA_STATE_STOPPED && manual_start_is_pending(r)))
                 return answer_stopped(j, r);
-        if (r->record.state == HA_STATE_REQUEST_STOP) /* it was started meanwhile, so stop() has to answer */
+        if (r->record.state == HA_STATE_REQUEST_STOP) /* the guest was started meanwhile, so stop() has to answer */
                 return 0;
         return answer(r, HA_OUTCOME_RUNNING, NULL);
 }
 
-/* The leases alone would miss it: one follows a pivot even if the definition can't. */
-static int check_recovery(Job *j, LocalResource *r, const StrList *volumes, struct storaged_error *err)
+/*
+ * Fails if a start could lose writes. After the loss of a node, the disks count as used elsewhere whatever the leases
+ * say, because a lease follows a block job's pivot even if the definition can't.
+ */
+static int check_disks(Job *j, LocalResource *r, const StrList *volumes, struct storaged_error *err)
 {
         enum ha_disks_place place = HA_DISKS_ELSEWHERE;
-        int n = 0;
 
         if (r->record.lost_s == 0)
-                n = job_ha_disks_check_not_moving(j, volumes, err);
-        if (n >= 0 && r->record.lost_s == 0 && r->guest.runner->check_recovery)
-                n = job_ha_disks_locate(j, volumes, &place, err);
-        if (n >= 0 && r->guest.runner->check_recovery)
-                n = r->guest.runner->check_recovery(j, &r->guest, &r->record, place >= HA_DISKS_ORPHANED, err);
+                TRY(job_ha_disks_check_not_moving(j, volumes, err));
+        if (!r->guest.runner->check_recovery)
+                return 0;
+        if (r->record.lost_s == 0)
+                TRY(job_ha_disks_locate(j, volumes, &place, err));
+        return r->guest.runner->check_recovery(j, &r->guest, &r->record, place >= HA_DISKS_ORPHANED, err);
+}
+
+static int check_recovery(Job *j, LocalResource *r, const StrList *volumes, struct storaged_error *err)
+{
+        int n = check_disks(j, r, volumes, err);
+
         r->is_held_back = n == -ENOTUNIQ;
         r->checked_lost_s = n < 0 ? 0 : r->record.lost_s;
         return n;
+}
+
+static int prepare_start(Job *j, LocalResource *r, const StrList *volumes, StrList *active, struct storaged_error *err)
+{
+        TRY(check_recovery(j, r, volumes, err));
+        TRY(job_ha_disks_take(j, volumes, active, err));
+        TRY(job_ha_disks_check_unlocked(j, volumes, err));
+        return job_ha_gate(j, r->guest.id, HA_ENTRY_START, err);
+}
+
+static bool is_temporary_refusal(int code)
+{
+        return domain_may_start_later(code) || code == -EBUSY || code == -ENOTUNIQ;
 }
 
 static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error *why)
@@ -504,29 +525,29 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
         }
         if (synchronize(j, r, why) < 0 || runner->list_volumes(j, &r->guest, &volumes, &kept, why) < 0)
                 return domain_may_start_later(why->code) ? HA_OUTCOME_BLOCKED : HA_OUTCOME_FAILED;
-        if (check_recovery(j, r, &volumes, why) < 0 || job_ha_disks_take(j, &volumes, &active, why) < 0 ||
-            job_ha_disks_check_unlocked(j, &volumes, why) < 0 || job_ha_gate(j, r->guest.id, HA_ENTRY_START, why) < 0)
+        if (prepare_start(j, r, &volumes, &active, why) < 0)
                 return HA_OUTCOME_BLOCKED;
-        /* It starts without these, but needs them to merge an overlay. */
+        /* The guest starts without the volumes in `kept`, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)
                 job_log(j, "warning: %s", why->text);
         r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
         if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
-                return domain_may_start_later(r->refusal) || r->refusal == -EBUSY || r->refusal == -ENOTUNIQ ||
-                                       why->code == -ENOLCK
-                               ? HA_OUTCOME_BLOCKED
-                               : HA_OUTCOME_FAILED;
+                return is_temporary_refusal(r->refusal) || why->code == -ENOLCK ? HA_OUTCOME_BLOCKED
+                                                                                : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
-        return HA_OUTCOME_FAILED; /* unless it has a process */
+        return HA_OUTCOME_FAILED; /* the caller ignores this result if the guest has a process */
 }
 
-/* A disk that is locked or busy holds up every node alike, and so does an image that may be newer. */
+/* Whether to leave a blocked start to another node. A locked, busy or outdated disk would block every node alike. */
 static bool has_waited_too_long(LocalResource *r, const struct storaged_error *why)
 {
         const bool is_general = why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY ||
                                 r->refusal == -EBUSY || r->refusal == -ENOTUNIQ;
 
-        r->blocked_usec = is_general ? 0 : r->blocked_usec ?: now_usec();
+        if (is_general)
+                r->blocked_usec = 0;
+        else if (r->blocked_usec == 0)
+                r->blocked_usec = now_usec();
         return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
 }
 
@@ -534,17 +555,20 @@ static int start(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum ha_outcome failure = try_start(j, r, &why);
-        int n;
 
-        r->is_stale = r->is_admitted = false; /* the gate has asked for the search that follows */
-        n = job_check_stop(j, err) ?: refresh(j, r, err) ?: clean_up(j, r, err);
-        if (n < 0 || r->is_starting)
-                return n;
+        r->is_stale = r->is_admitted = false; /* refresh() below does the search that the gate has requested. */
+        TRY(job_check_stop(j, err));
+        TRY(refresh(j, r, err));
+        TRY(clean_up(j, r, err));
+        if (r->is_starting)
+                return 0;
         if (r->pid > 0)
                 return answer(r, HA_OUTCOME_RUNNING, NULL);
         if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
                 job_ha_fitness_check(j, r);
-        /* It is not the guest's fault if storaged has refused it, or libvirt a definition that another node accepts. */
+        /*
+         * Blame this node if storaged has refused the start, or if libvirt rejects a definition that works elsewhere.
+         */
         if (failure == HA_OUTCOME_FAILED ? !r->is_defined || r->refusal < 0 : has_waited_too_long(r, &why))
                 ha_fitness_note_failure(r, why.text);
         job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
@@ -552,7 +576,7 @@ static int start(Job *j, LocalResource *r, struct storaged_error *err)
         return answer(r, failure, &why);
 }
 
-/* libvirt takes many seconds to end a process that is stopped, so the signal comes first. */
+/* Kills the guest. SIGKILL is sent first, because libvirt takes many seconds to end a frozen process. */
 static int kill_copy(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -563,7 +587,7 @@ static int kill_copy(Job *j, LocalResource *r, struct storaged_error *err)
         return wait_for_end(j, r, now_usec() + KILL_WAIT_USEC, err);
 }
 
-/* A stop may take an hour. Meanwhile a command may give it another timeout, or take the guest out of HA. */
+/* Whether to continue a stop, which may take an hour. A command may change *timeout_s, or take the guest out of HA. */
 static bool is_stop_wanted(Job *j, const LocalResource *r, unsigned *timeout_s)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
@@ -576,38 +600,43 @@ static bool is_stop_wanted(Job *j, const LocalResource *r, unsigned *timeout_s)
         return ha_module_state(r->core)->agent->is_stopping || (i != HA_NONE && !s.records[i].is_released);
 }
 
-/* 1: it runs on, because the stop is no longer wanted, or is for a move and the guest could not be asked. */
+static bool is_stopping_to_relocate(const LocalResource *r)
+{
+        return r->record.state == HA_STATE_RELOCATE && !ha_module_state(r->core)->agent->is_stopping;
+}
+
+/*
+ * Shuts the guest down, and kills it after the timeout. Returns 1 if the guest keeps running, because the stop is no
+ * longer wanted, or because a guest that is only being moved could not be asked to shut down.
+ */
 static int end_copy(Job *j, LocalResource *r, unsigned timeout_s, struct storaged_error *err)
 {
         const uint64_t begun_usec = now_usec();
-        bool was_asked = false;
+        bool was_asked = false, has_asking_failed;
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int n = 0;
 
-        while (n >= 0 && local_resource_is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
+        while (local_resource_is_alive(r) && now_usec() < begun_usec + timeout_s * USEC_PER_SEC) {
                 const uint64_t next_usec = MIN(begun_usec + timeout_s * USEC_PER_SEC, now_usec() + ASK_AGAIN_USEC);
 
                 if (r->guest.runner->shut_down(j, &r->guest, ASK_AGAIN_USEC / USEC_PER_SEC, &why) < 0)
                         job_log(j, "warning: %s", why.text);
                 else
                         was_asked = true;
-                n = wait_for_end(j, r, next_usec, err);
-                if (n >= 0 && local_resource_is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
+                TRY(wait_for_end(j, r, next_usec, err));
+                if (local_resource_is_alive(r) && !is_stop_wanted(j, r, &timeout_s))
                         return 1;
-                if (n >= 0 && local_resource_needs_sync(r))
-                        (void) synchronize(j, r, &why); /* the next turn tries again */
+                if (local_resource_needs_sync(r))
+                        (void) synchronize(j, r, &why); /* the next iteration retries */
         }
-        if (n >= 0 && local_resource_is_alive(r) && !was_asked && timeout_s > 0 &&
-            r->record.state == HA_STATE_RELOCATE && !ha_module_state(r->core)->agent->is_stopping) {
+        has_asking_failed = !was_asked && timeout_s > 0;
+        if (local_resource_is_alive(r) && has_asking_failed && is_stopping_to_relocate(r)) {
                 TRY(answer(r, HA_OUTCOME_FAILED, &why));
                 return 1;
         }
-        if (n >= 0 && local_resource_is_alive(r)) {
+        if (local_resource_is_alive(r)) {
                 job_log(j, "killing %s, which has not shut down within %u s", r->guest.id, timeout_s);
-                n = kill_copy(j, r, err);
+                TRY(kill_copy(j, r, err));
         }
-        if (n < 0)
-                return n;
         TRY(refresh(j, r, err));
         return clean_up(j, r, err);
 }
@@ -623,19 +652,25 @@ static unsigned choose_stop_timeout(Job *j, const LocalResource *r)
         return MIN(own_s, HA_STOP_TIMEOUT_MAX_S);
 }
 
+static int prepare_relocation(Job *j, LocalResource *r, struct storaged_error *err)
+{
+        if (has_changed(r))
+                TRY(synchronize(j, r, err));
+        return check_history(r, err);
+}
+
 static int stop(Job *j, LocalResource *r, struct storaged_error *err)
 {
         unsigned timeout_s = choose_stop_timeout(j, r);
         struct storaged_error why = STORAGED_ERROR_INIT;
         int n;
 
-        /* The manager then asks for a report, and learns that the guest runs again. */
+        /* Spare a guest that was restarted by hand. The manager then asks for a report, and learns that it runs. */
         if (job_manual_start_is_newer_than_stop(j, r))
                 return answer(r, HA_OUTCOME_STOPPED, NULL);
-        if (r->reach != HA_REACH_OK) { /* it could not shut down */
+        if (r->reach != HA_REACH_OK) { /* a guest without its disks can't shut down */
                 timeout_s = 0;
-        } else if (r->record.state == HA_STATE_RELOCATE &&
-                   ((has_changed(r) && synchronize(j, r, &why) < 0) || check_history(r, &why) < 0)) {
+        } else if (r->record.state == HA_STATE_RELOCATE && prepare_relocation(j, r, &why) < 0) {
                 TRY(job_check_stop(j, err));
                 return answer(r, HA_OUTCOME_FAILED, &why);
         }
@@ -643,7 +678,9 @@ static int stop(Job *j, LocalResource *r, struct storaged_error *err)
         n = end_copy(j, r, timeout_s, err);
         if (ha_module_state(r->core)->agent->is_stopping && r->is_owner)
                 (void) hand_over(j, r, &why);
-        /* At a shutdown the order is still to run it, and any answer would count as a failed start. */
+        /*
+         * Don't answer during the node's shutdown: the order is still to run, so an answer would mean a failed start.
+         */
         if (n != 0 || r->is_starting || ha_module_state(r->core)->agent->is_stopping)
                 return MIN(n, 0);
         if (r->pid == 0)
@@ -654,7 +691,7 @@ static int stop(Job *j, LocalResource *r, struct storaged_error *err)
         return answer(r, HA_OUTCOME_FAILED, &why);
 }
 
-/* Until the manager knows the new owner, it would not recover the guest from there. */
+/* Reports a migration as soon as the target has the guest. Until then, the manager would not recover it from there. */
 static void on_taken(void *local_resource)
 {
         LocalResource *r = local_resource;
@@ -674,7 +711,7 @@ static int send_guest(Job *j, LocalResource *r, enum migration_outcome *ret, str
                                            .userdata = r };
         int n = job_migrate_guest(j, &request, ret, err);
 
-        job_undo(j); /* a stopped task has cancelled the migration, and that is an answer, too */
+        job_undo(j); /* the order must be answered even if a stopped task has cancelled the migration */
         return n;
 }
 
@@ -682,19 +719,18 @@ static int migrate(Job *j, LocalResource *r, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum migration_outcome outcome = MIGRATION_STAYED;
-        int n = 0, result = synchronize(j, r, &why);
+        int result = synchronize(j, r, &why);
 
         if (result >= 0)
                 result = send_guest(j, r, &outcome, &why);
-        while (n >= 0 && local_resource_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
-                n = job_sleep(j, POLL_USEC, err);
-        if (n >= 0)
-                n = refresh(j, r, err);
-        if (n < 0 || outcome == MIGRATION_MOVED)
-                return n < 0 ? n : answer(r, HA_OUTCOME_MOVED, result < 0 ? &why : NULL);
+        while (local_resource_is_alive(r) && migration_get_role(r->core, r->guest.name) == MIGRATION_SOURCE)
+                TRY(job_sleep(j, POLL_USEC, err));
+        TRY(refresh(j, r, err));
+        if (outcome == MIGRATION_MOVED)
+                return answer(r, HA_OUTCOME_MOVED, result < 0 ? &why : NULL);
         job_log(j, "the migration has failed: %s", why.text);
         if (outcome == MIGRATION_UNSETTLED && r->pid == 0)
-                return 0; /* the target may still resume it; the agent reports when its patience has ended */
+                return 0; /* the target may still resume the guest, so the agent reports only after a wait */
         return answer(r, r->pid > 0 ? HA_OUTCOME_FAILED : HA_OUTCOME_STOPPED, &why);
 }
 
@@ -704,31 +740,39 @@ static int discard(Job *j, LocalResource *r, struct storaged_error *err)
         return refresh(j, r, err);
 }
 
+static bool has_local_copy(const LocalResource *r)
+{
+        return r->pid > 0 || (local_resource_is_domain(r) && r->is_defined);
+}
+
 static int evict(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        int n = local_resource_is_domain(r) ? find(j, r, false, &(HaSighting) { 0 }, err) : 0;
+        int n;
 
-        if (n < 0 || local_resource_has_name_conflict(r))
-                return n;
-        if (local_resource_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && (r->pid > 0 || r->is_defined))
+        if (local_resource_is_domain(r))
+                TRY(find(j, r, false, &(HaSighting) { 0 }, err));
+        if (local_resource_has_name_conflict(r))
+                return 0;
+        if (local_resource_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && has_local_copy(r))
                 return error_set(err, -ENODATA,
                                  "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
                                  "remove or rename that",
                                  r->guest.name);
         n = r->pid > 0 ? kill_copy(j, r, err) : 0;
         log_info("%s belongs to another node: removing it here", r->guest.id);
-        if (n >= 0 && local_resource_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
-                n = job_migration_abandon(j, r->guest.name, err);
-        if (n >= 0 && r->guest.runner->undefine)
-                n = r->guest.runner->undefine(j, &r->guest, err);
-        if (n >= 0)
-                n = refresh(j, r, err) ?: clean_up(j, r, err);
-        if (n >= 0 && (r->pid > 0 || (local_resource_is_domain(r) && r->is_defined)))
+        TRY(n);
+        if (local_resource_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
+                TRY(job_migration_abandon(j, r->guest.name, err));
+        if (r->guest.runner->undefine)
+                TRY(r->guest.runner->undefine(j, &r->guest, err));
+        TRY(refresh(j, r, err));
+        TRY(clean_up(j, r, err));
+        if (has_local_copy(r))
                 return error_set(err, -EBUSY, "it belongs to another node, but can't be removed here");
-        return n;
+        return 0;
 }
 
-/* --- looking */
+/* --- inspecting the guest */
 
 static int request_stopped(Job *j, const char *id, struct storaged_error *err)
 {
@@ -744,17 +788,17 @@ static int request_stopped(Job *j, const char *id, struct storaged_error *err)
 static int take_end(Job *j, LocalResource *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
 {
         bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
-        int n = clean_up(j, r, err);
+        bool should_run;
 
-        if (n < 0 || ha_module_state(r->core)->agent->is_stopping)
-                return n;
-        if (seen->is_destroyed && ((is_current && r->record.state == HA_STATE_STARTED) || manual_start_is_wanted(r))) {
+        TRY(clean_up(j, r, err));
+        if (ha_module_state(r->core)->agent->is_stopping)
+                return 0;
+        should_run = is_current && r->record.state == HA_STATE_STARTED;
+        if (seen->is_destroyed && (should_run || manual_start_is_wanted(r))) {
                 log_info("%s was ended with virsh destroy: requesting the state stopped", r->guest.id);
-                n = request_stopped(j, r->guest.id, err);
+                TRY(request_stopped(j, r->guest.id, err));
         }
-        if (n < 0)
-                return n;
-        if (seen->is_saved) { /* that is no failure */
+        if (seen->is_saved) { /* `virsh save` does not count as a failure */
                 r->restore_usec = now_usec() + RESTORE_USEC;
                 started_usec = 0;
         }
@@ -767,17 +811,20 @@ static int check_leases(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         enum ha_disks_place place = HA_DISKS_FREE;
+        const bool is_stopped_here = r->pid == 0 && (r->is_defined || !local_resource_is_domain(r));
         int n = 0;
 
-        if (!r->record.is_guarded && r->pid == 0 && (r->is_defined || !local_resource_is_domain(r)))
-                n = r->guest.runner->list_volumes(j, &r->guest, &volumes, NULL, err)
-                            ?: job_ha_disks_locate(j, &volumes, &place, err);
+        if (!r->record.is_guarded && is_stopped_here) {
+                n = r->guest.runner->list_volumes(j, &r->guest, &volumes, NULL, err);
+                if (n == 0)
+                        n = job_ha_disks_locate(j, &volumes, &place, err);
+        }
         r->is_held_here = place == HA_DISKS_HERE;
         r->is_held_elsewhere = place == HA_DISKS_ELSEWHERE;
         return n;
 }
 
-/* A failure must not hold up the orders for the guest. */
+/* Synchronizes the definition. A failure is logged and retried later, so that it does not delay the guest's orders. */
 static void catch_up(Job *j, LocalResource *r)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -786,34 +833,40 @@ static void catch_up(Job *j, LocalResource *r)
                 return;
         if (!str_eq(r->sync_error, why.text))
                 log_warning("%s: %s", r->guest.id, why.text);
-        (void) str_set(&r->sync_error, why.text);
+        str_assign(&r->sync_error, why.text);
         r->sync_retry_usec = now_usec() + RETRY_USEC;
 }
 
-/* The guest has a process, although it was reported as stopped. */
+/* Handles a guest that has a process, although it was reported as stopped. */
 static void take_unknown_start(LocalResource *r)
 {
         if (!r->is_known && r->record.is_guarded && local_resource_is_domain(r))
-                r->manual_start = MANUAL_START_ADMITTED; /* an earlier storaged has admitted it, or this one early */
+                r->manual_start = MANUAL_START_ADMITTED; /* the gate admitted it before the agent knew the guest */
         else if (r->record.state == HA_STATE_STOPPED)
-                r->answered = 0; /* its start had passed the gate before it became a resource */
+                r->answered = 0; /* the guest was already starting when it became a resource */
 }
 
-static int look(Job *j, LocalResource *r, struct storaged_error *err)
+static int update_observations(Job *j, LocalResource *r, struct storaged_error *err)
 {
         bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
         uint64_t started_usec = r->started_usec;
         HaSighting seen = { 0 };
-        int n;
+        bool is_stopped;
 
         r->is_stale = r->is_admitted = false;
-        n = find(j, r, is_thorough, &seen, err);
-        if (n >= 0 && r->pid == 0 && !r->is_starting && (r->outcome == HA_OUTCOME_RUNNING || manual_start_is_wanted(r)))
-                n = take_end(j, r, &seen, started_usec, err);
-        if (n >= 0 && r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && !manual_start_is_pending(r))
+        TRY(find(j, r, is_thorough, &seen, err));
+        is_stopped = r->pid == 0 && !r->is_starting;
+        if (is_stopped && (r->outcome == HA_OUTCOME_RUNNING || manual_start_is_wanted(r)))
+                TRY(take_end(j, r, &seen, started_usec, err));
+        if (r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && !manual_start_is_pending(r))
                 take_unknown_start(r);
-        if (n >= 0)
-                n = check_leases(j, r, err);
+        return check_leases(j, r, err);
+}
+
+static int inspect_guest(Job *j, LocalResource *r, struct storaged_error *err)
+{
+        int n = update_observations(j, r, err);
+
         if (n < 0) {
                 r->is_stale = true;
                 return n;
@@ -823,8 +876,8 @@ static int look(Job *j, LocalResource *r, struct storaged_error *err)
                 (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
         if (local_resource_needs_sync(r))
                 catch_up(j, r);
-        n = job_check_stop(j, err);
-        return n < 0 ? n : job_manual_start_follow(j, r, err);
+        TRY(job_check_stop(j, err));
+        return job_manual_start_follow(j, r, err);
 }
 
 /* --- the job */
@@ -834,7 +887,7 @@ static const struct {
         int (*run)(Job *j, LocalResource *r, struct storaged_error *err);
         bool has_task;
 } steps[] = {
-        [HA_STEP_WAIT] = { "halook", look },
+        [HA_STEP_WAIT] = { "halook", inspect_guest },
         [HA_STEP_REPORT] = { "hareport", report },
         [HA_STEP_START] = { "hastart", start, true },
         [HA_STEP_STOP] = { "hastop", stop, true },
@@ -843,26 +896,26 @@ static const struct {
         [HA_STEP_EVICT] = { "haevict", evict },
 };
 
-/* It always fails, so that it ends the other part. -EISCONN: it has succeeded. */
+/* Runs the step beside watch_libvirt(). Success is returned as -EISCONN, because only an error ends job_both(). */
 static int run_step(Job *j, void *local_resource, struct storaged_error *err)
 {
         LocalResource *r = local_resource;
 
-        return steps[r->step].run(j, r, err) ?: error_set(err, -EISCONN, "%s", "");
+        TRY(steps[r->step].run(j, r, err));
+        return error_set(err, -EISCONN, "%s", "");
 }
 
-/* A guest that has ended must not wait until a call to libvirtd times out. The next job does without it. */
+/* Aborts the step if the guest has ended while libvirtd hangs. The next job then does without libvirtd. */
 static int watch_libvirt(Job *j, void *local_resource, struct storaged_error *err)
 {
         LocalResource *r = local_resource;
-        int n = 0;
 
-        while (n >= 0 && (local_resource_is_alive(r) || !is_libvirt_silent(r))) {
-                n = job_sleep(j, WATCH_USEC, err);
-                if (n >= 0 && !local_resource_is_alive(r))
-                        ha_fitness_doubt(r);
+        while (local_resource_is_alive(r) || !is_libvirt_silent(r)) {
+                TRY(job_sleep(j, WATCH_USEC, err));
+                if (!local_resource_is_alive(r))
+                        ha_fitness_schedule_check(r);
         }
-        return n < 0 ? n : error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
+        return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
 }
 
 static int run_watched(Job *j, LocalResource *r, struct storaged_error *err)
@@ -875,13 +928,13 @@ static int run_watched(Job *j, LocalResource *r, struct storaged_error *err)
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         LocalResource *r = data;
-        const bool only_looks = r->step == HA_STEP_WAIT || r->step == HA_STEP_REPORT;
-        const bool is_watched = only_looks && r->pid > 0 && local_resource_is_domain(r) && !is_libvirt_silent(r);
-        int n = is_watched ? run_watched(j, r, err) : steps[r->step].run(j, r, err);
+        const bool only_inspects = r->step == HA_STEP_WAIT || r->step == HA_STEP_REPORT;
+        const bool is_watched = only_inspects && r->pid > 0 && local_resource_is_domain(r) && !is_libvirt_silent(r);
+        int n = TRY(is_watched ? run_watched(j, r, err) : steps[r->step].run(j, r, err));
 
         (void) ret;
-        if (n >= 0 && steps[r->step].has_task && r->answered == r->record.order && r->error)
-                return error_set(err, -ECHILD, "%s", r->error); /* only for the task's log */
+        if (steps[r->step].has_task && r->answered == r->record.order && r->error)
+                return error_set(err, -ECHILD, "%s", r->error); /* fails the task, but on_done() ignores it */
         return n;
 }
 
@@ -891,20 +944,26 @@ static void on_done(void *userdata, const Reply *reply, const struct storaged_er
         bool has_failed = err && err->code != -ECHILD;
 
         (void) reply;
+        assert(r->is_busy);
         r->is_busy = false;
         r->is_stale |= has_failed;
         if (has_failed && err->code == -ETIMEDOUT && !is_libvirt_silent(r))
-                ha_fitness_doubt(r);
-        r->retry_usec = has_failed ? now_usec() + RETRY_USEC : r->is_starting ? now_usec() + 2 * POLL_USEC : 0;
+                ha_fitness_schedule_check(r);
+        if (has_failed)
+                r->retry_usec = now_usec() + RETRY_USEC;
+        else
+                r->retry_usec = r->is_starting ? now_usec() + 2 * POLL_USEC : 0;
         if (has_failed && err->code != -ECANCELED && !str_eq(r->logged, err->text))
                 log_warning("%s: %s", r->guest.id, err->text);
         if (r->step != HA_STEP_WAIT || has_failed)
-                (void) str_set(&r->logged, has_failed ? err->text : NULL);
+                str_assign(&r->logged, has_failed ? err->text : NULL);
         background_task_schedule(r->core, &ha_agent_background_task, 0);
 }
 
 void local_resource_begin(LocalResource *r, enum ha_step step)
 {
+        assert(!r->is_busy); /* a resource has one job at a time */
+        assert(steps[step].run);
         r->is_busy = true;
         r->step = step;
         r->begun_usec = now_usec();

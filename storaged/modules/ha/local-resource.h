@@ -9,7 +9,7 @@
 /* How far HA has followed a start that it has not ordered; see manual-start.c. */
 enum manual_start {
         MANUAL_START_NONE,
-        MANUAL_START_ADMITTED, /* it has passed the gate */
+        MANUAL_START_ADMITTED, /* the gate has allowed the start */
         MANUAL_START_PAUSED,   /* the guest has a process, but has not run yet */
         MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
 };
@@ -83,64 +83,64 @@ typedef struct HaAgent {
         LIST_HEAD(, LocalResource) local_resources;
         StrMap by_id;
         char boot_id[40];
-        bool has_answers; /* those of an earlier storaged were read */
+        bool has_answers; /* the answers in an earlier storaged's report have been restored */
         bool has_joined, has_reported;
         bool is_stopping; /* the node shuts down, and stops its guests */
-        bool has_left;    /* it has done so, and joins no more */
+        bool has_left;    /* the node has completed its shutdown, and does not join again */
         bool is_rebooting;
         bool has_other_guests;
-        json_object *readings;          /* the last answer of helpers/guest/reach.h */
-        struct storaged_error libvirt;  /* with a code: why no domain would start here */
-        struct storaged_error watchdog; /* with a code: why it can't leave the standby */
-        uint64_t standby_usec;          /* when to check again whether it may enter it */
+        json_object *readings;          /* the last results of reading the guests' disks (helpers/guest/reach.h) */
+        struct storaged_error libvirt;  /* why no domain would start here, if the code is set */
+        struct storaged_error watchdog; /* why the watchdog can't be armed after a standby, if the code is set */
+        uint64_t standby_usec;          /* when to check again whether the node may go on standby */
         bool is_on_standby;
         unsigned armed_for_s;       /* the timeout that was asked of the watchdog */
-        uint64_t ask_storages_usec; /* when to ask again which of them can fence */
+        uint64_t ask_storages_usec; /* when to ask the storages again whether they can fence */
         sd_event_source *definitions, *statuses, *guard;
         uint64_t memory, measured_usec;
-        uint64_t node_seen, spot_check_usec; /* of fitness.c */
+        uint64_t node_seen, spot_check_usec; /* for fitness.c: a checksum of the node, and the next check's time */
 } HaAgent;
 
-/* Creates it if need be; NULL: out of memory. */
+/* Returns the agent, which is created on first use. Returns NULL if memory is short or the boot id can't be read. */
 HaAgent *ha_agent_get(Core *c);
-/* Borrowed, or NULL. */
+/* Returns the resource with this id (borrowed), or NULL. */
 LocalResource *local_resource_find(const Core *c, const char *id);
-/* The resource vm:100 with the domain web gives its guest two ids. Returns the other one: borrowed, or NULL. */
+/* Returns a guest's second id (borrowed), or NULL. For example, the resource vm:100 may have the domain `web`. */
 const char *local_resource_find_other_id(const Core *c, const char *guest);
 LocalResource *local_resource_new(HaAgent *a, Core *c, const HaSection *resource);
 void local_resource_free(HaAgent *a, LocalResource *r);
-/* Begins the job that looks at it, or takes a step. The agent's background task runs when that has ended. */
+/* Begins the job for a step; HA_STEP_WAIT only inspects the guest. The agent runs again when the job has ended. */
 void local_resource_begin(LocalResource *r, enum ha_step step);
-/* Unlike `pid`, this does not wait for its job to notice an end. */
+/* Whether the guest's process exists now. The stored pid is cleared only when a job has noticed the end. */
 bool local_resource_is_alive(const LocalResource *r);
-/* Sends SIGKILL to its process, if it has one. */
+/* Sends SIGKILL to the guest's process, if there is one. */
 void local_resource_kill(const LocalResource *r);
 bool local_resource_is_domain(const LocalResource *r);
 bool local_resource_has_name_conflict(const LocalResource *r);
-/* Whether its definition has changed here, and the cluster's copy has to follow. */
+/* Whether the guest's definition has changed here, so that the cluster's copy has to be updated. */
 bool local_resource_needs_sync(const LocalResource *r);
-/* Whether it runs here, and may have changed its disks since the last copy. */
+/* Whether the guest runs here, and may have changed its disks since they were last published. */
 bool local_resource_is_unpublished(const LocalResource *r);
 bool local_resource_has_new_firmware(const LocalResource *r);
 
 /* --- manual-start.c: a domain that somebody else than HA starts here, by `virsh start`, a revert or a backup */
 
-/* The gate has admitted a start that is not the agent's own. */
+/* Records that the gate has admitted a start that the agent did not initiate. */
 void manual_start_note(LocalResource *r);
 /* Whether a guest that was started paused has been resumed since, so that the agent has to look at it again. */
 bool manual_start_was_resumed(const LocalResource *r);
-/* Whether the guest has a process that HA has not taken over yet. It is then still reported as stopped. */
+/* Whether the guest has a process that HA has not taken over yet. Such a guest is still reported as stopped. */
 bool manual_start_is_pending(const LocalResource *r);
-/* Whether HA has followed such a start and keeps the guest here, even if the manager has not taken note of it yet. */
+/* Whether HA has accepted a manual start and keeps the guest here, even if the manager does not know that yet. */
 bool manual_start_is_wanted(const LocalResource *r);
-/* After each look at the guest: requests the state `started` once it runs. */
+/* Requests the state `started` once a manually started guest runs. Call this after each inspection of the guest. */
 int job_manual_start_follow(Job *j, LocalResource *r, struct storaged_error *err);
 /* Whether the order to stop the guest was meant for its previous process. */
 bool job_manual_start_is_newer_than_stop(Job *j, const LocalResource *r);
 
 /* --- rename.c */
 
-/* The name that `virsh domrename` has given to its domain, unless HA has followed; or NULL. The caller frees it. */
+/* Returns the name from a `virsh domrename` that HA has not followed yet, or NULL. The caller frees the name. */
 char *local_resource_find_new_name(const LocalResource *r);
-/* Gives the resource and the cluster's definition that name. */
+/* After `virsh domrename`, writes the new name to the resource and to the cluster's definition. */
 int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_error *err);

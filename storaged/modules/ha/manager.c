@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* It keeps nothing between rounds. A decision is made without the lock, and dropped if a record has changed since. */
+/* The manager keeps nothing between rounds. It decides without the lock, and drops the result if a record changed. */
 #include "modules/ha/manager.h"
 
 #include "base/fault.h"
@@ -22,7 +22,7 @@ static bool has_changes(const HaStore *s, const HaDecision *d)
         return has;
 }
 
-/* 1 if it was written, 0 if it is outdated. */
+/* Writes a decision under the lock. Returns 1, or 0 if the decision is outdated. */
 static int commit(Job *j, const HaView *read, const HaDecision *d, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView now = { 0 };
@@ -33,13 +33,11 @@ static int commit(Job *j, const HaView *read, const HaDecision *d, struct storag
             !ha_cluster_is_unchanged(&read->cluster, &current))
                 return r;
         (void) fault_point("ha.manager.locked");
-        r = job_ha_view_write_nodes(j, &now, d, err);
+        TRY(job_ha_view_write_nodes(j, &now, d, err));
         /* A fence depends only on its node's record, and need not wait for those of many guests. */
         VEC_EACH (a, &d->actions)
-                if (r >= 0 && a->kind == HA_ACTION_FENCE)
+                if (a->kind == HA_ACTION_FENCE)
                         ha_action_begin(job_get_core(j), read, a);
-        if (r < 0)
-                return r;
         TRY(job_ha_view_write_resources(j, &now, d, err));
         TRY(job_ha_store_reconcile_orphans(j, &now.store, err));
         return 1;
@@ -65,12 +63,13 @@ static int manage(Job *j, void *data, struct storaged_error *err)
                 background_task_schedule(c, &ha_manager_background_task, HA_QUORUM_CHECK_INTERVAL_USEC);
                 return 0;
         }
-        r = job_ha_view_load(j, &v, err);
-        if (r < 0 || v.cluster.manager_usec == 0)
-                return r;
+        TRY(job_ha_view_load(j, &v, err));
+        if (v.cluster.manager_usec == 0)
+                return 0;
         if (ha_decide(&v.cluster, &d) < 0)
                 return error_oom(err);
-        is_blind = v.store.policy.n_resources > 0 && d.statuses[0].reason == HA_REASON_NO_QUORUM; /* no fresh pulse */
+        /* Without a recent quorum check, the decision has no news for the failover tasks. */
+        is_blind = v.store.policy.n_resources > 0 && d.statuses[0].reason == HA_REASON_NO_QUORUM;
         if (has_changes(&v.store, &d)) {
                 r = commit(j, &v, &d, err);
                 if (r >= 0)

@@ -5,5 +5,5 @@
 
 extern const BackgroundTask ha_manager_background_task;
 
-/* After the jobs have ended, and before the tasks are freed. */
+/* Closes the manager. Call this after the jobs have ended, and before the tasks are freed. */
 void ha_manager_close(Core *c);

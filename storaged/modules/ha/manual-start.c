@@ -8,6 +8,7 @@
  * changed only once the guest runs. Until then the node reports it as stopped, or the manager would have it stopped.
  * That is safe: the guard knows the process, and a stopped guest leaves its node only by a new report or by a proof.
  */
+#include "base/try.h"
 #include "modules/ha/module-state.h"
 #include "modules/ha/local-resource.h"
 
@@ -58,12 +59,11 @@ static int request_state(Job *j, const LocalResource *r, const char *state, stru
 static int follow(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int i = HA_NONE, n = job_ha_store_load_one(j, r->guest.id, &s, &i, err);
+        int i = HA_NONE;
         enum ha_request request;
         bool is_error;
 
-        if (n < 0)
-                return n;
+        TRY(job_ha_store_load_one(j, r->guest.id, &s, &i, err));
         if (i == HA_NONE || s.policy.resources[i].section->request == HA_REQUEST_IGNORED) {
                 r->manual_start = MANUAL_START_NONE;
                 return 0;
@@ -75,14 +75,11 @@ static int follow(Job *j, LocalResource *r, struct storaged_error *err)
                 return 0;
         }
         r->manual_start = MANUAL_START_ADMITTED;
-        /* Only `disabled` leads out of an error. The manager's next order brings the agent back here. */
+        /* Only `disabled` clears the state `error`. This function runs again after the manager's next order. */
         if (is_error)
                 return request == HA_REQUEST_DISABLED ? 0 : request_state(j, r, "disabled", err);
-        if (request != HA_REQUEST_STARTED) {
-                n = request_state(j, r, "started", err);
-                if (n < 0)
-                        return n;
-        }
+        if (request != HA_REQUEST_STARTED)
+                TRY(request_state(j, r, "started", err));
         r->manual_start = MANUAL_START_FOLLOWED;
         if (r->outcome == HA_OUTCOME_ENDED || r->outcome == HA_OUTCOME_STOPPED)
                 r->answered = 0; /* the agent reports again */
@@ -92,7 +89,7 @@ static int follow(Job *j, LocalResource *r, struct storaged_error *err)
 int job_manual_start_follow(Job *j, LocalResource *r, struct storaged_error *err)
 {
         if (r->is_starting || r->is_admitted || r->n_at_gate > 0)
-                return 0; /* another look follows */
+                return 0; /* the guest will be inspected again */
         if (r->pid == 0 || !r->is_owner || !r->is_managed)
                 r->manual_start = MANUAL_START_NONE;
         return manual_start_is_pending(r) ? follow(j, r, err) : 0;
@@ -104,8 +101,9 @@ bool job_manual_start_is_newer_than_stop(Job *j, const LocalResource *r)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE;
 
-        if (r->manual_start == MANUAL_START_NONE || r->record.state != HA_STATE_REQUEST_STOP ||
-            r->reach != HA_REACH_OK || ha_module_state(r->core)->agent->is_stopping)
+        if (r->manual_start == MANUAL_START_NONE || r->record.state != HA_STATE_REQUEST_STOP)
+                return false;
+        if (r->reach != HA_REACH_OK || ha_module_state(r->core)->agent->is_stopping)
                 return false;
         if (manual_start_is_pending(r))
                 return true;

@@ -4,8 +4,8 @@
 #include "core/module.h"
 
 typedef struct HaModuleState {
-        struct HaPresence *presence; /* presence.h; NULL: passive */
-        struct HaAgent *agent;       /* agent.h */
+        struct HaPresence *presence; /* the heartbeats (presence.h), or NULL while HA is not used */
+        struct HaAgent *agent;       /* this node's agent (agent.h) */
 } HaModuleState;
 
 HaModuleState *ha_module_state(const Core *c);

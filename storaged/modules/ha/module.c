@@ -48,11 +48,18 @@ static const DoctorCheck doctor_checks[] = {
         { 0 },
 };
 
+static const BackgroundTask *const background_tasks[] = {
+        &ha_presence_background_task, &ha_manager_background_task,
+        &ha_agent_background_task,    &ha_can_fence_background_task,
+        &ha_suspend_background_task,  &ha_fitness_background_task,
+        &ha_tickets_background_task,  NULL,
+};
+
 const Module ha_module = {
         .name = "ha",
         .needs = MODULE_NEEDS("fencing", "guest", "ha-state", "members", "migration", "proxmox"),
         .routes = MODULE_ROUTES(ha_routes, ha_agent_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&ha_presence_background_task, &ha_manager_background_task, &ha_agent_background_task, &ha_can_fence_background_task, &ha_suspend_background_task, &ha_fitness_background_task, &ha_tickets_background_task),
+.background_tasks = background_tasks,
         .records = ha_record_kinds,
         .problem_checks = problem_checks,
         .doctor_checks = doctor_checks,

@@ -38,7 +38,7 @@ static int write_if_raised(Job *j, const HaStore *s, const HaNodeRecord *n, stru
         return n->number == s->nodes[s->self].number ? 0 : job_ha_store_write_node(j, s, s->self, n, err);
 }
 
-/* Its guests run elsewhere by now, and writes of theirs may still wait in its kernel. */
+/* Kills the HA guests and reboots. The guests run elsewhere by now, and old writes may still wait in this kernel. */
 static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -61,19 +61,20 @@ static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged
 int job_ha_node_join(Job *j, const char *node, const char *boot_id, unsigned watchdog_s, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int i = job_ha_store_lock(j, &s, err) ?: ha_locate_node(&s.policy, "member", node, err);
         enum ha_join result;
         HaNodeRecord n;
+        int i;
 
-        if (i < 0)
-                return i;
+        TRY(job_ha_store_lock(j, &s, err));
+        i = TRY(ha_locate_node(&s.policy, "member", node, err));
         n = s.nodes[i];
         result = ha_node_join(&n, boot_id, watchdog_s);
-        TRY(n.number == s.nodes[i].number ? 0 : job_ha_store_write_node(j, &s, i, &n, err));
+        if (n.number != s.nodes[i].number)
+                TRY(job_ha_store_write_node(j, &s, i, &n, err));
         return (int) result;
 }
 
-/* Returns an enum ha_join, or `failure` if no other node has written it. */
+/* Asks another node to record this node's join. Returns an enum ha_join, or `failure` if no node has done so. */
 static int join_by_proxy(Job *j, const HaAgent *a, unsigned watchdog_s, int failure)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -100,7 +101,7 @@ static int join_by_proxy(Job *j, const HaAgent *a, unsigned watchdog_s, int fail
         return failure;
 }
 
-/* A node whose disk is full or broken can't write to the cluster directory, but its guests must thaw. */
+/* Records the join, through another node if the local disk is full or broken, because the guests must still thaw. */
 static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_join *ret, struct storaged_error *err)
 {
         int r = job_ha_node_join(j, job_get_core(j)->node, a->boot_id, watchdog_s, err);
@@ -114,8 +115,9 @@ static int write_join(Job *j, const HaAgent *a, unsigned watchdog_s, enum ha_joi
 }
 
 /*
- * The others go by the record, so it never promises a shorter timeout than the watchdog has: a longer one is written
- * before it is set, and the watchdog is disarmed only after the record says so.
+ * Joins, and sets the watchdog. The other nodes rely on the record, so it never promises a shorter timeout than the
+ * watchdog has: a longer timeout is written before it is set, and the watchdog is disarmed only after the record says
+ * so.
  */
 static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned wanted_s, enum ha_join *ret,
                 struct storaged_error *err)
@@ -123,7 +125,6 @@ static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned
         HaAgent *a = ha_module_state(job_get_core(j))->agent;
         unsigned real_s = 0;
         uint64_t asked_usec;
-        int r = 0;
 
         /* A node stays down until it reboots. It must not take the HA lock, which its reset would leave behind. */
         if (n->state == HA_NODE_DOWN && n->proof != HA_PROOF_REBOOT && str_eq(n->boot_id, a->boot_id)) {
@@ -131,22 +132,23 @@ static int join(Job *j, const HaNodeRecord *n, const FencingOptions *o, unsigned
                 return 0;
         }
         if (n->watchdog_s > 0 && wanted_s > n->watchdog_s && str_eq(n->boot_id, a->boot_id))
-                r = write_join(j, a, wanted_s, ret, err);
-        if (r >= 0 && wanted_s > 0)
-                r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, err);
+                TRY(write_join(j, a, wanted_s, ret, err));
+        if (wanted_s > 0)
+                TRY(job_guard_arm(j, o->watchdog, wanted_s, &real_s, err));
         asked_usec = now_usec();
-        if (r >= 0)
-                r = write_join(j, a, real_s, ret, err);
-        if (r >= 0 && *ret == HA_JOIN_RESUME && wanted_s == 0)
-                r = job_guard_arm(j, o->watchdog, 0, &real_s, err);
-        if (r >= 0 && *ret == HA_JOIN_RESUME)
-                r = job_guard_resume(j, asked_usec, err);
-        if (r >= 0)
-                a->armed_for_s = wanted_s;
-        return r;
+        TRY(write_join(j, a, real_s, ret, err));
+        if (*ret == HA_JOIN_RESUME && wanted_s == 0)
+                TRY(job_guard_arm(j, o->watchdog, 0, &real_s, err));
+        if (*ret == HA_JOIN_RESUME)
+                TRY(job_guard_resume(j, asked_usec, err));
+        a->armed_for_s = wanted_s;
+        return 0;
 }
 
-/* More nodes, or a quorum device, may make the option too short. A node that then did not join would never thaw. */
+/*
+ * Returns the watchdog's timeout. More nodes or a quorum device may make the configured timeout too short. It is then
+ * raised, because a node that refused to join would never thaw its guests.
+ */
 static unsigned choose_timeout(const Core *c, const FencingOptions *o)
 {
         unsigned least_s = ha_guard_get_least_timeout(membership_get_stall_usec(c->members));
@@ -179,7 +181,7 @@ int job_ha_own_node_check_majority(Job *j, const HaStore *s, struct storaged_err
 
 /* --- the standby */
 
-/* 1 or 0. */
+/* Returns 1 if this node holds a volume of an HA guest, else 0. */
 static int holds_ha_volume(Job *j, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT, asked = STRLIST_INIT;
@@ -202,6 +204,12 @@ static int holds_ha_volume(Job *j, struct storaged_error *err)
         return r;
 }
 
+static bool has_start_at_gate(const LocalResource *r)
+{
+        return r->n_at_gate > 0 && local_resource_is_domain(r) && !local_resource_has_name_conflict(r) && r->is_owner &&
+               r->is_managed;
+}
+
 static bool needs_watchdog(const Core *c, const HaStore *s)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -216,39 +224,42 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
                 if (ha_needs_watchdog(&s->records[i], s->self, &local))
                         return true;
                 /* A manual start waits at the gate until the watchdog is armed. */
-                if (r && r->n_at_gate > 0 && local_resource_is_domain(r) && !local_resource_has_name_conflict(r) &&
-                    r->is_owner && r->is_managed)
+                if (r && has_start_at_gate(r))
                         return true;
         }
-        /* A manager that is too old does not know the standby, and would take this node for reset. */
+        /* A manager of an old release does not know the standby, and would assume that this node was reset. */
         return !releases_are_announced(c) || guard_state_read(c->paths.root, &guard, NULL) < 0 || guard.guests.n > 0;
 }
 
-/* If the node died with the lease of an HA guest, only its reset would free that. */
+/* Goes on standby, unless this node holds an HA guest's lease. If the node were lost, only a reset would free that. */
 static int enter_standby(Job *j, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int r = holds_ha_volume(j, err) ?: job_ha_store_lock(j, &s, err);
         HaNodeRecord n;
 
-        if (r != 0 || needs_watchdog(job_get_core(j), &s))
-                return r;
+        if (TRY(holds_ha_volume(j, err)) > 0)
+                return 0;
+        TRY(job_ha_store_lock(j, &s, err));
+        if (needs_watchdog(job_get_core(j), &s))
+                return 0;
         n = s.nodes[s.self];
         ha_node_stand_by(&n);
         return write_if_raised(j, &s, &n, err);
 }
 
-/* After a failure the watchdog just stays armed. */
+/* Tries to go on standby if no guest needs the watchdog. After a failure, the watchdog just stays armed. */
 static void consider_standby(Job *j, HaAgent *a, const HaStore *s)
 {
-        if (a->armed_for_s == 0 || a->is_stopping || now_usec() < a->standby_usec || needs_watchdog(job_get_core(j), s))
+        if (a->armed_for_s == 0 || a->is_stopping || now_usec() < a->standby_usec)
+                return;
+        if (needs_watchdog(job_get_core(j), s))
                 return;
         a->standby_usec = now_usec() + STANDBY_CHECK_USEC;
         (void) enter_standby(j, &(struct storaged_error) STORAGED_ERROR_INIT);
         background_task_schedule(job_get_core(j), &ha_agent_background_task, STANDBY_CHECK_USEC);
 }
 
-/* No reset would reveal a guard that has died, so it is asked. */
+/* Keeps the watchdog disarmed, and pings the guard, because on standby no reset would reveal the guard's death. */
 static int keep_standby(Job *j, HaAgent *a, const GuardState *guard)
 {
         unsigned timeout_s;
@@ -263,16 +274,23 @@ static int keep_standby(Job *j, HaAgent *a, const GuardState *guard)
         return 1;
 }
 
-/* The manager must learn of a watchdog that can't be armed, and choose another node. */
+/* Arms the watchdog. An error is kept for the report, so that the manager chooses another node. */
 static int arm_after_standby(Job *j, HaAgent *a, const FencingOptions *o, unsigned wanted_s)
 {
         unsigned real_s;
         int r = job_guard_arm(j, o->watchdog, wanted_s, &real_s, &a->watchdog);
 
-        if (r >= 0 || r == -EAGAIN) /* a gap in the pulse passes */
+        if (r >= 0 || r == -EAGAIN) /* a gap in the quorum checks is temporary */
                 a->watchdog.code = 0;
         a->has_joined = true;
         return a->watchdog.code;
+}
+
+/* Whether the record, the agent and the guard agree that this node is up with the wanted timeout. */
+static bool is_joined(const HaAgent *a, const HaNodeRecord *n, const GuardState *guard, unsigned wanted_s)
+{
+        return n->state == HA_NODE_UP && a->has_joined && !guard->is_paused && a->armed_for_s == wanted_s &&
+               n->watchdog_s == guard->timeout_s && !n->is_on_standby;
 }
 
 int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
@@ -283,13 +301,15 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         HaAgent *a = ha_module_state(c)->agent;
         const HaNodeRecord *n = &s->nodes[s->self];
         bool is_this_boot = str_eq(n->boot_id, a->boot_id) && n->state != HA_NODE_LEFT;
+        const bool awaits_unfence = is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT;
         enum ha_join result = HA_JOIN_WAIT;
         unsigned wanted_s;
 
-        TRY(job_fencing_state_load_as(j, true, &fencing_state, err) ?: guard_state_read(c->paths.root, &guard, err));
+        TRY(job_fencing_state_load_as(j, true, &fencing_state, err));
+        TRY(guard_state_read(c->paths.root, &guard, err));
         wanted_s = s->mode == HA_ARMED && s->policy.n_resources > 0 ? choose_timeout(c, &fencing_state.options) : 0;
         a->is_stopping |= is_this_boot && ha_node_is_stopping(n);
-        if (a->has_left || (is_this_boot && n->state == HA_NODE_DOWN && n->proof == HA_PROOF_REBOOT))
+        if (a->has_left || awaits_unfence)
                 return 0;
         a->is_on_standby = is_this_boot && n->state == HA_NODE_UP && n->is_on_standby;
         if (a->is_on_standby && wanted_s > 0 && !guard.is_paused) {
@@ -297,8 +317,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
                         return keep_standby(j, a, &guard);
                 if (arm_after_standby(j, a, &fencing_state.options, wanted_s) < 0)
                         return 1;
-        } else if (is_this_boot && n->state == HA_NODE_UP && a->has_joined && !guard.is_paused &&
-                   a->armed_for_s == wanted_s && n->watchdog_s == guard.timeout_s && !n->is_on_standby) {
+        } else if (is_this_boot && is_joined(a, n, &guard, wanted_s)) {
                 consider_standby(j, a, s);
                 return 1;
         }
@@ -306,7 +325,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         a->has_joined = true;
         a->watchdog.code = 0;
         if (result == HA_JOIN_RESUME) {
-                if (!a->is_on_standby) /* the storages have enough to do in a failover */
+                if (!a->is_on_standby) /* a standby may end for a failover, when the storages are busy */
                         a->ask_storages_usec = 0;
                 background_task_schedule(c, &ha_can_fence_background_task, 0);
                 background_task_schedule(c, &ha_suspend_background_task, 0);
@@ -315,7 +334,7 @@ int job_ha_own_node_keep(Job *j, const HaStore *s, struct storaged_error *err)
         return result == HA_JOIN_REBOOT ? reboot_fenced(j, a, "the cluster has marked this node as down", err) : 0;
 }
 
-/* Without HA, nobody would clear the flag. */
+/* Retires the guard. Its flag `can_be_fenced` is cleared first, because nothing would clear it without HA. */
 static int retire(Job *j, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -329,14 +348,13 @@ static int retire(Job *j, struct storaged_error *err)
 static bool has_abandoned_lockspaces(const Core *c)
 {
         AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL, *pid_file = NULL;
+        AUTO(freep) char *dir = xasprintf("%s/sys/kernel/dlm", c->paths.root);
+        AUTO(freep) char *pid_file = xasprintf("%s/run/dlm_controld/dlm_controld.pid", c->paths.root);
 
-        return str_printf(&dir, "%s/sys/kernel/dlm", c->paths.root) >= 0 &&
-               str_printf(&pid_file, "%s/run/dlm_controld/dlm_controld.pid", c->paths.root) >= 0 &&
-               fs_list_dir(dir, &spaces) >= 0 && spaces.n > 0 && fs_exists(pid_file) == 0;
+        return fs_list_dir(dir, &spaces) >= 0 && spaces.n > 0 && fs_exists(pid_file) == 0;
 }
 
-/* When a lost node returns, the others' DLM kills its Corosync before it can read that it is down. */
+/* When a lost node returns, the other nodes' DLM kills its Corosync before the node can read that it is marked down. */
 int job_ha_own_node_check_stranded(Job *j, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState guard = { 0 };
@@ -357,23 +375,24 @@ int job_ha_own_node_prune(Job *j, const HaStore *s, struct storaged_error *err)
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         int r = guard_state_read(job_get_core(j)->paths.root, &guard, err);
 
-        if (s->orphans.n > 0) { /* their records still promise that they are guarded */
+        if (s->orphans.n > 0) { /* the orphaned records still promise that their guests are guarded */
                 background_task_schedule(job_get_core(j), &ha_use_background_task, 0);
                 return r;
         }
+        TRY(r);
         VEC_EACH (g, &guard.guests) {
                 int i = ha_policy_find_resource(&s->policy, g->id);
+                bool is_unmanaged = i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released;
 
-                if (r >= 0 && !g->suspended &&
-                    (i == HA_NONE || s->records[i].state == HA_STATE_NEW || s->records[i].is_released))
-                        r = job_guard_forget(j, g->id, err);
+                if (!g->suspended && is_unmanaged)
+                        TRY(job_guard_forget(j, g->id, err));
         }
-        return r >= 0 && s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : r;
+        return s->policy.n_resources == 0 && guard.is_in_charge ? retire(j, err) : 0;
 }
 
 /* --- shutdown */
 
-/* An invalid one was reported when the file was read. */
+/* Returns the shutdown policy. An invalid policy is ignored here, because it was reported when the file was read. */
 static enum ha_shutdown_policy get_policy(json_object *options)
 {
         enum ha_shutdown_policy policy = HA_POLICY_CONDITIONAL;
@@ -403,11 +422,16 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
 
                 if (record->owner != s.self || record->failed_moves == 0)
                         continue;
-                record->failed_moves = 0; /* what has kept it here may be over */
+                record->failed_moves = 0; /* the cause of the failed moves may be gone */
                 record->number++;
                 TRY(job_ha_store_write_record(j, &s, i, record, err));
         }
         return write_if_raised(j, &s, &n, err);
+}
+
+static bool is_active(const LocalResource *r)
+{
+        return r->pid > 0 || r->is_starting || (r->is_busy && r->step != HA_STEP_WAIT);
 }
 
 static const LocalResource *find_active(const HaAgent *a)
@@ -415,7 +439,7 @@ static const LocalResource *find_active(const HaAgent *a)
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->is_managed && (r->pid > 0 || r->is_starting || (r->is_busy && r->step != HA_STEP_WAIT)))
+                if (r->is_managed && is_active(r))
                         return r;
         return NULL;
 }
@@ -430,8 +454,10 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
                 a->is_stopping = true;
         }
         background_task_schedule(c, &ha_agent_background_task, 0);
-        while ((!a->is_stopping || find_active(a))) {
-                if (!a->is_stopping && (!membership_is_quorate(c->members) || !ha_is_used(c) || a->is_rebooting)) {
+        while (!a->is_stopping || find_active(a)) {
+                const bool can_await_manager = membership_is_quorate(c->members) && ha_is_used(c) && !a->is_rebooting;
+
+                if (!a->is_stopping && !can_await_manager) {
                         a->is_stopping = true;
                         background_task_schedule(c, &ha_agent_background_task, 0);
                 }
@@ -440,7 +466,9 @@ static int stop_guests(Job *j, HaAgent *a, bool is_reboot, struct storaged_error
         return 0;
 }
 
-/* Other guests end with the node. But nothing may run on what HA is about to start elsewhere. 1: something may. */
+/*
+ * Returns 1 if a local guest may use what HA is about to start elsewhere, else 0. Other guests just end with the node.
+ */
 static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -468,8 +496,11 @@ static int write_leave(Job *j, const HaAgent *a, struct storaged_error *err)
         return write_if_raised(j, &s, &n, err);
 }
 
-/* When all nodes shut down, the slowest would lose its quorum, and its guests would be paused in their shutdown. It may
- * not even have begun yet, because each node polls the UPS by itself. */
+/*
+ * Whether this node should delay its shutdown to keep the quorum. When all nodes shut down, the slowest would lose its
+ * quorum, and its guests would be paused in their shutdown. That node may not even have begun yet, because each node
+ * polls the UPS by itself.
+ */
 static bool is_vote_needed(Job *j, uint64_t waited_usec)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -483,14 +514,15 @@ static bool is_vote_needed(Job *j, uint64_t waited_usec)
                 return false;
         for (int i = 0; i < s.policy.n_nodes; i++) {
                 const Member *m = membership_find(members, s.policy.nodes[i]);
+                const bool is_online_peer = m && m->is_online && !m->is_local;
+                const bool may_start_our_guests = s.mode == HA_ARMED && membership_needs_all(members);
 
-                if (!m || !m->is_online || m->is_local || s.nodes[i].state == HA_NODE_LEFT)
+                if (!is_online_peer || s.nodes[i].state == HA_NODE_LEFT)
                         continue;
                 staying += s.nodes[i].shutdown == HA_SHUTDOWN_NONE ? m->votes : 0;
                 if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE && s.nodes[i].watchdog_s > 0)
                         is_any_at_risk |= waited_usec < LINGER_MAX_USEC;
-                else if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0 ||
-                         (s.mode == HA_ARMED && membership_needs_all(members))) /* it may be starting our guests */
+                else if (s.nodes[i].shutdown != HA_SHUTDOWN_NONE || s.nodes[i].watchdog_s > 0 || may_start_our_guests)
                         is_any_at_risk |= waited_usec < LINGER_USEC;
         }
         return is_any_at_risk && staying < membership_get_majority(members);
@@ -506,16 +538,14 @@ static int leave(Job *j, HaAgent *a, struct storaged_error *err)
         if (!a->is_stopping)
                 return error_set(err, -EINVAL, "node '%s' has not announced a shutdown: run pvesm ha-shutdown first",
                                  c->node);
-        r = may_use_resources(j, a, err);
-        if (r != 0) {
-                if (r < 0)
-                        return r;
+        if (TRY(may_use_resources(j, a, err)) > 0)
                 return error_set(err, -EBUSY, "guests still run on node '%s': stop them, or it will be fenced",
                                  c->node);
-        }
         a->has_left = true;
         r = write_leave(j, a, err);
-        /* Without that record the others count on the watchdog, unless there is no guest that it could stop. */
+        /*
+         * If the record can't be written, the other nodes rely on the watchdog. So it stays armed while a guest runs.
+         */
         if (r < 0 && guest_process_any_qemu(c->paths.root))
                 return r;
         if (r < 0)

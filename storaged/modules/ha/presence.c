@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The nodes' clocks are not compared: a node is alive while its signs of life keep changing. Writing them to files
- * would wear every node's disk, so they are only sent once all files say that their nodes can hear them.
+ * A node is alive while its heartbeats keep changing, so the nodes' clocks are never compared. Writing heartbeats to
+ * files would wear every node's disk. So the writes stop once each node's file says that the node receives heartbeats
+ * as messages.
  */
 #include "modules/ha/presence.h"
 
@@ -25,14 +26,14 @@
 
 typedef struct HaPresence {
         json_object *heartbeats; /* {NODE: {"usec", "boot", "manager", "behind", "heard": our monotonic time}} */
-        json_object *times;      /* {NODE: {"published", "member"}}: when it last was either, by our wall clock */
-        json_object *files;      /* {NODE: its last stored beat} */
-        int fd;                  /* for heartbeats.h */
+        json_object *times;      /* {NODE: {"published", "member"}}: the times of ha_presence_get_times() */
+        json_object *files;      /* {NODE: the last heartbeat in its file} */
+        int fd;                  /* the connection for job_heartbeats_exchange() */
         bool is_hearing;
-        bool was_out;         /* of the majority, since the last reading: the others may have a new manager */
-        bool may_have_missed; /* some that were sent */
-        json_object *seen;    /* {SUBJECT: {"value", "usec"}} */
-        json_object *fenced;  /* core/nodes/fenced.h */
+        bool was_out;         /* this node has left the majority since the last reading, so the manager may be new */
+        bool may_have_missed; /* some heartbeats may have been missed */
+        json_object *seen;    /* {SUBJECT: {"value", "usec"}}, for ha_presence_note() */
+        json_object *fenced;  /* the fenced nodes, as in fenced.h */
         uint64_t alive;       /* a bit for each member, to notice changes */
         uint64_t read_usec, members_usec, manager_usec, cold_start_usec;
 } HaPresence;
@@ -64,17 +65,15 @@ static json_object *get_heartbeat(const Core *c, const char *node)
         return ha_module_state(c)->presence ? json_get(ha_module_state(c)->presence->heartbeats, node) : NULL;
 }
 
-/* Nobody can write while the members change, and silence counts only up to this node's last reading. */
+/* Silence counts from the last membership change, during which nobody can write, up to this node's last reading. */
 bool ha_presence_is_alive(const Core *c, const char *node)
 {
+        const HaPresence *p = ha_module_state(c)->presence;
         uint64_t heard = json_get_uint(get_heartbeat(c, node), "heard", 0);
 
         if (heard == 0 || !fencing_state_is_online(c, node))
                 return false;
-        return (heard > ha_module_state(c)->presence->members_usec ? heard
-                                                                   : ha_module_state(c)->presence->members_usec) +
-                       SILENCE_USEC >
-               ha_module_state(c)->presence->read_usec;
+        return (heard > p->members_usec ? heard : p->members_usec) + SILENCE_USEC > p->read_usec;
 }
 
 uint64_t ha_presence_get_heartbeat(const Core *c, const char *node)
@@ -88,7 +87,7 @@ void ha_presence_get_times(const Core *c, const char *node, uint64_t *ret_publis
 
         *ret_published_s = json_get_uint(times, "published", 0);
         *ret_member_s = json_get_uint(times, "member", 0);
-        /* Its last sign of life may be read only when the quorum is back. */
+        /* A lost node's last heartbeat may have been read late, when the quorum was back. */
         if (*ret_member_s > 0 && *ret_published_s > *ret_member_s)
                 *ret_published_s = *ret_member_s;
 }
@@ -135,8 +134,8 @@ uint64_t ha_presence_note(Core *c, const char *subject, uint64_t value)
 
         if (json_get(o, "value") && json_get_uint(o, "value", 0) == value)
                 return json_get_uint(o, "usec", now);
-        if (json_add_uint(o, "usec", now) >= 0)
-                (void) json_add_uint(o, "value", value); /* else it counts as new the next time, too */
+        if (o)
+                JSON_SET(o, J_UINT("usec", now), J_UINT("value", value));
         return now;
 }
 
@@ -150,7 +149,7 @@ static void elect(Core *c)
 
         for (size_t i = 0; i < n; i++) {
                 alive |= (uint64_t) ha_presence_is_alive(c, members[i].name) << (i % HA_NODES_MAX);
-                /* A node that has left the majority has lost the office, whatever its last sign of life says. */
+                /* A node that has left the majority is no longer the manager, whatever its last heartbeat says. */
                 if (membership_is_majority(c->members) && !members[i].is_online && get_heartbeat(c, members[i].name))
                         json_object_object_del(get_heartbeat(c, members[i].name), "manager");
         }
@@ -158,7 +157,7 @@ static void elect(Core *c)
                 p->manager_usec = is_manager ? now_usec() : 0;
         if (is_manager != was_manager || (is_manager && alive != p->alive))
                 background_task_schedule(c, &ha_manager_background_task, 0);
-        if (is_manager != was_manager) /* the others learn it from the sign of life */
+        if (is_manager != was_manager) /* announce the change in a heartbeat */
                 background_task_schedule(c, &ha_presence_background_task, 0);
         p->alive = alive;
 }
@@ -168,16 +167,16 @@ static int note_time(HaPresence *p, const char *node, const char *what, uint64_t
         return json_add_uint(json_ensure(p->times, node, json_object_new_object), what, wall_usec / USEC_PER_SEC);
 }
 
-/* The first one may come from a file of any age. */
-static int hear(HaPresence *p, const char *node, json_object *beat)
+/* Records a heartbeat. A node's first heartbeat sets no "published" time, as it may come from a file of any age. */
+static int record_heartbeat(HaPresence *p, const char *node, json_object *heartbeat)
 {
-        if (!json_object_is_type(beat, json_type_object))
+        if (!json_object_is_type(heartbeat, json_type_object))
                 return 0;
-        if (json_get(p->heartbeats, node) && !json_get_bool(beat, "behind", false) &&
+        if (json_get(p->heartbeats, node) && !json_get_bool(heartbeat, "behind", false) &&
             note_time(p, node, "published", clock_usec(CLOCK_REALTIME)) < 0)
                 return -ENOMEM;
-        TRY(json_add_uint(beat, "heard", now_usec()));
-        return json_add(p->heartbeats, node, json_object_get(beat));
+        TRY(json_add_uint(heartbeat, "heard", now_usec()));
+        return json_add(p->heartbeats, node, json_object_get(heartbeat));
 }
 
 static int read_heartbeats(Job *j, HaPresence *p, struct storaged_error *err)
@@ -185,19 +184,20 @@ static int read_heartbeats(Job *j, HaPresence *p, struct storaged_error *err)
         AUTO(record_list_deinit) RecordList list = { 0 };
         int r = job_record_list(j, &ha_heartbeat_record_kind, &list, err);
 
-        VEC_EACH (beat, &list) {
-                json_object *last = json_get(p->files, beat->name);
+        VEC_EACH (heartbeat, &list) {
+                json_object *last = json_get(p->files, heartbeat->name);
 
-                if (r < 0 || !beat->data || json_get_uint(last, "usec", 0) == json_get_uint(beat->data, "usec", 0))
+                if (r < 0 || !heartbeat->data ||
+                    json_get_uint(last, "usec", 0) == json_get_uint(heartbeat->data, "usec", 0))
                         continue;
-                if (json_add(p->files, beat->name, json_object_get(beat->data)) < 0 ||
-                    hear(p, beat->name, beat->data) < 0)
+                if (json_add(p->files, heartbeat->name, json_object_get(heartbeat->data)) < 0 ||
+                    record_heartbeat(p, heartbeat->name, heartbeat->data) < 0)
                         return error_oom(err);
         }
         return r;
 }
 
-/* A damaged record must not stop the election, so the previous list is kept. */
+/* Reads the list of fenced nodes. After an error the previous list stays, so that the election continues. */
 static void read_fenced(Job *j, HaPresence *p)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -209,7 +209,7 @@ static void read_fenced(Job *j, HaPresence *p)
         p->fenced = json_object_get(json_get(record, "nodes"));
 }
 
-/* An earlier release, or one with an earlier clusterfs, writes a file without "hears". */
+/* Whether all online nodes receive heartbeats as messages. An older storaged or clusterfs does not set "hears". */
 static bool can_all_hear(const Core *c, const HaPresence *p)
 {
         size_t n = 0;
@@ -221,52 +221,58 @@ static bool can_all_hear(const Core *c, const HaPresence *p)
         return true;
 }
 
-static int give_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
+static int send_heartbeat(Job *j, HaPresence *p, struct storaged_error *err)
 {
-        AUTO_JSON *self = NULL, *beat = json_object_new_object(), *heard = json_empty_object();
+        AUTO_JSON *self = NULL, *heartbeat = json_object_new_object(), *heard = json_empty_object();
         const bool was_hearing = p->is_hearing;
         const Core *c = job_get_core(j);
         const char *last_boot = json_get_string(get_heartbeat(c, c->node), "boot");
+        bool is_file_current, do_messages_work;
         int r = fencing_state_make_record(false, &self);
 
         if (r < 0)
                 return error_set(err, r, "can't read this node's boot id: %s", strerror(-r));
         if (last_boot && !str_eq(last_boot, json_get_string(self, "boot")))
                 p->cold_start_usec = now_usec();
-        JSON_SET(beat, J_UINT("usec", clock_usec(CLOCK_REALTIME)), J_STRING("boot", json_get_string(self, "boot")),
+        JSON_SET(heartbeat, J_UINT("usec", clock_usec(CLOCK_REALTIME)), J_STRING("boot", json_get_string(self, "boot")),
                  J_BOOL01("manager", p->manager_usec > 0));
-        if ((!is_behind || is_behind(c)))
-                JSON_SET(beat, J_BOOL01("behind", true));
-        p->is_hearing = job_heartbeats_exchange(j, &p->fd, beat, heard);
+        if (!is_behind || is_behind(c))
+                JSON_SET(heartbeat, J_BOOL01("behind", true));
+        p->is_hearing = job_heartbeats_exchange(j, &p->fd, heartbeat, heard);
         p->may_have_missed |= p->is_hearing != was_hearing;
         json_object_object_foreach (heard, node, theirs)
-                if (hear(p, node, theirs) < 0)
+                if (record_heartbeat(p, node, theirs) < 0)
                         return error_oom(err);
         /* A storaged that starts learns from the files who the manager is. */
-        if (was_hearing && p->is_hearing && can_all_hear(c, p) &&
-            json_get_bool(json_get(p->files, c->node), "manager", false) == (p->manager_usec > 0))
+        is_file_current = json_get_bool(json_get(p->files, c->node), "manager", false) == (p->manager_usec > 0);
+        do_messages_work = was_hearing && p->is_hearing && can_all_hear(c, p);
+        if (do_messages_work && is_file_current)
                 return 0;
-        JSON_SET(beat, J_BOOL01("hears", p->is_hearing));
-        return job_record_write(j, &ha_heartbeat_record_kind, c->node, beat, NULL, err);
+        JSON_SET(heartbeat, J_BOOL01("hears", p->is_hearing));
+        return job_record_write(j, &ha_heartbeat_record_kind, c->node, heartbeat, NULL, err);
 }
 
-static int open_presence(Core *c)
+static HaPresence *open_presence(Core *c)
 {
-        if (ha_module_state(c)->presence)
-                return 0;
-        ha_module_state(c)->presence = calloc(1, sizeof(*ha_module_state(c)->presence));
-        if (ha_module_state(c)->presence)
-                ha_module_state(c)->presence->fd = -EBADF;
-        if (ha_module_state(c)->presence && (ha_module_state(c)->presence->heartbeats = json_object_new_object()) &&
-            (ha_module_state(c)->presence->files = json_object_new_object()) &&
-            (ha_module_state(c)->presence->seen = json_object_new_object()) &&
-            (ha_module_state(c)->presence->times = json_object_new_object()))
-                return 0;
-        ha_presence_close(c);
-        return -ENOMEM;
+        HaModuleState *state = ha_module_state(c);
+
+        if (!state->presence) {
+                state->presence = xcalloc(1, sizeof(*state->presence));
+                *state->presence = (HaPresence) {
+                        .fd = -EBADF,
+                        .heartbeats = json_empty_object(),
+                        .files = json_empty_object(),
+                        .seen = json_empty_object(),
+                        .times = json_empty_object(),
+                };
+        }
+        return state->presence;
 }
 
-/* They would stop every failover until they expire. A node that never had a sign of life runs an older release. */
+/*
+ * Breaks the locks of silent nodes, which would block every failover until they expire. A node that has never sent a
+ * heartbeat is spared, because it runs an older release.
+ */
 static int break_locks_of_silent(Job *j, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList silent = STRLIST_INIT;
@@ -294,10 +300,11 @@ static int note_members(Core *c)
         return 0;
 }
 
-static int beat(Job *j, void *data, struct storaged_error *err)
+static int run_round(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
         uint64_t began;
+        HaPresence *p;
 
         (void) data;
         if (!ha_is_used(c) || !membership_is_cluster(c->members)) {
@@ -305,26 +312,28 @@ static int beat(Job *j, void *data, struct storaged_error *err)
                         return 0;
                 ha_presence_close(c);
                 membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
-                background_task_schedule(c, &ha_manager_background_task, 0); /* it ends its tasks */
+                background_task_schedule(c, &ha_manager_background_task, 0); /* the manager ends its failover tasks */
                 return 0;
         }
-        if (open_presence(c) < 0)
-                return error_oom(err);
+        p = open_presence(c);
         if (!membership_is_majority(c->members))
                 return 0;
         background_task_schedule(c, &ha_presence_background_task, HEARTBEAT_USEC);
         began = now_usec();
-        TRY((get_heartbeat(c, c->node) ? 0 : read_heartbeats(j, ha_module_state(c)->presence, err)) ?: give_heartbeat(j, ha_module_state(c)->presence, err) ?: read_heartbeats(j, ha_module_state(c)->presence, err));
-        ha_module_state(c)->presence->read_usec = began;
+        if (!get_heartbeat(c, c->node))
+                TRY(read_heartbeats(j, p, err));
+        TRY(send_heartbeat(j, p, err));
+        TRY(read_heartbeats(j, p, err));
+        p->read_usec = began;
         if (note_members(c) < 0)
                 return error_oom(err);
-        if (ha_module_state(c)->presence->may_have_missed)
-                ha_module_state(c)->presence->members_usec = now_usec();
-        ha_module_state(c)->presence->may_have_missed = false;
-        ha_module_state(c)->presence->was_out = !membership_is_majority(c->members);
-        read_fenced(j, ha_module_state(c)->presence);
+        if (p->may_have_missed)
+                p->members_usec = now_usec();
+        p->may_have_missed = false;
+        p->was_out = !membership_is_majority(c->members);
+        read_fenced(j, p);
         elect(c);
-        return ha_module_state(c)->presence->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
+        return p->manager_usec > 0 ? break_locks_of_silent(j, err) : 0;
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)
@@ -345,7 +354,7 @@ const BackgroundTask ha_presence_background_task = {
         .wake_on = WAKE_ON_MEMBERS,
         .files = WATCHED_FILES("ha/resources.cfg"),
         .on_event = on_event,
-        .run = beat,
+        .run = run_round,
         .retry_first_usec = USEC_PER_SEC,
         .retry_max_usec = HEARTBEAT_USEC,
         .failure = "HA: can't give a sign of life",

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Nearly all of it follows from the records, so every node finds the same, whichever was the manager. */
+/* Nearly all problems follow from the records, so every node reports the same problems, whichever is the manager. */
 #include "modules/ha/problems.h"
 
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/ha/presence.h"
@@ -32,6 +33,7 @@ static void check_node(Problems *list, const HaView *v, int node)
         const HaNodeRecord *n = &v->store.nodes[node];
         const HaNodeFacts *f = &v->node_facts[node];
         const char *name = v->store.policy.nodes[node];
+        const bool should_report = f->is_member && n->state != HA_NODE_LEFT && n->state != HA_NODE_DOWN;
         uint64_t oldest_s = n->fenced_s[HA_FENCES_PER_HOUR - 1];
         Problem p = { .member = name, .alarm = { "ha-node", .is_shared = true } };
 
@@ -42,14 +44,14 @@ static void check_node(Problems *list, const HaView *v, int node)
                         list, "repair it, then run `ha-manager crm-command node-maintenance disable %s`", name);
                 problem_add(list, &p, "node '%s' has failed %d times in an hour, and stays in maintenance", name,
                             HA_FENCES_PER_HOUR);
-        } else if (f->is_member && !f->is_answering && n->state != HA_NODE_LEFT && n->state != HA_NODE_DOWN) {
+        } else if (should_report && !f->is_answering) {
                 p.code = "HA_NODE_SILENT";
                 p.remedy = "start storaged and storaged-guard on it; the log of storaged says why it has not joined";
                 problem_add(list, &p, "node '%s' does not report to the HA manager, so it gets no guests", name);
         }
 }
 
-/* The other reasons end by themselves, or the administrator has asked for them. */
+/* Whether an administrator has to act. The other reasons end by themselves, or were requested. */
 static bool needs_help(enum ha_reason reason)
 {
         switch (reason) {
@@ -75,20 +77,19 @@ static bool needs_help(enum ha_reason reason)
         }
 }
 
-/* Whatever the reason is: it should run, and has not for a while. */
+/* Whether a guest that should run has been down for a while, for whatever reason. */
 static bool is_overdue(Core *c, const HaView *v, int i)
 {
         const HaSection *section = v->store.policy.resources[i].section;
         bool is_down = section->request == HA_REQUEST_STARTED && v->store.mode == HA_ARMED;
-        AUTO(freep) char *subject = NULL;
+        AUTO(freep) char *subject = xasprintf("outage of %s", section->id);
 
         for (int node = 0; is_down && node < v->store.policy.n_nodes; node++) {
                 const HaReportRow *row = ha_node_report_find(&v->reports[node], section->id);
 
                 is_down = !row || !row->is_running || !v->node_facts[node].is_member;
         }
-        return str_printf(&subject, "outage of %s", section->id) >= 0 &&
-               ha_presence_note(c, subject, is_down) + DOWN_USEC < now_usec() && is_down;
+        return ha_presence_note(c, subject, is_down) + DOWN_USEC < now_usec() && is_down;
 }
 
 static void check_resource(Problems *list, const HaView *v, int i, HaStatus status)
@@ -125,25 +126,30 @@ static void check_name_conflicts(Problems *list, const HaView *v, int i)
                             v->store.policy.nodes[node]);
 }
 
-/* Only the owner knows this: a full cluster directory would not take its report either. */
+/*
+ * Warns if the cluster's copy of a guest is incomplete. Only the owner knows that, because a full cluster directory
+ * would reject its report, too.
+ */
 static void check_copies(Problems *list, const char *id)
 {
         const LocalResource *r = local_resource_find(list->core, id);
         const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = id, .alarm = { "ha-resource" } };
 
-        if (r && r->is_owner && r->is_managed && r->sync_error)
+        if (!r || !r->is_owner)
+                return;
+        if (r->is_managed && r->sync_error)
                 problem_add(list, &p, "%s may fail over with an old definition: %s", id, r->sync_error);
-        else if (r && r->is_owner && r->firmware_error)
+        else if (r->firmware_error)
                 problem_add(list, &p, "%s would fail over with old UEFI variables and TPM state: %s", id,
                             r->firmware_error);
-        else if (r && r->is_owner && r->is_managed && r->lacks_history)
+        else if (r->is_managed && r->lacks_history)
                 problem_add(list, &p,
                             "%s would fail over without its snapshots and checkpoints, for which the cluster directory "
                             "has no room: delete some",
                             id);
 }
 
-/* Its definition asks libvirt to keep it like that for an inspection, so it is not restarted. */
+/* Reports a crashed guest that libvirt keeps for inspection, as its definition asks. HA does not restart it. */
 static void check_halted(Problems *list, const char *id)
 {
         static const char *const states[] = { "<domstatus state='crashed'",
@@ -151,10 +157,8 @@ static void check_halted(Problems *list, const char *id)
                                               "<domstatus state='paused' reason='panicked'" };
         const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .object = id, .alarm = { "ha-resource" } };
         const LocalResource *r = local_resource_find(list->core, id);
-        AUTO(freep)
-        char *status = r && local_resource_is_domain(r) && r->is_wanted && r->pid > 0
-                               ? domain_read_file(list->core, "run", r->guest.name)
-                               : NULL;
+        const bool is_started_domain = r && local_resource_is_domain(r) && r->is_wanted && r->pid > 0;
+        AUTO(freep) char *status = is_started_domain ? domain_read_file(list->core, "run", r->guest.name) : NULL;
 
         for (size_t i = 0; status && i < ELEMENTSOF(states); i++)
                 if (strstr(status, states[i]))
@@ -227,8 +231,9 @@ int job_ha_each_fate(Job *j, const char *lost, guest_fate_fn fn, void *userdata,
                         v.store.mode == HA_ARMED && record->state != HA_STATE_ERROR ? FATE_WAITING : FATE_STRANDED;
                 const HaReportRow *row;
 
-                if (!owner || section->request != HA_REQUEST_STARTED ||
-                    !(str_eq(owner, lost) || was_rescued_from(&v, record, lost)))
+                if (!owner || section->request != HA_REQUEST_STARTED)
+                        continue;
+                if (!str_eq(owner, lost) && !was_rescued_from(&v, record, lost))
                         continue;
                 row = ha_node_report_find(&v.reports[record->owner], section->id);
                 if (row && row->is_running && v.node_facts[record->owner].is_member)

@@ -6,6 +6,7 @@
 #include "modules/ha/reach.h"
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/storage/storage.h"
@@ -17,11 +18,11 @@
 
 #define STATUS_AGE_USEC (30 * USEC_PER_SEC)
 
-/* What has become of a guest's storages. */
+/* Describes the lost storages of a guest. */
 typedef struct Loss {
         bool has_any;
-        bool has_devices;       /* their volumes can't be released meanwhile */
-        bool has_silent_server; /* to which QEMU itself may be connected */
+        bool has_devices;       /* a block storage is lost, so its volumes can't be released */
+        bool has_silent_server; /* a server that QEMU itself may be connected to does not answer */
 } Loss;
 
 static void add_loss(Core *c, const char *storage, Loss *loss)
@@ -43,7 +44,7 @@ static void on_refreshed(void *userdata)
         (void) userdata; /* a new state wakes the agent */
 }
 
-/* The manager relies on the other nodes' states, too, and nobody else may be asking for them. */
+/* Refreshes the old statuses of shared storages. The manager relies on them, and nobody else may be asking. */
 static Loss refresh_storages(Core *c)
 {
         Loss loss = { 0 };
@@ -99,7 +100,7 @@ static int read_disks(Job *j, HaAgent *a, const Loss *loss, struct storaged_erro
         return 0;
 }
 
-/* The disks of all guests are read at once, when the first needs that. */
+/* Checks whether one guest reaches its disks. The first guest that needs a test read causes one for all guests. */
 static int examine(Job *j, const char *id, const Loss *all, bool *has_read, struct storaged_error *err)
 {
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
@@ -110,13 +111,16 @@ static int examine(Job *j, const char *id, const Loss *all, bool *has_read, stru
 
         VEC_EACH (storage, &profile.storages)
                 add_loss(c, *storage, &loss);
-        if (n < 0 || !r || (!loss.has_any && !r->has_lost_storage))
-                return n;
-        n = *has_read ? 0 : read_disks(j, ha_module_state(c)->agent, all, err);
-        *has_read = true;
+        TRY(n);
+        if (!r || (!loss.has_any && !r->has_lost_storage))
+                return 0;
+        if (!*has_read) {
+                *has_read = true;
+                TRY(read_disks(j, ha_module_state(c)->agent, all, err));
+        }
         r = local_resource_find(c, id);
-        if (n < 0 || !r)
-                return n;
+        if (!r)
+                return 0;
         r->reach = judge(find_reading(ha_module_state(c)->agent, r->pid), &loss);
         r->has_lost_storage = loss.has_any || r->reach != HA_REACH_OK;
         background_task_schedule(c, &ha_agent_background_task, 0);
@@ -138,7 +142,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
                         strlist_append(&ids, r->guest.id);
         for (size_t i = 0; n >= 0 && i < ids.n; i++)
                 n = examine(j, ids.items[i], &loss, &has_read, err);
-        if (n < 0) /* an old finding must not kill a guest */
+        if (n < 0) /* discard the results, because an outdated result must not get a guest killed */
                 LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
                         r->reach = HA_REACH_OK;
         return n;

@@ -3,7 +3,7 @@
 
 #include "core/job/record-table.h"
 
-/* Such a record has one writer, which replaces it if it is damaged. */
+/* The flags of a record that has only one writer, which replaces the record if it is damaged. */
 #define HA_NOTE .flags = (RECORD_NEWLINE | RECORD_DISPOSABLE | RECORD_HAS_MESSAGES)
 
 const RecordKind ha_heartbeat_record_kind = {

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * An HA guest is its UUID, so HA follows `virsh domrename`: the resource keeps its id, and gets the new name as its
- * `domain`. libvirt is not asked, because its hook may be waiting for this to start the guest.
+ * An HA guest is identified by its UUID, so HA follows `virsh domrename`: the resource keeps its id, and gets the new
+ * name as its `domain`. libvirt is not called, because its hook may be waiting for the rename in order to start the
+ * guest.
  */
 #include "base/alloc.h"
+#include "base/try.h"
 #include "modules/ha-state/record-kinds.h"
 #include "modules/ha/local-resource.h"
 
@@ -46,33 +48,34 @@ char *local_resource_find_new_name(const LocalResource *r)
         return NULL;
 }
 
-/* `xml` with the name that `model` has, or NULL. The caller frees it. */
+/*
+ * Returns a copy of `xml` with the domain name from `model`, or NULL if a name is missing. The caller frees the copy.
+ */
 static char *copy_with_name(const char *xml, const char *model)
 {
         const char *old = strstr(xml, "<name>"), *rest = strstr(old ?: "", "</name>");
         const char *name = strstr(model ?: "", "<name>"), *end = strstr(name ?: "", "</name>");
-        char *renamed = NULL;
 
-        if (rest && end)
-                (void) str_printf(&renamed, "%.*s%.*s%s", (int) (old - xml), xml, (int) (end - name), name, rest);
-        return renamed;
+        if (!rest || !end)
+                return NULL;
+        return xasprintf("%.*s%.*s%s", (int) (old - xml), xml, (int) (end - name), name, rest);
 }
 
-/* Changes only the name in the cluster's definition: that may have newer disks than this node's. */
+/* Changes only the name in the cluster's definition, which may have newer disks than this node's definition. */
 static int rename_definition(Job *j, const LocalResource *r, const char *name, struct storaged_error *err)
 {
         AUTO(freep) char *local = domain_read_file(r->core, "etc", name), *agreed = read_agreed(r);
         AUTO(freep) char *published = NULL, *renamed = NULL;
-        int n = job_ha_definition_read(j, r->guest.id, &published, err);
 
-        if (n < 0 || !published)
-                return n;
+        TRY(job_ha_definition_read(j, r->guest.id, &published, err));
+        if (!published)
+                return 0;
         renamed = copy_with_name(published, local);
         if (!renamed)
                 return error_set(err, -EAGAIN, "guest %s is no longer defined", name);
-        n = job_ha_definition_write(j, r->guest.id, renamed, err);
-        if (n < 0 || !str_eq(agreed, published))
-                return n;
+        TRY(job_ha_definition_write(j, r->guest.id, renamed, err));
+        if (!str_eq(agreed, published))
+                return 0;
         return record_store_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, renamed, NULL, err);
 }
 
@@ -83,12 +86,14 @@ int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_e
 
         if (!name)
                 return 0;
-        /* All nodes go by the name in the definition. It comes last, so that an interrupted rename is repeated. */
+        /*
+         * All nodes use the definition's name. So the definition changes last, and an interrupted rename is repeated.
+         */
         n = job_ha_set_domain(j, r->guest.id, name, err);
         if (n >= 0)
                 n = rename_definition(j, r, name, err);
         if (n < 0) {
-                (void) str_set(&r->sync_error, err->text); /* for doctor */
+                str_assign(&r->sync_error, err->text); /* doctor shows this error */
                 return n;
         }
         log_info("%s: its domain was renamed from '%s' to '%s'", r->guest.id, r->guest.name, name);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What libvirt, systemd and their users ask of the agent. */
+#include "base/alloc.h"
+#include <assert.h>
+
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -16,7 +19,7 @@
 #define AGENT_WAIT_USEC (5 * USEC_PER_SEC)
 #define POLL_USEC (100 * USEC_PER_MSEC)
 
-/* By the name that job_ha_gate() takes. Borrowed, or NULL. */
+/* Returns the resource with this id or domain name (borrowed), or NULL. */
 static LocalResource *find(const Core *c, const char *name)
 {
         LocalResource *r = local_resource_find(c, name);
@@ -26,6 +29,22 @@ static LocalResource *find(const Core *c, const char *name)
                         if (local_resource_is_domain(r) && str_eq(r->guest.name, name))
                                 break;
         return r;
+}
+
+/* Whether HA manages the local guest, which is not just another domain with the resource's name. */
+static bool is_managed_guest(const LocalResource *r)
+{
+        return r->is_managed && !local_resource_has_name_conflict(r);
+}
+
+static bool may_have_outdated_disks(const LocalResource *r)
+{
+        return local_resource_is_domain(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s);
+}
+
+static bool is_agent_ready(const Core *c)
+{
+        return ha_module_state(c)->agent && ha_module_state(c)->agent->has_answers;
 }
 
 static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_error *err)
@@ -41,21 +60,22 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
             ha_module_state(c)->agent->is_on_standby) /* the agent has to arm the watchdog */
                 background_task_schedule(c, &ha_agent_background_task, 0);
         n = job_ha_gate(j, name, entry, err);
+        assert(r->n_at_gate > 0);
         r->n_at_gate--;
-        if (n < 0) /* the agent has just passed the gate itself */
+        if (n < 0) /* a start by the agent may be retried, because it passed the gate a moment ago */
                 r->refusal = -EAGAIN;
         r->is_stale = r->is_admitted = true;
-        if (!r->is_busy) /* else the end of its job wakes the agent */
+        if (!r->is_busy) /* a busy resource wakes the agent when its job ends */
                 background_task_schedule(c, &ha_agent_background_task, 0);
-        if (n >= 0 && r->is_managed && !local_resource_has_name_conflict(r) && ha_module_state(c)->agent->is_stopping)
+        TRY(n);
+        if (is_managed_guest(r) && ha_module_state(c)->agent->is_stopping)
                 return error_set(err, -EPERM, "%s is an HA resource, and node '%s' is shutting down", r->guest.id,
                                  c->node);
-        if (n >= 0 && entry != HA_ENTRY_INCOMING && r->is_managed && local_resource_is_domain(r) &&
-            !local_resource_has_name_conflict(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s))
+        if (entry != HA_ENTRY_INCOMING && is_managed_guest(r) && may_have_outdated_disks(r))
                 return error_set(err, -EPERM,
                                  "%s is an HA resource, and its disks may be outdated: see ha-manager status",
                                  r->guest.id);
-        if (n >= 0 && entry == HA_ENTRY_MANUAL && r->is_managed)
+        if (entry == HA_ENTRY_MANUAL && r->is_managed)
                 manual_start_note(r);
         return n;
 }
@@ -69,14 +89,18 @@ static enum ha_entry choose_entry(Core *c, const char *name)
         return r && r->is_busy && r->step == HA_STEP_START ? HA_ENTRY_START : HA_ENTRY_MANUAL;
 }
 
-/* Right after storaged's start, the agent does not know its guests yet, and could not follow a manual start. */
+static bool is_agent_starting(const Core *c)
+{
+        return ha_is_used(c) && membership_is_quorate(c->members) && !is_agent_ready(c);
+}
+
+/* Waits until the agent knows its guests. Right after storaged's start, the agent could not follow a manual start. */
 static int await_agent(Job *j, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
         Core *c = job_get_core(j);
 
-        while (now_usec() < end_usec && ha_is_used(c) && membership_is_quorate(c->members) &&
-               !(ha_module_state(c)->agent && ha_module_state(c)->agent->has_answers))
+        while (now_usec() < end_usec && is_agent_starting(c))
                 TRY(job_sleep(j, POLL_USEC, err));
         return 0;
 }
@@ -105,17 +129,16 @@ static int await_rename(Job *j, const char *name, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + AGENT_WAIT_USEC;
         LocalResource *r;
-        int n = 0;
 
-        while (n >= 0 && (r = find_renamed(job_get_core(j), name))) {
+        while ((r = find_renamed(job_get_core(j), name))) {
                 if (now_usec() > end_usec)
                         return error_set(err, -EAGAIN, "HA has not followed the new name of %s yet: see `pvesm doctor`",
                                          r->guest.id);
                 r->is_stale = true;
                 background_task_schedule(r->core, &ha_agent_background_task, 0);
-                n = job_sleep(j, POLL_USEC, err);
+                TRY(job_sleep(j, POLL_USEC, err));
         }
-        return n;
+        return 0;
 }
 
 bool ha_agent_is_starting(Core *c, const char *name)
@@ -130,14 +153,14 @@ int job_ha_admit_domain(Job *j, const char *name, struct storaged_error *err)
 
         TRY(await_agent(j, err));
         TRY(await_rename(j, name, err));
-        /* ha_is_used() is no shortcut: a call that has waited for storaged to start comes before that is known. */
+        /*
+         * Ask even if ha_is_used() is false: a call that has waited for storaged's start arrives before that is known.
+         */
         r = admit(j, name, choose_entry(c, name), err);
         if (r >= 0 || r == -EPERM)
                 return r;
-        /* Other guests must start while the cluster directory is down. Those with shared disks get no lease then. */
-        return !ha_is_used(c) || (ha_module_state(c)->agent && ha_module_state(c)->agent->has_answers && !find(c, name))
-                       ? job_check_stop(j, err)
-                       : r;
+        /* Guests outside HA must start while the cluster directory is down. Shared disks get no lease then. */
+        return !ha_is_used(c) || (is_agent_ready(c) && !find(c, name)) ? job_check_stop(j, err) : r;
 }
 
 void ha_agent_note_refusal(const Core *c, const char *name, int code)
@@ -151,22 +174,18 @@ void ha_agent_note_refusal(const Core *c, const char *name, int code)
 static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {
         (void) ret;
-        return name ? job_ha_admit_domain(j, name, err) : error_oom(err);
+        return job_ha_admit_domain(j, name, err);
 }
 
 /* systemd knows `web` and `web.service` as one unit, so the resource may have either name. */
 static int admit_unit(Job *j, void *name, json_object **ret, struct storaged_error *err)
 {
-        AUTO(freep) char *id = NULL, *other = NULL;
-        int r = name ? str_printf(&id, "unit:%s", (char *) name) : -ENOMEM;
+        AUTO(freep) char *id = xasprintf("unit:%s", (char *) name), *other = NULL;
 
         (void) ret;
-        if (r >= 0)
-                r = str_ends_with(id, SERVICE) ? str_printf(&other, "%.*s", (int) (strlen(id) - strlen(SERVICE)), id)
-                                               : str_printf(&other, "%s" SERVICE, id);
-        if (r < 0)
-                return error_oom(err);
-        return admit(j, id, HA_ENTRY_START, err) ?: admit(j, other, HA_ENTRY_START, err);
+        other = str_ends_with(id, SERVICE) ? xstrndup(id, strlen(id) - strlen(SERVICE)) : xasprintf("%s" SERVICE, id);
+        TRY(admit(j, id, HA_ENTRY_START, err));
+        return admit(j, other, HA_ENTRY_START, err);
 }
 
 void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, void *userdata)
@@ -175,7 +194,7 @@ void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, v
                   &(JobSpec) { .name = "hagate",
                                .id = name,
                                .run = type == HA_TYPE_UNIT ? admit_unit : admit_domain,
-                               .data = strdup(name),
+                               .data = xstrdup(name),
                                .free_data = free },
                   fn, userdata);
 }
@@ -211,8 +230,7 @@ static int admit_arrival(Job *j, const char *name, struct storaged_error *err)
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* a full disk must not keep the guest paused */
         int n = admit(j, name, HA_ENTRY_INCOMING, err);
         const LocalResource *r = find(job_get_core(j), name);
-        AUTO(freep)
-        char *id = n >= 0 && r && r->is_managed && !local_resource_has_name_conflict(r) ? strdup(r->guest.id) : NULL;
+        AUTO(freep) char *id = n >= 0 && r && is_managed_guest(r) ? xstrdup(r->guest.id) : NULL;
 
         if (id)
                 (void) job_definition_note_arrival(j, id, &ignored);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt's domains. Its files tell whether one is defined or runs, so a libvirtd that is down or hangs means nothing.
- */
+/* Runs libvirt domains. libvirt's files tell whether a domain is defined or runs, even if libvirtd is down or hangs. */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "modules/ha/runner.h"
 
@@ -17,11 +17,12 @@
 #include "modules/guest/volumes.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/store.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/protocol/guard-protocol.h"
 
-#define PING_USEC (8 * USEC_PER_SEC) /* less than a failover waits */
-#define LIBVIRT_GUESTS_S 300         /* its default */
+#define PING_USEC (8 * USEC_PER_SEC) /* the limit for libvirtd's answer, shorter than a failover's wait */
+#define LIBVIRT_GUESTS_S 300         /* the default shutdown timeout of libvirt-guests */
 #define SETTINGS_SIZE_MAX 65536
 
 FsSeen ha_domain_query(const Core *c, const char *name)
@@ -37,6 +38,7 @@ FsSeen ha_domain_query_live(const Core *c, const char *name)
 static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
+        bool is_absent;
         int r;
 
         TRY(domain_read_pid(job_get_core(j), g->name, &ret->pid, err));
@@ -44,7 +46,8 @@ static int find(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, str
                 return 0;
         /* This waits for the hook, which may be starting the guest or releasing its disks. */
         r = job_domain_get(j, g->name, &d, err);
-        if (r < 0 && r != -ESRCH && r != -ECONNREFUSED && r != -ENOPKG)
+        is_absent = r == -ESRCH || r == -ECONNREFUSED || r == -ENOPKG;
+        if (r < 0 && !is_absent)
                 return r;
         r = domain_read_pid(job_get_core(j), g->name, &ret->pid, err);
         ret->is_starting = d.is_active && ret->pid == 0;
@@ -87,7 +90,7 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         return portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 
-/* It asks for no real domain, which a hook may have locked. One answer serves a series of checks. */
+/* Checks that libvirtd answers. The call names no real domain, which a hook may have locked. A success is cached. */
 static int ping(Job *j, struct storaged_error *err)
 {
         static uint64_t answered_usec;
@@ -105,8 +108,8 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
 {
         Core *c = job_get_core(j);
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = json_object_new_object();
-        json_object *inactive = json_ensure(args, "inactive", json_object_new_array);
+        AUTO_JSON *args = JSON_OBJECT(J_VALUE("inactive", json_array()));
+        json_object *inactive = json_get(args, "inactive");
         AUTO(freep) char *xml = NULL;
         int r;
 
@@ -114,18 +117,18 @@ static int check_fit(Job *j, const char *id, const char *name, struct storaged_e
         TRY(ping(j, err));
         if (job_ha_definition_read(j, id, &xml, err) < 0)
                 return -ENODATA;
-        if (!xml) /* its adoption waits for as long as libvirtd counts as silent */
+        if (!xml) /* success is needed here: an adoption waits while libvirtd counts as silent */
                 return 0;
-        r = json_add_string(args, "xml", xml);
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        JSON_SET(args, J_STRING("xml", xml));
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                /* The manager knows of these. */
+                /* Exclude inactive shared storages from the check, because the manager knows about them. */
                 if (s->is_shared && storage_config_get(s, "path") && storage_get_status(c, s)->state != STORAGE_ACTIVE)
-                        r = json_push_unique(inactive, storage_config_get(s, "path"));
+                        alloc_check(json_push_unique(inactive, storage_config_get(s, "path")) >= 0);
         }
-        r = r < 0 ? error_oom(err) : job_domain_call(j, "fit", NULL, args, NULL, err);
-        /* A file on a dead mount concerns only this guest. */
+        r = job_domain_call(j, "fit", NULL, args, NULL, err);
+        /* If libvirtd still answers, the timeout concerns only this guest, as with a file on a dead mount. */
         if (r == -ETIMEDOUT && ping(j, &ignored) != -ETIMEDOUT)
                 return -EIO;
         return r;
@@ -135,20 +138,22 @@ static int list_volumes(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kep
 {
         AUTO(guest_volumes_deinit) GuestVolumes volumes = { 0 };
         AUTO(portable_deinit) Portable p = { 0 };
-        int r = job_portable_read(j, g->name, &p, err) ?: job_guest_volumes(j, &p.guest, &volumes, err);
 
+        TRY(job_portable_read(j, g->name, &p, err));
+        TRY(job_guest_volumes(j, &p.guest, &volumes, err));
         VEC_EACH (v, &volumes) {
-                StrList *list = v->lease == DISK_REF_LEASE_TAKE   ? ret
-                                : v->lease == DISK_REF_LEASE_KEEP ? ret_kept
-                                                                  : NULL;
-
-                if (r >= 0 && list && strlist_adds(list, v->volid) < 0)
-                        r = error_oom(err);
+                if (v->lease == DISK_REF_LEASE_TAKE)
+                        strlist_append(ret, v->volid);
+                else if (v->lease == DISK_REF_LEASE_KEEP && ret_kept)
+                        strlist_append(ret_kept, v->volid);
         }
-        return r;
+        return 0;
 }
 
-/* `virsh migrate` leaves a guest transient. The cluster's copy may be outdated, since HA was not watching. */
+/*
+ * Defines a transient domain, as `virsh migrate` leaves it, from its live XML. The cluster's copy may be outdated,
+ * because HA was not watching the guest.
+ */
 static int make_persistent(Job *j, const HaGuest *g, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -161,55 +166,57 @@ static int make_persistent(Job *j, const HaGuest *g, struct storaged_error *err)
 
 static int sync_definition(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err)
 {
-        int r = is_guarded ? 0 : make_persistent(j, g, err) ?: job_domain_inherit(j, g->name, err);
-
-        if (r >= 0)
-                r = job_definition_sync(j, g->id, g->name, !is_guarded, err);
-        /* It may have been added by an edit of resources.cfg, or have been ignored meanwhile. */
-        return r < 0 || is_guarded ? r : job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
+        if (is_guarded)
+                return job_definition_sync(j, g->id, g->name, false, err);
+        TRY(make_persistent(j, g, err));
+        TRY(job_domain_inherit(j, g->name, err));
+        TRY(job_definition_sync(j, g->id, g->name, true, err));
+        /* Autostart may be on if the guest was added by editing resources.cfg, or was ignored for a while. */
+        return job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
 }
 
-/* The guard of a node that is too old replaces no note, so the note might be from an earlier run of the guest. */
+/*
+ * Whether the guard has a current note about the guest's disks. No note counts while a node runs an old release, whose
+ * guard would not replace a note from an earlier run of the guest.
+ */
 static bool has_guards_note(const Core *c, const char *uuid)
 {
-        AUTO(freep) char *mark = NULL;
+        AUTO(freep) char *flag_file = xasprintf(GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid);
 
-        return releases_are_announced(c) &&
-               str_printf(&mark, GUARD_DIRECTORY "/" GUARD_NOTE GUARD_CURRENT, uuid) >= 0 &&
-               inventory_has_file(c, mark);
+        return releases_are_announced(c) && inventory_has_file(c, flag_file);
 }
 
-/* Its last node may have failed to publish a snapshot or a pivot, for example because storaged was down there. */
+/* Searches for newer images. The last node may not have published a snapshot or pivot, as when storaged was down. */
 static int check_recovery(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
                           struct storaged_error *err)
 {
         AUTO(portable_deinit) Portable p = { 0 };
-        AUTO_JSON *args = json_object_new_object();
-        json_object *tops = json_ensure(args, "tops", json_object_new_object);
+        AUTO_JSON *args = JSON_OBJECT(J_VALUE("tops", json_empty_object()));
+        json_object *tops = json_get(args, "tops");
         AUTO(ha_profile_deinit) HaProfile profile = { 0 };
         KnownLayers known = { .scratch = &profile.last.scratch,
                               .mirrors = &profile.last.mirrors,
                               .published_s = record->published_s,
                               .lost_s = record->lost_s,
                               .override = "set its state to disabled, and then to started" };
-        int r = job_ha_profile_read(j, g->id, &profile, err);
 
-        /* libvirt notes a pivot in the definition. */
+        TRY(job_ha_profile_read(j, g->id, &profile, err));
+        /* libvirt records a pivot in the definition, so mirrors matter only if this node may lack the latest one. */
         if (str_eq(profile.last.node, job_get_core(j)->node) || (record->lost_s == 0 && !profile.last.has_ended_unseen))
                 strlist_deinit(&profile.last.mirrors);
-        if (r < 0 || (!was_elsewhere && profile.last.mirrors.n == 0))
-                return r;
+        if (!was_elsewhere && profile.last.mirrors.n == 0)
+                return 0;
         if (profile.last.has_ended_unseen)
                 known.override = "remove it from HA, and add it again";
-        r = job_definition_get_time(j, g->id, &profile, &known.time_s, err) ?: job_portable_read(j, g->name, &p, err);
-        known.has_guards_note = r >= 0 && has_guards_note(job_get_core(j), p.domain.uuid);
+        TRY(job_definition_get_time(j, g->id, &profile, &known.time_s, err));
+        TRY(job_portable_read(j, g->name, &p, err));
+        known.has_guards_note = has_guards_note(job_get_core(j), p.domain.uuid);
         known.was_taking_snapshot = profile.last.is_taking_snapshot;
         known.are_bases_idle =
                 profile.last.confirmed_s > 0 && (!profile.last.has_block_job || profile.last.has_idle_bases);
-        if (r >= 0)
-                r = tops ? job_newest_find(j, &p.guest, &known, tops, err) : error_oom(err);
-        if (r < 0 || json_object_object_length(tops) == 0)
-                return r;
+        TRY(job_newest_find(j, &p.guest, &known, tops, err));
+        if (json_object_object_length(tops) == 0)
+                return 0;
         json_object_object_foreach (tops, slot, path)
                 log_warning("%s: disk %s continues on the newer overlay %s", g->id, slot, json_object_get_string(path));
         TRY(job_domain_call(j, "domain-set-overlays", g->name, args, NULL, err));
@@ -221,7 +228,7 @@ static int start(Job *j, const HaGuest *g, struct storaged_error *err)
         return job_domain_do(j, g->name, DOMAIN_START, err);
 }
 
-/* When the node shuts down, it gets what libvirt-guests would give it. */
+/* Returns the timeout that is set for libvirt-guests. That service's default applies only when the node shuts down. */
 static unsigned get_stop_timeout(Job *j, const HaGuest *g, bool is_shutdown)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* systemd's units. They have no hook, so the agent activates their volumes before a start, and releases them after. */
+/* Runs systemd units. A unit has no hook, so the agent activates and releases its volumes. */
 #include "base/alloc.h"
 #include "base/try.h"
 #include "modules/ha/runner.h"
@@ -15,7 +15,7 @@
 #define START_TIMEOUT_S 200 /* longer than systemd's own limit */
 #define PROCS_SIZE_MAX (1u << 20)
 
-/* The lines KEY=VALUE of `systemctl show`. */
+/* Reads the KEY=VALUE lines that `systemctl show` prints for the unit. */
 static int show(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
@@ -24,7 +24,7 @@ static int show(Job *j, const HaGuest *g, StrList *ret, struct storaged_error *e
         return strlist_split(ret, text, "\n") < 0 ? error_oom(err) : 0;
 }
 
-/* `key` ends with '='. "" if there is no such line. */
+/* Returns the value that follows `key`, which ends with '=', or "" if there is no such line. */
 static const char *get(const StrList *lines, const char *key)
 {
         for (size_t i = 0; i < lines->n; i++)
@@ -37,15 +37,15 @@ static uint64_t get_memory(const StrList *lines)
 {
         uint64_t bytes;
 
-        return parse_u64(get(lines, "MemoryMax="), &bytes) < 0 ? 0 : bytes; /* "infinity" */
+        return parse_u64(get(lines, "MemoryMax="), &bytes) < 0 ? 0 : bytes; /* the value may be "infinity" */
 }
 
-/* A unit may run without a main process, as one of Type=forking with several. *ret stays 0 if it has none at all. */
+/* Finds any process of a unit that has no main process, as with Type=forking. *ret stays 0 if there is none. */
 static int find_any_process(const HaGuest *g, const char *cgroup, pid_t *ret, struct storaged_error *err)
 {
         const char *top = access("/sys/fs/cgroup/unified", F_OK) == 0 ? "/sys/fs/cgroup/unified" : "/sys/fs/cgroup";
-        AUTO(freep) char *path = NULL, *text = NULL;
-        int r = str_printf(&path, "%s%s/cgroup.procs", top, cgroup) ?: fs_read_file(path, PROCS_SIZE_MAX, &text, NULL);
+        AUTO(freep) char *path = xasprintf("%s%s/cgroup.procs", top, cgroup), *text = NULL;
+        int r = fs_read_file(path, PROCS_SIZE_MAX, &text, NULL);
 
         if (r >= 0)
                 *ret = (pid_t) strtol(text, NULL, 10);
@@ -173,7 +173,7 @@ static int start(Job *j, const HaGuest *g, struct storaged_error *err)
         return job_unit(j, "start", g->name, START_TIMEOUT_S, NULL, err);
 }
 
-/* systemd prints it like "1min 30s". */
+/* Returns the unit's stop timeout in seconds. systemd prints the timeout like "1min 30s". */
 static unsigned get_stop_timeout(Job *j, const HaGuest *g, bool is_shutdown)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT, parts = STRLIST_INIT;
@@ -199,13 +199,13 @@ static int shut_down(Job *j, const HaGuest *g, unsigned timeout_s, struct storag
 {
         int r = job_unit(j, "stop", g->name, timeout_s, NULL, err);
 
-        return r == -ETIMEDOUT ? 0 : r; /* systemd goes on */
+        return r == -ETIMEDOUT ? 0 : r; /* systemd continues the stop after our timeout */
 }
 
-/* Without the stop, systemd might restart it. */
+/* Kills the unit, and then stops it so that systemd does not restart it. */
 static int destroy(Job *j, const HaGuest *g, struct storaged_error *err)
 {
-        (void) job_unit(j, "kill", g->name, SHOW_TIMEOUT_S, NULL, err); /* it fails if no process is left */
+        (void) job_unit(j, "kill", g->name, SHOW_TIMEOUT_S, NULL, err); /* the kill fails if no process is left */
         return job_unit(j, "stop", g->name, SHOW_TIMEOUT_S, NULL, err);
 }
 

@@ -4,7 +4,7 @@
 #include "base/alloc.h"
 #include "base/macro.h"
 
-int ha_guest_set(HaGuest *g, const HaSection *resource)
+void ha_guest_set(HaGuest *g, const HaSection *resource)
 {
         AUTO(ha_guest_deinit) HaGuest fresh = { resource->type == HA_TYPE_UNIT ? &ha_unit_runner : &ha_domain_runner };
         HaGuest old = *g;
@@ -15,7 +15,6 @@ int ha_guest_set(HaGuest *g, const HaSection *resource)
                 strlist_append(&fresh.volumes, resource->volumes.items[i]);
         *g = fresh;
         fresh = old;
-        return 0;
 }
 
 void ha_guest_deinit(HaGuest *g)

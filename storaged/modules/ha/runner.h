@@ -15,53 +15,59 @@ typedef struct HaRunner HaRunner;
 typedef struct HaGuest {
         const HaRunner *runner;
         char *id, *name;
-        StrList volumes; /* of a unit */
-        uint64_t memory; /* of a unit, when it was last looked for */
+        StrList volumes; /* a unit's volumes */
+        uint64_t memory; /* a unit's memory limit at the last inspection */
 } HaGuest;
 
 typedef struct HaSighting {
-        pid_t pid;         /* of its main process; 0: it has none */
-        char cgroup[256];  /* of a unit, or "" */
-        uint64_t memory;   /* of a unit; 0: not known */
-        bool is_starting;  /* it has no process yet, or is still being cleaned up after */
-        bool is_destroyed; /* by virsh destroy */
-        bool is_saved;     /* by virsh save, so a start would not restore it */
+        pid_t pid;         /* the guest's main process, or 0 */
+        char cgroup[256];  /* a unit's control group, or "" */
+        uint64_t memory;   /* a unit's memory limit, or 0 if unknown */
+        bool is_starting;  /* the guest has no process yet, or its cleanup is still running */
+        bool is_destroyed; /* `virsh destroy` has ended the guest */
+        bool is_saved;     /* `virsh save` has ended the guest, so a start would not restore its memory */
 } HaSighting;
 
 struct HaRunner {
-        /* Without `is_thorough` it only looks for the process, and works while libvirt hangs. */
+        /* Gets the guest's state. Without `is_thorough`, this only finds the process, and works while libvirt hangs. */
         int (*find)(Job *j, const HaGuest *g, bool is_thorough, HaSighting *ret, struct storaged_error *err);
-        /* Refuses a guest that can't fail over. The profile stays unknown if this node does not have it. */
+        /* Refuses a guest that can't fail over. The profile stays unknown if this node does not have the guest. */
         int (*adopt)(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, struct storaged_error *err);
-        /* Fails if it would not start on this node, by the cluster's copy of its definition. Its storages are not
-         * checked. -ENODATA: that copy can't be read. */
+        /*
+         * Fails if the cluster's definition of the guest would not start on this node. Storages are not checked.
+         * Returns -ENODATA if the definition can't be read.
+         */
         int (*check_fit)(Job *j, const char *id, const char *name, struct storaged_error *err);
         /* Appends the volumes that need a lease. `ret_kept`, unless it is NULL, gets those of DISK_REF_LEASE_KEEP. */
         int (*list_volumes)(Job *j, const HaGuest *g, StrList *ret, StrList *ret_kept, struct storaged_error *err);
-        /* Makes this node and the cluster agree on its definition and profile. `is_guarded` is its record's. */
+        /*
+         * Makes this node and the cluster agree on the guest's definition and profile. `is_guarded` is from the record.
+         */
         int (*sync)(Job *j, const HaGuest *g, bool is_guarded, struct storaged_error *err);
-        /* Fails if a start would lose writes. `was_elsewhere`: it has last run on another node. May be NULL. */
+        /*
+         * Fails if a start would lose writes. `was_elsewhere` means that the guest last ran on another node. Optional.
+         */
         int (*check_recovery)(Job *j, const HaGuest *g, const HaRecord *record, bool was_elsewhere,
                               struct storaged_error *err);
-        /* NULL if a hook does that. `active`: the volumes that a takeover has just activated. */
+        /* Activates the volumes, except those in `active` from a takeover. This is NULL if a hook activates them. */
         int (*activate)(Job *j, const HaGuest *g, const StrList *active, struct storaged_error *err);
         int (*start)(Job *j, const HaGuest *g, struct storaged_error *err);
-        /* The seconds that it would get to stop without HA; 0: nothing says so. `is_shutdown`: of the node. */
+        /* Returns the guest's stop timeout outside HA, or 0 if it has none. `is_shutdown` means that the node stops. */
         unsigned (*get_stop_timeout)(Job *j, const HaGuest *g, bool is_shutdown);
-        /* Asks it to shut down. It may return before the guest has ended, and waits `timeout_s` at most. */
+        /* Asks the guest to shut down. This may return before the guest has ended, and waits `timeout_s` at most. */
         int (*shut_down)(Job *j, const HaGuest *g, unsigned timeout_s, struct storaged_error *err);
         int (*kill)(Job *j, const HaGuest *g, struct storaged_error *err);
-        /* Its process has ended, or has failed to start. May be NULL, like the next. */
+        /* Cleans up after the guest has ended or failed to start. This function and `undefine` are optional. */
         int (*clean_up)(Job *j, const HaGuest *g, struct storaged_error *err);
         int (*undefine)(Job *j, const HaGuest *g, struct storaged_error *err);
 };
 
 extern const HaRunner ha_domain_runner, ha_unit_runner;
 
-/* Replaces *g, which is zeroed or was set before. 0 or -ENOMEM. */
-int ha_guest_set(HaGuest *g, const HaSection *resource);
+/* Copies the resource's configuration to *g, which must be zeroed or have been set before. */
+void ha_guest_set(HaGuest *g, const HaSection *resource);
 void ha_guest_deinit(HaGuest *g);
 /* The state of the files in which libvirt keeps the domain; all 0 if there is none. */
 FsSeen ha_domain_query(const Core *c, const char *name);
-/* The same of the status file of a running domain, which also has its hot-plugged disks. */
+/* Returns the state of a running domain's status file, which also lists hot-plugged disks. */
 FsSeen ha_domain_query_live(const Core *c, const char *name);

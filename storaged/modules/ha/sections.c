@@ -44,7 +44,7 @@ static void write_pair(const HaSection *s, const SectionPair *pair, StrBuf *b)
                 jsonw_add_uint(b, pair->key, s->max_relocate);
 }
 
-/* If a rule is ignored as a whole, the last line about it says so. */
+/* Adds the section's last warning as "errors". If a whole rule is ignored, the last warning says so. */
 static void write_errors(const HaStore *store, enum ha_file file, const HaSection *s, StrBuf *b)
 {
         static const char *const keys[HA_FILE_MAX] = { "group", "nodes", "resources" };

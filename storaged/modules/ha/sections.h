@@ -4,9 +4,9 @@
 #include "modules/ha-state/store.h"
 
 typedef struct HaSectionFilter {
-        const char *id, *type, *resource; /* NULL: any */
+        const char *id, *type, *resource; /* NULL matches every section */
 } HaSectionFilter;
 
-/* Appends an array, or with an id that one object. -ENOENT: there is no such id. */
+/* Appends the matching sections as a JSON array, or one object if the filter has an id. An unknown id is -ENOENT. */
 int ha_sections_write(const HaStore *s, enum ha_file file, const HaSectionFilter *filter, StrBuf *b,
                       struct storaged_error *err);

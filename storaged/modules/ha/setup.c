@@ -24,7 +24,7 @@ static bool exists(const Core *c, const char *name)
                faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* Running, or to be started at the next boot. */
+/* Whether Pacemaker is running, or will start at the next boot. */
 static bool has_pacemaker(const Core *c)
 {
         return exists(c, "/run/systemd/units/invocation:pacemaker.service") ||
@@ -65,16 +65,19 @@ static HaSetupNode read_answer(const HaView *v, int node, const Answers *answers
         return n;
 }
 
-/* Only a node that has just answered is asked, so that a silent one costs no second timeout. */
+/* Whether the node's release is too old. A node that did not answer is not asked again, to avoid a second timeout. */
 static bool is_too_old(Job *j, const char *node, const Answers *answers)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
         if (release_is_announced(job_get_core(j), node))
                 return false;
-        VEC_EACH (a, answers)
-                if (str_eq(a->node, node) && !a->is_local && a->err.code != -ETIMEDOUT && a->err.code != -EHOSTDOWN)
+        VEC_EACH (a, answers) {
+                const bool has_answered = a->err.code != -ETIMEDOUT && a->err.code != -EHOSTDOWN;
+
+                if (str_eq(a->node, node) && !a->is_local && has_answered)
                         return job_release_check(j, node, &ignored) == -EOPNOTSUPP;
+        }
         return false;
 }
 
@@ -85,15 +88,12 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
         HaSetupNode nodes[HA_NODES_MAX];
         HaSetup setup = { nodes, (size_t) v->store.policy.n_nodes };
-        int r = job_fencing_state_load_as(j, true, &fencing_state, err); /* also before the first resource */
 
-        if (r < 0)
-                return r;
+        /* Load the options that apply with HA, even before the first resource exists. */
+        TRY(job_fencing_state_load_as(j, true, &fencing_state, err));
         (void) job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/ha/setup" }, &answers, err);
         *err = (struct storaged_error) STORAGED_ERROR_INIT; /* each answer has its own error */
-        r = job_check_stop(j, err);
-        if (r < 0)
-                return r;
+        TRY(job_check_stop(j, err));
         for (int i = 0; i < v->store.policy.n_nodes; i++) {
                 nodes[i] = read_answer(v, i, &answers);
                 if (is_too_old(j, nodes[i].name, &answers))
@@ -106,7 +106,7 @@ int job_ha_find_hazards(Job *j, const HaView *v, HaHazards *ret, struct storaged
         return ha_hazards_find(&setup, ret) < 0 ? error_oom(err) : 0;
 }
 
-/* HA reboots a fenced node. One that was fenced while HA was not in charge may have returned, and run guests. */
+/* Fails if a node that was fenced without HA is online again. That node may run guests, and HA would reboot it. */
 static int check_returned_nodes(const Core *c, const HaView *v, const char *what, struct storaged_error *err)
 {
         if (ha_is_used(c) && v->store.mode == HA_ARMED)
@@ -142,6 +142,11 @@ static bool is_withdrawn(const StorageConfig *now, const StorageConfig *next)
                (now->contents & ~next->contents & STORAGED_CONTENT_IMAGES);
 }
 
+static bool excludes_node(const StorageConfig *s, const char *node)
+{
+        return *node && s->nodes.n > 0 && !strlist_has(&s->nodes, node);
+}
+
 int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory v = { 0 };
@@ -150,11 +155,13 @@ int job_ha_check_storage(Job *j, const Defining *d, struct storaged_error *err)
         bool is_lost = now && is_withdrawn(now, next);
         int r;
 
-        if (!now || d->is_forced || !membership_is_cluster(c->members) || !(is_lost || pairs_get(d->given, "nodes")))
+        if (!now || d->is_forced || !membership_is_cluster(c->members))
+                return 0;
+        if (!is_lost && !pairs_get(d->given, "nodes"))
                 return 0;
         r = job_add_ha_volumes(j, &(InventoryQuery) { INVENTORY_VISIBLE, .storage = d->id }, &v, err);
         VEC_EACH (ha, &v.ha_volumes)
-                if (is_lost || (*ha->owner && next->nodes.n > 0 && !strlist_has(&next->nodes, ha->owner)))
+                if (is_lost || excludes_node(next, ha->owner))
                         return error_set(err, -EBUSY,
                                          "HA resource %s would lose its volume '%s': move the %s first, or run "
                                          "`ha-manager set %s --state ignored`%s",

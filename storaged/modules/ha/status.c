@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The texts in `status` have the form of Proxmox VE's, because scripts read them. Ours are in further members. */
+/* The `status` texts match Proxmox VE's, because scripts read them. Our own details are in additional members. */
 #include "modules/ha/status.h"
 
 #include <time.h>
@@ -41,9 +41,8 @@ static void write_head(const Core *c, const HaView *v, StrBuf *b)
         const char *manager = get_node_name(v, v->manager);
         const char *mode = v->store.mode == HA_DISARMED_FREEZE ? "freeze" : "ignore";
         bool has_watchdog = v->store.self != HA_NONE && ha_node_is_guarded(&v->store.nodes[v->store.self]);
-        const char *armed = is_disarmed                                                      ? "disarmed"
-                            : (manager && !membership_needs_all(c->members)) || has_watchdog ? "armed"
-                                                                                             : "standby";
+        const char *readiness = (manager && !membership_needs_all(c->members)) || has_watchdog ? "armed" : "standby";
+        const char *armed = is_disarmed ? "disarmed" : readiness;
         char text[TEXT_SIZE], time[32];
 
         (void) snprintf(text, sizeof(text), "No quorum on node '%s'!", c->node);
@@ -105,7 +104,7 @@ static void write_node(const HaView *v, int i, StrBuf *b)
         jsonw_object_end(b);
 }
 
-/* Its node reports the end of the process at once, but changes its answer only when it knows the cause. */
+/* Whether the guest runs. The owner clears `is_running` at once, but changes the outcome only when it knows why. */
 static bool is_running(const HaView *v, int i)
 {
         const HaRecord *r = &v->store.records[i];
@@ -115,7 +114,7 @@ static bool is_running(const HaView *v, int i)
         return ha_get_outcome(r, &v->facts[i]) == HA_OUTCOME_RUNNING && row && row->is_running;
 }
 
-/* A request shows at once, before the manager has acted on it. */
+/* Returns the state to display, which reflects a request even before the manager has acted on it. */
 static const char *get_shown_state(const HaView *v, int i)
 {
         enum ha_request request = v->store.policy.resources[i].section->request;
@@ -127,8 +126,10 @@ static const char *get_shown_state(const HaView *v, int i)
                 return "ignored";
         if (state == HA_STATE_STOPPED && request != HA_REQUEST_STOPPED)
                 return request == HA_REQUEST_STARTED ? "starting" : "disabled";
+        if (state == HA_STATE_STARTED && request != HA_REQUEST_STARTED)
+                return "stopping";
         if (state == HA_STATE_STARTED)
-                return request != HA_REQUEST_STARTED ? "stopping" : is_running(v, i) ? "started" : "starting";
+                return is_running(v, i) ? "started" : "starting";
         return state == HA_STATE_ERROR && request == HA_REQUEST_DISABLED ? "clearing error flag"
                                                                          : ha_state_names[state];
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -20,7 +21,7 @@
 #include "modules/ha/module-state.h"
 #include "modules/ha/local-resource.h"
 
-#define LEAD_S 3u /* before the freeze */
+#define LEAD_S 3u /* a guest is paused this long before the guard would freeze it */
 #define AT_ONCE 16
 
 typedef struct Round {
@@ -33,7 +34,7 @@ static void round_deinit(Round *round)
         guard_state_deinit(&round->guard);
 }
 
-static int tell_guard(Job *j, void *guest, struct storaged_error *err)
+static int update_guard(Job *j, void *guest, struct storaged_error *err)
 {
         return job_guard_call(j, &(GuardRequest) { .op = GUARD_OP_NAME, .guest = *(GuardGuest *) guest }, -EBADF, NULL,
                               err);
@@ -49,7 +50,7 @@ static int suspend(Job *j, GuardGuest *g, const char *name, struct storaged_erro
         if (!d.xml || !strstr(d.xml, "<watchdog "))
                 return 0;
         guest.uuid = g->suspended = TAKE(d.uuid);
-        return job_guest_pause(j, &control, tell_guard, g, err);
+        return job_guest_pause(j, &control, update_guard, g, err);
 }
 
 static int suspend_one(Job *j, size_t i, void *data, struct storaged_error *err)
@@ -59,13 +60,23 @@ static int suspend_one(Job *j, size_t i, void *data, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(freep) char *name = NULL;
 
-        if (!r || !local_resource_is_domain(r) || r->is_migrating || g->is_starting || g->suspended)
+        (void) err;
+        if (g->is_starting || g->suspended)
                 return 0;
-        if (str_set(&name, r->guest.name) < 0)
-                return error_oom(err);
+        if (!r || !local_resource_is_domain(r) || r->is_migrating)
+                return 0;
+        name = xstrdup(r->guest.name);
         if (suspend(j, g, name, &why) < 0)
                 log_warning("%s: %s", g->id, why.text);
         return 0;
+}
+
+static int resume_guest(Job *j, GuestControl *control, struct storaged_error *err)
+{
+        TRY(job_guard_admit(j, NULL, NULL, now_usec(), err));
+        /* Pause again: the freeze may have interrupted the first pause, which must not take effect after the resume. */
+        TRY(job_guest_pause(j, control, NULL, NULL, err));
+        return job_guest_resume(j, control, err);
 }
 
 static int resume_one(Job *j, size_t i, void *data, struct storaged_error *err)
@@ -80,10 +91,9 @@ static int resume_one(Job *j, size_t i, void *data, struct storaged_error *err)
 
         if (!uuid)
                 return 0;
-        /* The freeze may have interrupted the first pause, which must not take effect after the resume. */
-        r = job_guard_admit(j, NULL, NULL, now_usec(), &why) ?: job_guest_pause(j, &control, NULL, NULL, &why) ?: job_guest_resume(j, &control, &why);
+        r = resume_guest(j, &control, &why);
         if (r >= 0 || r == -EALREADY)
-                r = tell_guard(j, g, &why);
+                r = update_guard(j, g, &why);
         round->is_unfinished |= r < 0;
         return job_check_stop(j, err);
 }
@@ -114,7 +124,7 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 TRY(job_each(j, guard->guests.n, AT_ONCE, resume_one, &round, err));
                 return round.is_unfinished ? BACKGROUND_E_AGAIN : 0;
         }
-        /* The guard of an earlier release has no majority, and would not remember the pause. */
+        /* A guard without `majority` is of an earlier release, and would not remember the pause. */
         if (guard->timeout_s == 0 || guard->majority == 0)
                 return 0;
         return now_usec() < get_due(c, guard) ? BACKGROUND_E_AGAIN

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The files are read first. What this node has observed is added without a wait, so that it is of one moment. */
+/* A view reads the files first. This node's observations are then added without a wait, so they are consistent. */
 #include "modules/ha/view.h"
 
 #include "base/alloc.h"
@@ -49,12 +49,12 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
         const HaPolicy *p = &v->store.policy;
         size_t n_nodes = (size_t) p->n_nodes + 1, n = (size_t) p->n_resources + 1;
 
-        v->heartbeat_s = calloc(n_nodes, sizeof(*v->heartbeat_s));
-        v->reports = calloc(n_nodes, sizeof(*v->reports));
-        v->node_facts = calloc(n_nodes, sizeof(*v->node_facts));
+        v->heartbeat_s = xcalloc(n_nodes, sizeof(*v->heartbeat_s));
+        v->reports = xcalloc(n_nodes, sizeof(*v->reports));
+        v->node_facts = xcalloc(n_nodes, sizeof(*v->node_facts));
         v->profiles = calloc(n, sizeof(*v->profiles));
         v->facts = calloc(n, sizeof(*v->facts));
-        if (!v->heartbeat_s || !v->reports || !v->node_facts || !v->profiles || !v->facts)
+        if (!v->profiles || !v->facts)
                 return error_oom(err);
         for (int i = 0; i < p->n_nodes; i++)
                 TRY(ha_node_report_load(&c->paths, p->nodes[i], &v->reports[i], err));
@@ -63,7 +63,10 @@ static int load_reports(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* The proofs need only the storages that the node's record names. The others are tried once, for its other guests. */
+/*
+ * Whether the node's fence is finished. Only the storages in the node's record must succeed. The other storages are
+ * tried once, for the guests outside HA.
+ */
 static bool is_fence_complete(const Core *c, const HaView *v, int node)
 {
         const char *name = v->store.policy.nodes[node];
@@ -81,12 +84,22 @@ static bool is_fence_complete(const Core *c, const HaView *v, int node)
         return true;
 }
 
-/* A node joins only while HA is used, so a healthy one may still be `down` from an earlier time when it was. */
+/*
+ * Whether the node has booted since it last joined. Nodes join only while HA is used, so a healthy node may still be
+ * marked `down` from an earlier time.
+ */
 static bool has_rebooted(const Core *c, const HaView *v, int node)
 {
         const char *name = v->store.policy.nodes[node], *boot = fencing_state_get_text(&v->fencing_state, name, "boot");
 
         return fencing_state_is_online(c, name) && boot[0] && !str_eq(boot, v->store.nodes[node].boot_id);
+}
+
+static uint64_t get_lost_usec(const Member *m)
+{
+        if (m && m->is_online)
+                return 0;
+        return m && m->gone_usec ? m->gone_usec : now_usec();
 }
 
 static void observe_node(Core *c, HaView *v, int node)
@@ -101,13 +114,11 @@ static void observe_node(Core *c, HaView *v, int node)
                 .is_member = m && m->is_online,
                 .is_answering = ha_presence_is_alive(c, name) && record->boot_id[0] &&
                                 str_eq(v->reports[node].boot_id, record->boot_id),
-                .lost_usec = m && m->is_online   ? 0
-                             : m && m->gone_usec ? m->gone_usec
-                                                 : now_usec(),
+                .lost_usec = get_lost_usec(m),
                 .record_usec = ha_presence_note(c, name, record->number),
                 .is_fenced = is_fenced,
                 .is_fence_complete = has_rebooted(c, v, node) || is_fence_complete(c, v, node),
-                /* A fence from before HA was used also puts a node down. */
+                /* A fence from before HA was used counts as manual, so the node gets marked down. */
                 .is_fenced_by_hand = is_fenced && (record->state == HA_NODE_UP ||
                                                    !fenced_is_automatic(v->fencing_state.fenced, name)),
                 .has_other_guests = v->reports[node].has_other_guests,
@@ -136,15 +147,15 @@ static int find_guest(const HaView *v, const char *id, const HaRecord *record)
         }
         if (!defined && ha_may_be_reinstalled(record, answering, v->store.policy.n_nodes))
                 defined = name_conflicts;
-        /* While its last node is away, a definition elsewhere may be a leftover. */
+        /* While the guest's last node is away, a definition elsewhere may be a leftover. */
         if (record->owner != HA_NONE && !(answering & ha_node_bit(record->owner)) &&
             !ha_node_is_confirmed_off(&v->store.nodes[record->owner]))
                 defined = 0;
-        found = running ?: have_all_looked ? defined : 0;
-        /* A stopped unit is offered by the first node, and by the one that holds its volumes. */
+        found = !running && have_all_looked ? defined : running;
+        /* Both the first node and the holder of the volumes report a stopped unit. Prefer the holder. */
         if (!running && (found & ~held) && str_skip(id, ha_type_names[HA_TYPE_UNIT]))
                 found &= ~held;
-        /* The holder has answered, too, and does not have the guest. The start asks it to release the volumes. */
+        /* If all nodes answer, the volumes' holder is known to lack the guest. The start asks it to release them. */
         if (__builtin_popcountll(answering) == v->store.policy.n_nodes)
                 held = 0;
         return __builtin_popcountll(found) == 1 && !(found & held) ? ha_first_node(found) : HA_NONE;
@@ -158,16 +169,14 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         const HaReportRow *row = owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[owner], section->id);
         const Guest guest = { .id = strchr(section->id, ':') + 1, .name = section->domain };
         uint64_t position = policy_get_position(order, &guest);
-        AUTO(freep) char *subject = NULL;
+        AUTO(freep) char *subject = xasprintf("order of %s", section->id);
         HaFacts *f = &v->facts[i];
 
         if (row)
                 f->report =
                         (HaReport) { row->order, row->outcome,
                                      ha_presence_note(c, section->id, row->order * 8 + row->outcome), row->ran_usec };
-        if (str_printf(&subject, "order of %s", section->id) >= 0)
-                f->order_usec =
-                        ha_presence_note(c, subject, v->store.records[i].order * 2 + v->store.records[i].is_queued);
+        f->order_usec = ha_presence_note(c, subject, v->store.records[i].order * 2 + v->store.records[i].is_queued);
         f->found_on = find_guest(v, section->id, &v->store.records[i]);
         for (int node = 0; !v->store.records[i].is_released && node < v->store.policy.n_nodes; node++) {
                 row = ha_node_report_find(&v->reports[node], section->id);
@@ -181,10 +190,10 @@ static void observe_resource(Core *c, HaView *v, const ResumePolicy *order, int 
         f->can_migrate = profile->can_migrate;
         f->start_order = position;
         if (position == UINT64_MAX && profile->has_order && profile->order <= UINT32_MAX)
-                f->start_order = UINT32_MAX + profile->order; /* after those that the policy names */
+                f->start_order = UINT32_MAX + profile->order; /* after the guests that the policy names */
 }
 
-/* `add` refuses a local disk, but a guest may get one later. */
+/* Whether the guest has a disk on this unshared storage. `add` refuses such a disk, but one may be attached later. */
 static bool has_local_disk(const Core *c, const HaView *v, int resource, const char *storage)
 {
         const StrList *of_unit = &v->store.policy.resources[resource].section->volumes;
@@ -197,7 +206,7 @@ static bool has_local_disk(const Core *c, const HaView *v, int resource, const c
         return false;
 }
 
-/* Its index in storage_ids, to which it is added if need be; or -ENOMEM. It counts as active only on `nodes`. */
+/* Returns the storage's index in storage_ids, and adds it if necessary. The storage can be active only on `nodes`. */
 static int add_storage(HaView *v, const char *id, HaNodeSet nodes)
 {
         for (size_t i = 0; i < v->storage_ids.n; i++)
@@ -254,13 +263,13 @@ static int observe_storages(const Core *c, HaView *v)
         return 0;
 }
 
-/* After an outage of all nodes, the wait begins only when the first has its storages back. */
+/* Records since when a guest has lacked its disks. The time counts only while another node has the storages. */
 static void observe_reach(Core *c, HaView *v, int i)
 {
         const char *id = v->store.policy.resources[i].section->id;
         const int owner = v->store.records[i].owner;
         const HaReportRow *row = owner == HA_NONE ? NULL : ha_node_report_find(&v->reports[owner], id);
-        AUTO(freep) char *subject = NULL;
+        AUTO(freep) char *subject = xasprintf("disks of %s", id);
         HaFacts *f = &v->facts[i];
         HaNodeSet others = 0;
 
@@ -269,14 +278,13 @@ static void observe_reach(Core *c, HaView *v, int i)
                 others |= node != owner && v->node_facts[node].is_answering ? ha_node_bit(node) : 0;
         for (size_t k = 0; k + f->n_optional < f->n_storages; k++)
                 others &= v->storages[f->storages[k]].active;
-        /* Only the manager looks at each change, so another node may remember an earlier outage. */
-        if (str_printf(&subject, "disks of %s", id) >= 0)
-                f->cut_off_usec = ha_presence_note(c, subject, others ? 1 + ha_presence_get_manager_usec(c) : 0);
+        /* Restart the time for each new manager: other nodes miss changes, and may remember an earlier outage. */
+        f->cut_off_usec = ha_presence_note(c, subject, others ? 1 + ha_presence_get_manager_usec(c) : 0);
         if (!others)
                 f->cut_off_usec = 0;
 }
 
-/* The lock manager of a volume group waits for the fence of any node, whatever that holds. */
+/* Whether a lock manager may be in use. It waits for the fence of any lost node, whatever that node holds. */
 static bool has_shared_group(const Core *c)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
@@ -315,7 +323,7 @@ static HaNodeSet find_idle(Job *j, const HaStore *s)
         return idle;
 }
 
-/* NULL gives the defaults, so a failover does not depend on that file. */
+/* Reads the datacenter's options. An error gives NULL, which means the defaults, so that it can't block a failover. */
 static json_object *read_options(Job *j)
 {
         json_object *options = NULL;
@@ -335,27 +343,30 @@ static int complete(Job *j, HaView *v, struct storaged_error *err)
         AUTO(strlist_deinit) StrList holders = STRLIST_INIT, switched = STRLIST_INIT;
         Core *c = job_get_core(j);
         const HaPolicy *p = &v->store.policy;
-        int r = job_fencing_state_load(j, &v->fencing_state, err) ?: job_in_io_thread(j, load_reports, v, err) ?: job_locks_list_holders(j, &holders, err);
-        unsigned votes = membership_get_device_votes(c->members);
-        HaNodeSet idle = r < 0 ? 0 : find_idle(j, &v->store);
-        AUTO_JSON *options = r < 0 ? NULL : read_options(j);
+        AUTO_JSON *options = NULL;
+        unsigned votes;
+        HaNodeSet idle;
         const char *manager;
         uint64_t quorum_check_usec;
 
-        /* A power agent only shortens the wait, so a failover goes on if the devices can't be read. */
-        if (r >= 0 && job_power_list_nodes(j, &switched, err) == -ECANCELED)
-                r = -ECANCELED;
-        if (r >= 0 && job_read_policy(j, &order, err) < 0 && err->code != -EBADMSG) /* the order is only a wish */
-                r = err->code;
+        TRY(job_fencing_state_load(j, &v->fencing_state, err));
+        TRY(job_in_io_thread(j, load_reports, v, err));
+        TRY(job_locks_list_holders(j, &holders, err));
+        votes = membership_get_device_votes(c->members);
+        idle = find_idle(j, &v->store);
+        options = read_options(j);
+        /* A power agent only shortens the wait, so a failover continues if the devices can't be read. */
+        if (job_power_list_nodes(j, &switched, err) == -ECANCELED)
+                return -ECANCELED;
+        if (job_read_policy(j, &order, err) < 0 && err->code != -EBADMSG) /* a damaged start order is ignored */
+                TRY(err->code);
         /*
-         * After the files, which may take longer than a pulse stays fresh. Corosync reports the members on another
-         * connection, so the event loop gets a turn for a change from before the pulse.
+         * Get the quorum check's time only now, because reading the files may take longer than a check stays valid.
+         * Corosync reports the members on another connection, so let the event loop handle any change from before that
+         * check.
          */
         quorum_check_usec = get_quorum_check(c);
-        if (r >= 0)
-                r = job_sleep(j, USEC_PER_MSEC, err);
-        if (r < 0)
-                return r;
+        TRY(job_sleep(j, USEC_PER_MSEC, err));
         for (int i = 0; i < p->n_nodes; i++) {
                 observe_node(c, v, i);
                 v->node_facts[i].is_idle = idle & ha_node_bit(i);
@@ -455,5 +466,7 @@ const char *ha_view_get_error(const HaView *v, int resource, HaStatus status)
 
         if (node != v->store.records[resource].owner && v->profiles[resource].tie)
                 return v->profiles[resource].tie;
-        return !row ? NULL : status.reason == HA_REASON_UNFIT ? row->why_unfit : row->error;
+        if (!row)
+                return NULL;
+        return status.reason == HA_REASON_UNFIT ? row->why_unfit : row->error;
 }
