@@ -122,49 +122,52 @@ static void update(HaAgent *a, LocalResource *r, const HaStore *s, int i)
 {
         const HaSection *section = s->policy.resources[i].section;
         const HaRecord *record = &s->records[i];
-        bool was_defined = r->is_defined, is_managed = record->state != HA_STATE_NEW && !record->is_released;
+        bool was_defined = r->inspection.is_defined, is_managed = record->state != HA_STATE_NEW && !record->is_released;
         const bool enters_fence = record->state == HA_STATE_FENCE && r->record.state != HA_STATE_FENCE;
 
-        str_assign(&r->target, record->target == HA_NONE ? NULL : s->policy.nodes[record->target]);
+        str_assign(&r->role.target, record->target == HA_NONE ? NULL : s->policy.nodes[record->target]);
         if (!is_same_guest(&r->guest, section)) {
                 strmap_remove(&a->by_id, &r->by_id);
                 ha_guest_set(&r->guest, section);
                 strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
-                r->is_stale = r->has_new_config = true;
+                r->inspection.is_stale = r->sync.has_new_config = true;
         }
-        r->is_owner = record->owner == s->self;
-        if (!r->is_owner || r->pid > 0 || section->request != HA_REQUEST_STARTED)
-                r->blocked_usec = r->restore_usec = 0;
-        r->is_held_back &= r->is_owner && r->pid == 0;
-        r->is_stale |= r->is_managed != is_managed;
-        r->is_managed = is_managed;
-        r->is_wanted = section->request == HA_REQUEST_STARTED;
-        r->is_stale |= record->order != r->record.order && (r->is_owner || r->pid > 0 || !record->is_guarded);
+        r->role.is_owner = record->owner == s->self;
+        if (!r->role.is_owner || r->process.pid > 0 || section->request != HA_REQUEST_STARTED)
+                r->start.blocked_usec = r->start.restore_usec = 0;
+        r->start.is_held_back &= r->role.is_owner && r->process.pid == 0;
+        r->inspection.is_stale |= r->role.is_managed != is_managed;
+        r->role.is_managed = is_managed;
+        r->role.is_wanted = section->request == HA_REQUEST_STARTED;
+        r->inspection.is_stale |=
+                record->order != r->record.order && (r->role.is_owner || r->process.pid > 0 || !record->is_guarded);
         if (local_resource_has_name_conflict(r)) {
                 const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
 
-                r->is_stale |= record->order != r->record.order || !str_eq(uuid.text, r->uuid.text);
+                r->inspection.is_stale |=
+                        record->order != r->record.order || !str_eq(uuid.text, r->inspection.uuid.text);
         }
-        if (!r->is_known || (local_resource_is_domain(r) && enters_fence))
+        if (!r->inspection.is_done || (local_resource_is_domain(r) && enters_fence))
                 ha_fitness_schedule_check(r);
         r->record = *record;
         /*
          * A unit exists on all nodes. A new, stopped unit belongs to the holder of its volumes, or to the first node.
          */
         if (local_resource_is_domain(r))
-                r->is_defined =
+                r->inspection.is_defined =
                         !local_resource_has_name_conflict(r) && ha_domain_query(r->core, r->guest.name).inode != 0;
         else
-                r->is_defined =
-                        r->is_owner || (record->owner == HA_NONE && (r->is_held_here || is_first_online(r->core, s)));
-        r->is_stale |= r->is_defined != was_defined;
-        if (!r->is_defined || !is_managed || r->outcome != HA_OUTCOME_MOVED)
-                r->moved_usec = 0;
+                r->inspection.is_defined =
+                        r->role.is_owner ||
+                        (record->owner == HA_NONE && (r->disks.place == HA_DISKS_HERE || is_first_online(r->core, s)));
+        r->inspection.is_stale |= r->inspection.is_defined != was_defined;
+        if (!r->inspection.is_defined || !is_managed || r->answer.outcome != HA_OUTCOME_MOVED)
+                r->migration.moved_usec = 0;
 }
 
 static bool should_run_here(const LocalResource *r)
 {
-        return r->is_owner && r->is_defined && r->is_wanted;
+        return r->role.is_owner && r->inspection.is_defined && r->role.is_wanted;
 }
 
 static void update_all(Core *c, HaAgent *a, const HaStore *s)
@@ -172,20 +175,20 @@ static void update_all(Core *c, HaAgent *a, const HaStore *s)
         LocalResource *r, *next;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                r->is_removed = true;
+                r->role.is_removed = true;
         for (int i = 0; i < s->policy.n_resources; i++) {
                 const HaSection *section = s->policy.resources[i].section;
 
                 r = local_resource_find(c, section->id);
                 if (!r)
                         r = local_resource_new(a, c, section);
-                r->is_removed = false;
-                if (!r->is_busy)
+                r->role.is_removed = false;
+                if (!r->job.is_running)
                         update(a, r, s, i);
         }
         for (r = LIST_FIRST(&a->local_resources); r; r = next) {
                 next = LIST_NEXT(r, entry);
-                if (!r->is_removed || r->is_busy || r->n_at_gate > 0)
+                if (!r->role.is_removed || r->job.is_running || r->gate.n_requests > 0)
                         continue;
                 if (local_resource_is_domain(r) && should_run_here(r))
                         ha_give_back(c, r->guest.id, r->guest.name);
@@ -210,10 +213,10 @@ static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
 
                 if (!r || !str_eq(report.boot_id, a->boot_id))
                         continue;
-                r->answered = row->order;
-                r->outcome = row->outcome;
-                r->ran_usec = row->ran_usec;
-                r->error = TAKE(row->error);
+                r->answer.order = row->order;
+                r->answer.outcome = row->outcome;
+                r->answer.ran_usec = row->ran_usec;
+                r->answer.error = TAKE(row->error);
         }
         a->has_answers |= n >= 0;
         return n;
@@ -225,29 +228,30 @@ static int recall_answers(Job *j, HaAgent *a, struct storaged_error *err)
  */
 static HaLocal describe(LocalResource *r)
 {
-        const bool stays_here = r->is_owner && r->record.is_guarded && r->record.target == HA_NONE;
+        const bool stays_here = r->role.is_owner && r->record.is_guarded && r->record.target == HA_NONE;
         bool may_migrate = local_resource_is_domain(r) && !local_resource_has_name_conflict(r);
         enum migration_role role = may_migrate ? migration_get_role(r->core, r->guest.name) : MIGRATION_NONE;
-        HaLocal local = { r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE, r->is_defined, r->is_starting, r->answered };
+        HaLocal local = { r->process.pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE, r->inspection.is_defined,
+                          r->process.is_starting, r->answer.order };
 
-        if (role != MIGRATION_SOURCE || r->pid != 0)
-                r->orphan_usec = 0;
-        else if (r->orphan_usec == 0)
-                r->orphan_usec = now_usec();
-        r->is_stale |= r->is_migrating && role == MIGRATION_NONE;
-        r->is_migrating = role != MIGRATION_NONE;
-        local.is_busy |= r->n_at_gate > 0; /* the gate may admit the guest by an older record */
+        if (role != MIGRATION_SOURCE || r->process.pid != 0)
+                r->migration.orphan_usec = 0;
+        else if (r->migration.orphan_usec == 0)
+                r->migration.orphan_usec = now_usec();
+        r->inspection.is_stale |= r->migration.is_active && role == MIGRATION_NONE;
+        r->migration.is_active = role != MIGRATION_NONE;
+        local.is_busy |= r->gate.n_requests > 0; /* the gate may admit the guest by an older record */
         /* The manager may return the guest to a source that waits for a dead target. Discard that migration, too. */
-        if (role == MIGRATION_TARGET || (r->orphan_usec > 0 && stays_here))
+        if (role == MIGRATION_TARGET || (r->migration.orphan_usec > 0 && stays_here))
                 local.copy = HA_COPY_INCOMING;
-        else if (role == MIGRATION_SOURCE && r->is_owner)
-                local.is_busy |= r->pid > 0 || now_usec() < r->orphan_usec + RESUME_PATIENCE_USEC;
+        else if (role == MIGRATION_SOURCE && r->role.is_owner)
+                local.is_busy |= r->process.pid > 0 || now_usec() < r->migration.orphan_usec + RESUME_PATIENCE_USEC;
         return local;
 }
 
 static bool must_stop_for_shutdown(const HaAgent *a, const LocalResource *r)
 {
-        return a->is_stopping && r->is_managed && r->pid > 0 && !r->is_migrating;
+        return a->is_stopping && r->role.is_managed && r->process.pid > 0 && !r->migration.is_active;
 }
 
 /*
@@ -259,15 +263,15 @@ static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsi
         enum ha_step step = HA_STEP_WAIT;
         HaLocal local;
 
-        if (r->is_busy)
+        if (r->job.is_running)
                 return 0;
-        if (r->retry_usec > now_usec())
-                return MAX(r->retry_usec - now_usec(), 1);
+        if (r->job.retry_usec > now_usec())
+                return MAX(r->job.retry_usec - now_usec(), 1);
         local = describe(r);
-        r->is_stale |= manual_start_was_resumed(r);
+        r->inspection.is_stale |= manual_start_was_resumed(r);
         if (must_stop_for_shutdown(a, r)) {
                 local_resource_begin(r, HA_STEP_STOP);
-        } else if (r->is_stale || r->is_starting) {
+        } else if (r->inspection.is_stale || r->process.is_starting) {
                 local_resource_begin(r, HA_STEP_WAIT);
         } else if (s && !a->is_stopping) {
                 step = ha_agent_next(&r->record, &s->nodes[s->self], s->self, &local);
@@ -275,12 +279,12 @@ static uint64_t drive(const HaAgent *a, LocalResource *r, const HaStore *s, unsi
                         return 0;
                 if (step != HA_STEP_WAIT && step != HA_STEP_RELEASE)
                         local_resource_begin(r, step);
-                else if (r->sync_retry_usec > now_usec() && !local_resource_has_new_firmware(r))
-                        return MAX(r->sync_retry_usec - now_usec(), 1);
+                else if (r->sync.retry_usec > now_usec() && !local_resource_has_new_firmware(r))
+                        return MAX(r->sync.retry_usec - now_usec(), 1);
                 else if (local_resource_needs_sync(r) || local_resource_has_new_firmware(r))
                         local_resource_begin(r, HA_STEP_WAIT);
         }
-        return r->is_migrating ? MIGRATION_POLL_USEC : 0;
+        return r->migration.is_active ? MIGRATION_POLL_USEC : 0;
 }
 
 static void drive_all(Core *c, HaAgent *a, const HaStore *s)
@@ -290,7 +294,8 @@ static void drive_all(Core *c, HaAgent *a, const HaStore *s)
         LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                n_starts += r->is_busy && r->step == HA_STEP_START && now_usec() < r->begun_usec + START_TURN_USEC;
+                n_starts += r->job.is_running && r->job.step == HA_STEP_START &&
+                            now_usec() < r->job.begun_usec + START_TURN_USEC;
         LIST_FOREACH (r, &a->local_resources, entry) {
                 uint64_t usec = drive(a, r, s, &n_starts);
 
@@ -308,7 +313,7 @@ bool ha_agent_is_behind(const Core *c)
         if (!ha_module_state(c)->agent || !ha_module_state(c)->agent->has_answers)
                 return true;
         LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
-                if ((r->is_owner && !r->is_known) || local_resource_is_unpublished(r))
+                if ((r->role.is_owner && !r->inspection.is_done) || local_resource_is_unpublished(r))
                         return true;
         return false;
 }
@@ -318,7 +323,7 @@ static bool is_ha_guest(const HaAgent *a, pid_t pid)
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->pid == pid && r->is_managed)
+                if (r->process.pid == pid && r->role.is_managed)
                         return true;
         return false;
 }
@@ -351,7 +356,7 @@ static bool is_libvirt_stuck(const HaAgent *a)
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->moved_usec > 0 && now_usec() > r->moved_usec + REMOVAL_PATIENCE_USEC)
+                if (r->migration.moved_usec > 0 && now_usec() > r->migration.moved_usec + REMOVAL_PATIENCE_USEC)
                         return true;
         return false;
 }
@@ -360,29 +365,30 @@ static void add_row(HaNodeReport *report, const LocalResource *r)
 {
         const char *obstacle = ha_fitness_get_obstacle(r);
         /* After a restart of storaged, the last report stays valid until the guest has been inspected. */
-        const bool was_running =
-                !r->is_known && r->is_owner && r->record.is_guarded && r->outcome == HA_OUTCOME_RUNNING;
-        const bool concerns_this_node =
-                r->is_owner || r->pid != 0 || r->is_defined || local_resource_has_name_conflict(r) || obstacle;
+        const bool was_running = !r->inspection.is_done && r->role.is_owner && r->record.is_guarded &&
+                                 r->answer.outcome == HA_OUTCOME_RUNNING;
+        const bool concerns_this_node = r->role.is_owner || r->process.pid != 0 || r->inspection.is_defined ||
+                                        local_resource_has_name_conflict(r) || obstacle;
         HaReportRow row;
 
-        if (r->is_removed || (!r->is_known && r->answered == 0))
+        if (r->role.is_removed || (!r->inspection.is_done && r->answer.order == 0))
                 return;
         if (r->record.is_guarded && !concerns_this_node)
                 return;
         row = (HaReportRow) {
                 .id = xstrdup(r->guest.id),
-                .order = r->answered,
-                .outcome = r->outcome,
-                .ran_usec = r->ran_usec,
-                .error = xstrdup(r->error),
-                .is_running = (local_resource_is_alive(r) || was_running) && (r->is_owner || !r->is_migrating),
-                .is_defined = r->is_defined,
-                .is_held_elsewhere = r->is_held_elsewhere,
+                .order = r->answer.order,
+                .outcome = r->answer.outcome,
+                .ran_usec = r->answer.ran_usec,
+                .error = xstrdup(r->answer.error),
+                .is_running =
+                        (local_resource_is_alive(r) || was_running) && (r->role.is_owner || !r->migration.is_active),
+                .is_defined = r->inspection.is_defined,
+                .is_held_elsewhere = r->disks.place == HA_DISKS_ELSEWHERE,
                 .has_name_conflict = local_resource_has_name_conflict(r),
                 .is_unfit = obstacle != NULL,
                 .why_unfit = report->rows.n < EXPLAINED_ROWS_MAX ? xstrdup(obstacle) : NULL,
-                .reach = r->reach,
+                .reach = r->disks.reach,
         };
         VEC_APPEND(&report->rows, row);
 }
@@ -428,8 +434,8 @@ static bool has_leftover_state(const Core *c)
 
 static bool has_failover_order(const LocalResource *r)
 {
-        return r->is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
-               r->answered != r->record.order && !r->record.is_queued;
+        return r->role.is_owner && r->record.state == HA_STATE_STARTED && r->record.lost_s > 0 &&
+               r->answer.order != r->record.order && !r->record.is_queued;
 }
 
 /* Whether the next round starts a guest after a failover. The round that finds the order only inspects the guest. */
@@ -438,7 +444,7 @@ static bool is_about_to_recover(const HaAgent *a)
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (has_failover_order(r) && r->is_busy && r->step == HA_STEP_WAIT)
+                if (has_failover_order(r) && r->job.is_running && r->job.step == HA_STEP_WAIT)
                         return true;
         return false;
 }
@@ -501,7 +507,7 @@ static bool invalidate_unguarded(HaAgent *a)
 
         LIST_FOREACH (r, &a->local_resources, entry)
                 if (!r->record.is_guarded)
-                        r->is_stale = has_any = true;
+                        r->inspection.is_stale = has_any = true;
         return has_any;
 }
 

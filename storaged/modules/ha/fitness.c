@@ -24,22 +24,24 @@ const char *ha_fitness_get_obstacle(const LocalResource *r)
 
         if (a->watchdog.code < 0)
                 return a->watchdog.text;
-        return local_resource_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->unfit;
+        return local_resource_is_domain(r) && a->libvirt.code < 0 ? a->libvirt.text : r->fitness.obstacle;
 }
 
 void ha_fitness_schedule_check(LocalResource *r)
 {
-        r->fit_due_usec = 0;
+        r->fitness.due_usec = 0;
         background_task_schedule(r->core, &ha_fitness_background_task, 0);
 }
 
 void ha_fitness_note_failure(LocalResource *r, const char *why)
 {
-        if (ha_fitness_get_obstacle(r) && r->unfit_until_usec < now_usec()) /* a check has already found the cause */
+        if (ha_fitness_get_obstacle(r) &&
+            r->fitness.unfit_until_usec < now_usec()) /* a check has already found the cause */
                 return;
-        str_assign(&r->unfit, why);
-        r->fit_due_usec = r->unfit_until_usec = now_usec() + (UNFIT_USEC << MIN(r->n_unfit_starts, DOUBLINGS_MAX));
-        r->n_unfit_starts++;
+        str_assign(&r->fitness.obstacle, why);
+        r->fitness.due_usec = r->fitness.unfit_until_usec =
+                now_usec() + (UNFIT_USEC << MIN(r->fitness.n_unfit_starts, DOUBLINGS_MAX));
+        r->fitness.n_unfit_starts++;
         background_task_schedule(r->core, &ha_fitness_background_task, UNFIT_USEC);
 }
 
@@ -87,10 +89,10 @@ static void take_answer(LocalResource *r, int code, const struct storaged_error 
                 background_task_schedule(r->core, &ha_agent_background_task, 0);
         if (local_resource_is_domain(r))
                 a->libvirt = is_down ? *why : (struct storaged_error) STORAGED_ERROR_INIT;
-        if (code == 0 && now_usec() < r->unfit_until_usec)
-                r->fit_due_usec = r->unfit_until_usec;
+        if (code == 0 && now_usec() < r->fitness.unfit_until_usec)
+                r->fitness.due_usec = r->fitness.unfit_until_usec;
         else if (!is_down)
-                str_assign(&r->unfit, code < 0 ? why->text : NULL);
+                str_assign(&r->fitness.obstacle, code < 0 ? why->text : NULL);
 }
 
 void job_ha_fitness_check(Job *j, LocalResource *r)
@@ -99,7 +101,7 @@ void job_ha_fitness_check(Job *j, LocalResource *r)
         AUTO(freep) char *id = strdup(r->guest.id), *name = strdup(r->guest.name);
         int code;
 
-        r->fit_due_usec = now_usec() + FIT_USEC;
+        r->fitness.due_usec = now_usec() + FIT_USEC;
         if (!id || !name)
                 return;
         code = r->guest.runner->check_fit(j, id, name, &why);
@@ -107,7 +109,7 @@ void job_ha_fitness_check(Job *j, LocalResource *r)
         if (r && code != -ENODATA && code != -ECANCELED)
                 take_answer(r, code, &why);
         if (r && code < 0) {
-                r->fit_due_usec = MIN(r->fit_due_usec, now_usec() + UNFIT_USEC);
+                r->fitness.due_usec = MIN(r->fitness.due_usec, now_usec() + UNFIT_USEC);
                 background_task_schedule(r->core, &ha_fitness_background_task, UNFIT_USEC);
         }
 }
@@ -122,11 +124,11 @@ static int run(Job *j, void *data, struct storaged_error *err)
         (void) data, (void) err;
         follow_node(c);
         LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
-                if (!next || r->fit_due_usec < next->fit_due_usec)
+                if (!next || r->fitness.due_usec < next->fitness.due_usec)
                         next = r;
-        if (next && MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) > now) {
+        if (next && MIN(next->fitness.due_usec, ha_module_state(c)->agent->spot_check_usec) > now) {
                 background_task_schedule(c, &ha_fitness_background_task,
-                                         MIN(next->fit_due_usec, ha_module_state(c)->agent->spot_check_usec) - now);
+                                         MIN(next->fitness.due_usec, ha_module_state(c)->agent->spot_check_usec) - now);
         } else if (next) {
                 ha_module_state(c)->agent->spot_check_usec = now + SPOT_CHECK_USEC;
                 job_ha_fitness_check(j, next);

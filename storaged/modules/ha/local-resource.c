@@ -68,7 +68,7 @@ LocalResource *local_resource_new(HaAgent *a, Core *c, const HaSection *resource
 
         ha_guest_set(&r->guest, resource);
         r->core = c;
-        r->is_stale = true;
+        r->inspection.is_stale = true;
         LIST_INSERT_HEAD(&a->local_resources, r, entry);
         strmap_add(&a->by_id, &r->by_id, r->guest.id, r);
         return r;
@@ -78,16 +78,16 @@ void local_resource_free(HaAgent *a, LocalResource *r)
 {
         LIST_REMOVE(r, entry);
         strmap_remove(&a->by_id, &r->by_id);
-        (void) sd_event_source_disable_unref(r->end);
+        (void) sd_event_source_disable_unref(r->process.end);
         ha_guest_deinit(&r->guest);
-        free(r->target);
-        free(r->error);
-        free(r->logged);
-        free(r->unfit);
-        free(r->sync_error);
-        free(r->firmware_error);
-        strlist_deinit(&r->firmware);
-        (void) sd_event_source_disable_unref(r->firmware_timer);
+        free(r->role.target);
+        free(r->answer.error);
+        free(r->job.last_warning);
+        free(r->fitness.obstacle);
+        free(r->sync.error);
+        free(r->firmware.error);
+        strlist_deinit(&r->firmware.files);
+        (void) sd_event_source_disable_unref(r->firmware.timer);
         free(r);
 }
 
@@ -98,7 +98,7 @@ bool local_resource_is_domain(const LocalResource *r)
 
 bool local_resource_has_name_conflict(const LocalResource *r)
 {
-        return r->identity == HA_IDENTITY_NAME_CONFLICT;
+        return r->inspection.identity == HA_IDENTITY_NAME_CONFLICT;
 }
 
 static bool is_libvirt_silent(const LocalResource *r)
@@ -113,14 +113,14 @@ static bool differs(FsSeen now, const FsSeen *before)
 
 static bool has_changed(const LocalResource *r)
 {
-        return differs(ha_domain_query(r->core, r->guest.name), &r->synced);
+        return differs(ha_domain_query(r->core, r->guest.name), &r->sync.definition);
 }
 
 /* Whether a stopped guest has yet to be defined here, as when libvirtd was down while the guest was assigned. */
 static bool lacks_definition(const LocalResource *r)
 {
-        return !r->is_defined && r->pid == 0 && r->record.state == HA_STATE_STOPPED &&
-               now_usec() > r->sync_usec + DEFINE_AGAIN_USEC;
+        return !r->inspection.is_defined && r->process.pid == 0 && r->record.state == HA_STATE_STOPPED &&
+               now_usec() > r->sync.ended_usec + DEFINE_AGAIN_USEC;
 }
 
 bool local_resource_needs_sync(const LocalResource *r)
@@ -128,30 +128,30 @@ bool local_resource_needs_sync(const LocalResource *r)
         if (local_resource_has_name_conflict(r) || is_libvirt_silent(r))
                 return false;
         if (!local_resource_is_domain(r))
-                return r->is_owner && r->is_managed && r->has_new_config;
-        return r->is_owner && r->is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
+                return r->role.is_owner && r->role.is_managed && r->sync.has_new_config;
+        return r->role.is_owner && r->role.is_managed && r->record.is_guarded && r->record.state != HA_STATE_MIGRATE &&
                r->record.state != HA_STATE_FENCE && r->record.state != HA_STATE_RECOVERY &&
                (has_changed(r) || lacks_definition(r) ||
-                (r->pid > 0 && differs(ha_domain_query_live(r->core, r->guest.name), &r->profiled))) &&
+                (r->process.pid > 0 && differs(ha_domain_query_live(r->core, r->guest.name), &r->sync.status))) &&
                migration_get_role(r->core, r->guest.name) == MIGRATION_NONE;
 }
 
 bool local_resource_is_unpublished(const LocalResource *r)
 {
-        return local_resource_is_domain(r) && r->is_owner && r->is_managed && r->pid > 0 && !r->is_migrating &&
-               differs(ha_domain_query_live(r->core, r->guest.name), &r->profiled);
+        return local_resource_is_domain(r) && r->role.is_owner && r->role.is_managed && r->process.pid > 0 &&
+               !r->migration.is_active && differs(ha_domain_query_live(r->core, r->guest.name), &r->sync.status);
 }
 
 /* --- the guest's UEFI variables and TPM state */
 
 static uint64_t hash_firmware_files(const LocalResource *r)
 {
-        uint64_t sum = r->firmware.n; /* a list of missing files must differ from an empty list */
+        uint64_t sum = r->firmware.files.n; /* a list of missing files must differ from an empty list */
 
-        for (size_t i = 0; i < r->firmware.n; i++) {
+        for (size_t i = 0; i < r->firmware.files.n; i++) {
                 FsSeen seen;
 
-                sum += fs_look(r->firmware.items[i], &seen) < 0 ? 0 : seen.inode + seen.mtime_ns;
+                sum += fs_look(r->firmware.files.items[i], &seen) < 0 ? 0 : seen.inode + seen.mtime_ns;
         }
         return sum;
 }
@@ -159,14 +159,14 @@ static uint64_t hash_firmware_files(const LocalResource *r)
 /* Whether to publish the firmware state. That is not done in a migration, where the owner may change at any time. */
 static bool may_save_firmware(const LocalResource *r)
 {
-        return local_resource_is_domain(r) && r->is_owner && r->is_managed && r->record.state != HA_STATE_MIGRATE &&
-               r->record.state != HA_STATE_FENCE;
+        return local_resource_is_domain(r) && r->role.is_owner && r->role.is_managed &&
+               r->record.state != HA_STATE_MIGRATE && r->record.state != HA_STATE_FENCE;
 }
 
 bool local_resource_has_new_firmware(const LocalResource *r)
 {
-        return may_save_firmware(r) && (r->is_firmware_due || hash_firmware_files(r) != r->firmware_seen) &&
-               now_usec() >= r->firmware_retry_usec;
+        return may_save_firmware(r) && (r->firmware.is_due || hash_firmware_files(r) != r->firmware.hash) &&
+               now_usec() >= r->firmware.retry_usec;
 }
 
 static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *local_resource)
@@ -174,10 +174,10 @@ static int on_firmware_poll(sd_event_source *timer, uint64_t usec, void *local_r
         LocalResource *r = local_resource;
 
         (void) timer, (void) usec;
-        if (!r->is_busy && local_resource_has_new_firmware(r))
+        if (!r->job.is_running && local_resource_has_new_firmware(r))
                 background_task_schedule(r->core, &ha_agent_background_task, 0);
-        if (r->is_owner && (r->firmware.n > 0 || r->is_firmware_due))
-                timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
+        if (r->role.is_owner && (r->firmware.files.n > 0 || r->firmware.is_due))
+                timer_arm(r->core->event, &r->firmware.timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
         return 0;
 }
 
@@ -187,23 +187,23 @@ static int save_firmware(Job *j, LocalResource *r, struct storaged_error *err)
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
         const uint64_t seen = hash_firmware_files(r);
-        StrList old = r->firmware;
+        StrList old = r->firmware.files;
         int n;
 
         if (!may_save_firmware(r))
                 return 0;
         n = uuid.text[0] ? job_definition_publish_firmware(j, r->guest.id, uuid.text, &paths, err) : 0;
-        if (n < 0 && n != -EAGAIN && !r->is_firmware_due)
+        if (n < 0 && n != -EAGAIN && !r->firmware.is_due)
                 log_warning("%s: can't copy its UEFI variables and TPM state to the cluster: %s", r->guest.id,
                             err->text);
         if (n != -EAGAIN)
-                str_assign(&r->firmware_error, n < 0 ? err->text : NULL);
-        r->is_firmware_due = n < 0;
-        r->firmware_retry_usec = now_usec() + FIRMWARE_POLL_USEC / 2;
-        r->firmware_seen = seen;
-        r->firmware = paths;
+                str_assign(&r->firmware.error, n < 0 ? err->text : NULL);
+        r->firmware.is_due = n < 0;
+        r->firmware.retry_usec = now_usec() + FIRMWARE_POLL_USEC / 2;
+        r->firmware.hash = seen;
+        r->firmware.files = paths;
         paths = old;
-        timer_arm(r->core->event, &r->firmware_timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
+        timer_arm(r->core->event, &r->firmware.timer, FIRMWARE_POLL_USEC, on_firmware_poll, r);
         return n;
 }
 
@@ -214,20 +214,21 @@ static int on_end(sd_event_source *source, int fd, uint32_t events, void *userda
         LocalResource *r = userdata;
 
         (void) fd, (void) events;
-        r->is_stale = true;
+        r->inspection.is_stale = true;
         background_task_schedule(r->core, &ha_agent_background_task, 0);
         return sd_event_source_set_enabled(source, SD_EVENT_OFF);
 }
 
 bool local_resource_is_alive(const LocalResource *r)
 {
-        return r->end && poll(&(struct pollfd) { sd_event_source_get_io_fd(r->end), POLLIN }, 1, 0) == 0;
+        return r->process.end &&
+               poll(&(struct pollfd) { sd_event_source_get_io_fd(r->process.end), POLLIN }, 1, 0) == 0;
 }
 
 void local_resource_kill(const LocalResource *r)
 {
-        if (r->end)
-                (void) syscall(SYS_pidfd_send_signal, sd_event_source_get_io_fd(r->end), SIGKILL, NULL, 0);
+        if (r->process.end)
+                (void) syscall(SYS_pidfd_send_signal, sd_event_source_get_io_fd(r->process.end), SIGKILL, NULL, 0);
 }
 
 static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
@@ -235,22 +236,22 @@ static int track(LocalResource *r, pid_t pid, struct storaged_error *err)
         AUTO(closep) int fd = pid > 0 ? (int) syscall(SYS_pidfd_open, pid, 0) : -EBADF;
         int n = fd >= 0 || pid <= 0 || errno == ESRCH ? 0 : -errno;
 
-        r->end = sd_event_source_disable_unref(r->end);
-        r->pid = 0;
-        r->reach = HA_REACH_OK;
-        r->has_lost_storage = false;
+        r->process.end = sd_event_source_disable_unref(r->process.end);
+        r->process.pid = 0;
+        r->disks.reach = HA_REACH_OK;
+        r->disks.has_lost_storage = false;
         if (fd >= 0)
-                n = sd_event_add_io(r->core->event, &r->end, fd, EPOLLIN, on_end, r);
+                n = sd_event_add_io(r->core->event, &r->process.end, fd, EPOLLIN, on_end, r);
         if (n < 0)
                 return error_set(err, n, "can't watch process %d of %s: %s", pid, r->guest.id, strerror(-n));
         if (fd < 0)
                 return 0;
-        (void) sd_event_source_set_io_fd_own(r->end, true);
+        (void) sd_event_source_set_io_fd_own(r->process.end, true);
         (void) TAKE_FD(fd);
-        r->pid = pid;
-        r->n_unfit_starts = 0;
+        r->process.pid = pid;
+        r->fitness.n_unfit_starts = 0;
         /* A guest that an earlier storaged has reported as running has not just started. */
-        r->started_usec = !r->is_known && r->outcome == HA_OUTCOME_RUNNING ? 0 : now_usec();
+        r->process.started_usec = !r->inspection.is_done && r->answer.outcome == HA_OUTCOME_RUNNING ? 0 : now_usec();
         return 0;
 }
 
@@ -260,19 +261,19 @@ static int update_guard(Job *j, const LocalResource *r, const HaSighting *seen, 
         AUTO(guard_state_deinit) GuardState guard = { 0 };
         const char *cgroup = seen->cgroup[0] ? seen->cgroup : NULL;
         const GuardGuest *known = NULL;
-        const bool may_be_about_to_run = r->is_starting || r->is_admitted || r->n_at_gate > 0;
+        const bool may_be_about_to_run = r->process.is_starting || r->gate.is_admitted || r->gate.n_requests > 0;
 
-        if (!r->is_managed)
+        if (!r->role.is_managed)
                 return 0;
         TRY(guard_state_read(r->core->paths.root, &guard, err));
         VEC_EACH (g, &guard.guests)
                 if (str_eq(g->id, r->guest.id))
                         known = g;
-        if (r->pid == 0)
+        if (r->process.pid == 0)
                 return known && !may_be_about_to_run ? job_guard_forget(j, r->guest.id, err) : 0;
-        if (known && !known->is_starting && (cgroup ? str_eq(known->cgroup, cgroup) : known->pid == r->pid))
+        if (known && !known->is_starting && (cgroup ? str_eq(known->cgroup, cgroup) : known->pid == r->process.pid))
                 return 0;
-        return job_guard_name(j, r->guest.id, cgroup ? 0 : r->pid, cgroup, err);
+        return job_guard_name(j, r->guest.id, cgroup ? 0 : r->process.pid, cgroup, err);
 }
 
 /*
@@ -301,14 +302,14 @@ static int identify(Job *j, LocalResource *r, struct storaged_error *err)
 {
         const HaUuid uuid = ha_uuid_read_local(r->core, r->guest.name);
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int n = job_ha_identify(j, r->guest.id, r->guest.name, r->is_owner ? &r->record : NULL, &why);
+        int n = job_ha_identify(j, r->guest.id, r->guest.name, r->role.is_owner ? &r->record : NULL, &why);
 
         if (n < 0)
-                return str_eq(uuid.text, r->uuid.text) ? 0 : error_set(err, n, "%s", why.text);
+                return str_eq(uuid.text, r->inspection.uuid.text) ? 0 : error_set(err, n, "%s", why.text);
         if (n == HA_IDENTITY_NAME_CONFLICT && writes_to_guest(j, r))
                 n = HA_IDENTITY_COPY;
-        r->uuid = uuid;
-        r->identity = (enum ha_identity) n;
+        r->inspection.uuid = uuid;
+        r->inspection.identity = (enum ha_identity) n;
         if (local_resource_has_name_conflict(r))
                 definition_forget(r->core, r->guest.id);
         return 0;
@@ -324,7 +325,7 @@ static bool may_be_starting(const LocalResource *r)
         VEC_EACH (g, &guard.guests)
                 if (str_eq(g->id, r->guest.id) && g->is_starting)
                         return true;
-        return r->n_at_gate > 0;
+        return r->gate.n_requests > 0;
 }
 
 /*
@@ -339,17 +340,17 @@ static int find(Job *j, LocalResource *r, bool is_thorough, HaSighting *seen, st
                 TRY(identify(j, r, err));
         if (local_resource_has_name_conflict(r)) {
                 *seen = (HaSighting) { 0 };
-                r->is_starting = r->is_defined = false;
+                r->process.is_starting = r->inspection.is_defined = false;
                 TRY(track(r, 0, err));
                 return update_guard(j, r, seen, err);
         }
-        if (!local_resource_is_alive(r) || (seen->pid > 0 && seen->pid != r->pid))
+        if (!local_resource_is_alive(r) || (seen->pid > 0 && seen->pid != r->process.pid))
                 TRY(track(r, seen->pid, err));
         r->guest.memory = seen->memory;
-        r->is_starting = r->pid == 0 && (seen->is_starting || seen->pid > 0);
+        r->process.is_starting = r->process.pid == 0 && (seen->is_starting || seen->pid > 0);
         if (local_resource_is_domain(r))
-                r->is_defined = ha_domain_query(r->core, r->guest.name).inode != 0;
-        return is_thorough || r->pid > 0 ? update_guard(j, r, seen, err) : 0;
+                r->inspection.is_defined = ha_domain_query(r->core, r->guest.name).inode != 0;
+        return is_thorough || r->process.pid > 0 ? update_guard(j, r, seen, err) : 0;
 }
 
 static int refresh(Job *j, LocalResource *r, struct storaged_error *err)
@@ -368,12 +369,12 @@ static int wait_for_end(Job *j, const LocalResource *r, uint64_t deadline, struc
 
 static int answer(LocalResource *r, enum ha_outcome outcome, const struct storaged_error *why)
 {
-        r->answered = r->record.order;
-        r->outcome = outcome;
-        r->ran_usec = 0;
-        if (outcome == HA_OUTCOME_RUNNING && r->step == HA_STEP_REPORT && r->record.failed_moves > 0)
+        r->answer.order = r->record.order;
+        r->answer.outcome = outcome;
+        r->answer.ran_usec = 0;
+        if (outcome == HA_OUTCOME_RUNNING && r->job.step == HA_STEP_REPORT && r->record.failed_moves > 0)
                 return 0; /* keep the failed move's error for the status */
-        str_assign(&r->error, why ? why->text : NULL);
+        str_assign(&r->answer.error, why ? why->text : NULL);
         if (why)
                 log_warning("%s: %s", r->guest.id, why->text);
         return 0;
@@ -392,26 +393,27 @@ static int synchronize(Job *j, LocalResource *r, struct storaged_error *err)
         if (is_libvirt_silent(r))
                 return error_set(err, -ETIMEDOUT, "%s", ha_fitness_get_obstacle(r));
         /* libvirt refuses the cluster's definition while a domain with another UUID has the same name. */
-        if (r->identity == HA_IDENTITY_COPY && r->record.is_guarded && r->pid == 0) {
+        if (r->inspection.identity == HA_IDENTITY_COPY && r->record.is_guarded && r->process.pid == 0) {
                 TRY(r->guest.runner->undefine(j, &r->guest, err));
-                r->identity = HA_IDENTITY_UNKNOWN;
+                r->inspection.identity = HA_IDENTITY_UNKNOWN;
         }
         n = r->guest.runner->sync(j, &r->guest, r->record.is_guarded, err);
-        r->sync_usec = now_usec();
+        r->sync.ended_usec = now_usec();
         if (n < 0)
                 return n;
-        free(TAKE(r->sync_error));
-        r->synced = before;
-        r->profiled = live;
-        r->has_new_config = false;
-        r->lacks_history = local_resource_is_domain(r) && job_domain_lacks_history(j, r->guest.name, r->uuid.text);
+        free(TAKE(r->sync.error));
+        r->sync.definition = before;
+        r->sync.status = live;
+        r->sync.has_new_config = false;
+        r->sync.lacks_history =
+                local_resource_is_domain(r) && job_domain_lacks_history(j, r->guest.name, r->inspection.uuid.text);
         n = save_firmware(j, r, err);
         return r->record.is_guarded || n == -EFBIG || n == -ENOSPC ? job_check_stop(j, err) : n;
 }
 
 static int clean_up(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        const bool is_stopped = r->pid == 0 && !r->is_starting;
+        const bool is_stopped = r->process.pid == 0 && !r->process.is_starting;
         struct storaged_error why = STORAGED_ERROR_INIT;
 
         /* A failure is only logged, because the next owner asks for the volumes that are still held here. */
@@ -425,7 +427,7 @@ static int check_history(const LocalResource *r, struct storaged_error *err)
 {
         const bool is_planned_move = r->record.is_commanded || r->record.is_evacuating;
 
-        if (r->lacks_history && is_planned_move && r->reach == HA_REACH_OK)
+        if (r->sync.lacks_history && is_planned_move && r->disks.reach == HA_REACH_OK)
                 return error_set(err, -EFBIG,
                                  "it would lose its snapshots and checkpoints, for which the cluster directory has no "
                                  "room: delete some");
@@ -439,7 +441,7 @@ static int hand_over(Job *j, LocalResource *r, struct storaged_error *err)
                 return 0;
         if (domain_has_managed_save(r->core, r->guest.name))
                 return error_set(err, -EBUSY, "its memory is saved on this node: start it first");
-        if (r->step == HA_STEP_STOP && has_changed(r))
+        if (r->job.step == HA_STEP_STOP && has_changed(r))
                 TRY(synchronize(j, r, err));
         TRY(save_firmware(j, r, err));
         return check_history(r, err);
@@ -466,7 +468,7 @@ static int report(Job *j, LocalResource *r, struct storaged_error *err)
         if (n < 0 && (!is_optional || n == -ECANCELED))
                 return n;
         TRY(find(j, r, false, &(HaSighting) { 0 }, err));
-        if (r->pid == 0 || (r->record.state == HA_STATE_STOPPED && manual_start_is_pending(r)))
+        if (r->process.pid == 0 || (r->record.state == HA_STATE_STOPPED && manual_start_is_pending(r)))
                 return answer_stopped(j, r);
         if (r->record.state == HA_STATE_REQUEST_STOP) /* the guest was started meanwhile, so stop() has to answer */
                 return 0;
@@ -494,8 +496,8 @@ static int check_recovery(Job *j, LocalResource *r, const StrList *volumes, stru
 {
         int n = check_disks(j, r, volumes, err);
 
-        r->is_held_back = n == -ENOTUNIQ;
-        r->checked_lost_s = n < 0 ? 0 : r->record.lost_s;
+        r->start.is_held_back = n == -ENOTUNIQ;
+        r->start.checked_lost_s = n < 0 ? 0 : r->record.lost_s;
         return n;
 }
 
@@ -517,8 +519,8 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT, kept = STRLIST_INIT, active = STRLIST_INIT;
         const HaRunner *runner = r->guest.runner;
 
-        r->refusal = 0;
-        if (now_usec() < r->restore_usec) {
+        r->start.refusal = 0;
+        if (now_usec() < r->start.restore_usec) {
                 (void) error_set(why, -EBUSY,
                                  "its memory was saved to a file: run virsh restore, or virsh start to boot it");
                 return HA_OUTCOME_BLOCKED;
@@ -530,10 +532,10 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
         /* The guest starts without the volumes in `kept`, but needs them to merge an overlay. */
         if (job_ha_disks_take(j, &kept, &active, why) < 0)
                 job_log(j, "warning: %s", why->text);
-        r->refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
-        if (r->refusal < 0 || runner->start(j, &r->guest, why) < 0)
-                return is_temporary_refusal(r->refusal) || why->code == -ENOLCK ? HA_OUTCOME_BLOCKED
-                                                                                : HA_OUTCOME_FAILED;
+        r->start.refusal = runner->activate ? runner->activate(j, &r->guest, &active, why) : 0;
+        if (r->start.refusal < 0 || runner->start(j, &r->guest, why) < 0)
+                return is_temporary_refusal(r->start.refusal) || why->code == -ENOLCK ? HA_OUTCOME_BLOCKED
+                                                                                      : HA_OUTCOME_FAILED;
         (void) error_set(why, -ESRCH, "it has ended right after its start");
         return HA_OUTCOME_FAILED; /* the caller ignores this result if the guest has a process */
 }
@@ -542,13 +544,13 @@ static enum ha_outcome try_start(Job *j, LocalResource *r, struct storaged_error
 static bool has_waited_too_long(LocalResource *r, const struct storaged_error *why)
 {
         const bool is_general = why->code == -ENOLCK || why->code == -ENOTUNIQ || why->code == -EBUSY ||
-                                r->refusal == -EBUSY || r->refusal == -ENOTUNIQ;
+                                r->start.refusal == -EBUSY || r->start.refusal == -ENOTUNIQ;
 
         if (is_general)
-                r->blocked_usec = 0;
-        else if (r->blocked_usec == 0)
-                r->blocked_usec = now_usec();
-        return r->blocked_usec > 0 && now_usec() > r->blocked_usec + BLOCKED_USEC;
+                r->start.blocked_usec = 0;
+        else if (r->start.blocked_usec == 0)
+                r->start.blocked_usec = now_usec();
+        return r->start.blocked_usec > 0 && now_usec() > r->start.blocked_usec + BLOCKED_USEC;
 }
 
 static int start(Job *j, LocalResource *r, struct storaged_error *err)
@@ -556,20 +558,22 @@ static int start(Job *j, LocalResource *r, struct storaged_error *err)
         struct storaged_error why = STORAGED_ERROR_INIT;
         enum ha_outcome failure = try_start(j, r, &why);
 
-        r->is_stale = r->is_admitted = false; /* refresh() below does the search that the gate has requested. */
+        r->inspection.is_stale = r->gate.is_admitted =
+                false; /* refresh() below does the search that the gate has requested. */
         TRY(job_check_stop(j, err));
         TRY(refresh(j, r, err));
         TRY(clean_up(j, r, err));
-        if (r->is_starting)
+        if (r->process.is_starting)
                 return 0;
-        if (r->pid > 0)
+        if (r->process.pid > 0)
                 return answer(r, HA_OUTCOME_RUNNING, NULL);
         if (!is_libvirt_silent(r) && (failure == HA_OUTCOME_FAILED || why.code == -ETIMEDOUT))
                 job_ha_fitness_check(j, r);
         /*
          * Blame this node if storaged has refused the start, or if libvirt rejects a definition that works elsewhere.
          */
-        if (failure == HA_OUTCOME_FAILED ? !r->is_defined || r->refusal < 0 : has_waited_too_long(r, &why))
+        if (failure == HA_OUTCOME_FAILED ? !r->inspection.is_defined || r->start.refusal < 0
+                                         : has_waited_too_long(r, &why))
                 ha_fitness_note_failure(r, why.text);
         job_log(j, "%s: %s", failure == HA_OUTCOME_BLOCKED ? "the start has to wait" : "the start has failed",
                 why.text);
@@ -668,26 +672,26 @@ static int stop(Job *j, LocalResource *r, struct storaged_error *err)
         /* Spare a guest that was restarted by hand. The manager then asks for a report, and learns that it runs. */
         if (job_manual_start_is_newer_than_stop(j, r))
                 return answer(r, HA_OUTCOME_STOPPED, NULL);
-        if (r->reach != HA_REACH_OK) { /* a guest without its disks can't shut down */
+        if (r->disks.reach != HA_REACH_OK) { /* a guest without its disks can't shut down */
                 timeout_s = 0;
         } else if (r->record.state == HA_STATE_RELOCATE && prepare_relocation(j, r, &why) < 0) {
                 TRY(job_check_stop(j, err));
                 return answer(r, HA_OUTCOME_FAILED, &why);
         }
-        r->manual_start = MANUAL_START_NONE;
+        r->gate.manual_start = MANUAL_START_NONE;
         n = end_copy(j, r, timeout_s, err);
-        if (ha_module_state(r->core)->agent->is_stopping && r->is_owner)
+        if (ha_module_state(r->core)->agent->is_stopping && r->role.is_owner)
                 (void) hand_over(j, r, &why);
         /*
          * Don't answer during the node's shutdown: the order is still to run, so an answer would mean a failed start.
          */
-        if (n != 0 || r->is_starting || ha_module_state(r->core)->agent->is_stopping)
+        if (n != 0 || r->process.is_starting || ha_module_state(r->core)->agent->is_stopping)
                 return MIN(n, 0);
-        if (r->pid == 0)
+        if (r->process.pid == 0)
                 return answer_stopped(j, r);
         if (job_manual_start_is_newer_than_stop(j, r))
                 return answer(r, HA_OUTCOME_STOPPED, NULL);
-        (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->pid);
+        (void) error_set(&why, -EBUSY, "its process %d has survived a kill", r->process.pid);
         return answer(r, HA_OUTCOME_FAILED, &why);
 }
 
@@ -696,7 +700,7 @@ static void on_taken(void *local_resource)
 {
         LocalResource *r = local_resource;
 
-        r->moved_usec = r->moved_usec ?: now_usec();
+        r->migration.moved_usec = r->migration.moved_usec ?: now_usec();
         (void) answer(r, HA_OUTCOME_MOVED, NULL);
         background_task_schedule(r->core, &ha_agent_background_task, 0);
 }
@@ -704,9 +708,9 @@ static void on_taken(void *local_resource)
 static int send_guest(Job *j, LocalResource *r, enum migration_outcome *ret, struct storaged_error *err)
 {
         const MigrationRequest request = { .guest = r->guest.name,
-                                           .target = r->target,
+                                           .target = r->role.target,
                                            .is_online = true,
-                                           .restores_snapshots = !r->lacks_history,
+                                           .restores_snapshots = !r->sync.lacks_history,
                                            .on_taken = on_taken,
                                            .userdata = r };
         int n = job_migrate_guest(j, &request, ret, err);
@@ -729,9 +733,9 @@ static int migrate(Job *j, LocalResource *r, struct storaged_error *err)
         if (outcome == MIGRATION_MOVED)
                 return answer(r, HA_OUTCOME_MOVED, result < 0 ? &why : NULL);
         job_log(j, "the migration has failed: %s", why.text);
-        if (outcome == MIGRATION_UNSETTLED && r->pid == 0)
+        if (outcome == MIGRATION_UNSETTLED && r->process.pid == 0)
                 return 0; /* the target may still resume the guest, so the agent reports only after a wait */
-        return answer(r, r->pid > 0 ? HA_OUTCOME_FAILED : HA_OUTCOME_STOPPED, &why);
+        return answer(r, r->process.pid > 0 ? HA_OUTCOME_FAILED : HA_OUTCOME_STOPPED, &why);
 }
 
 static int discard(Job *j, LocalResource *r, struct storaged_error *err)
@@ -742,7 +746,7 @@ static int discard(Job *j, LocalResource *r, struct storaged_error *err)
 
 static bool has_local_copy(const LocalResource *r)
 {
-        return r->pid > 0 || (local_resource_is_domain(r) && r->is_defined);
+        return r->process.pid > 0 || (local_resource_is_domain(r) && r->inspection.is_defined);
 }
 
 static int evict(Job *j, LocalResource *r, struct storaged_error *err)
@@ -753,12 +757,12 @@ static int evict(Job *j, LocalResource *r, struct storaged_error *err)
                 TRY(find(j, r, false, &(HaSighting) { 0 }, err));
         if (local_resource_has_name_conflict(r))
                 return 0;
-        if (local_resource_is_domain(r) && r->identity == HA_IDENTITY_UNKNOWN && has_local_copy(r))
+        if (local_resource_is_domain(r) && r->inspection.identity == HA_IDENTITY_UNKNOWN && has_local_copy(r))
                 return error_set(err, -ENODATA,
                                  "it belongs to another node, but no UUID shows that the domain '%s' here is a copy: "
                                  "remove or rename that",
                                  r->guest.name);
-        n = r->pid > 0 ? kill_copy(j, r, err) : 0;
+        n = r->process.pid > 0 ? kill_copy(j, r, err) : 0;
         log_info("%s belongs to another node: removing it here", r->guest.id);
         TRY(n);
         if (local_resource_is_domain(r) && migration_get_role(r->core, r->guest.name) != MIGRATION_NONE)
@@ -787,7 +791,7 @@ static int request_stopped(Job *j, const char *id, struct storaged_error *err)
 
 static int take_end(Job *j, LocalResource *r, const HaSighting *seen, uint64_t started_usec, struct storaged_error *err)
 {
-        bool is_current = r->answered == r->record.order && r->is_owner && r->is_managed;
+        bool is_current = r->answer.order == r->record.order && r->role.is_owner && r->role.is_managed;
         bool should_run;
 
         TRY(clean_up(j, r, err));
@@ -799,11 +803,11 @@ static int take_end(Job *j, LocalResource *r, const HaSighting *seen, uint64_t s
                 TRY(request_stopped(j, r->guest.id, err));
         }
         if (seen->is_saved) { /* `virsh save` does not count as a failure */
-                r->restore_usec = now_usec() + RESTORE_USEC;
+                r->start.restore_usec = now_usec() + RESTORE_USEC;
                 started_usec = 0;
         }
-        r->outcome = r->record.state == HA_STATE_STARTED ? HA_OUTCOME_ENDED : HA_OUTCOME_STOPPED;
-        r->ran_usec = started_usec > 0 ? now_usec() - started_usec : (uint64_t) INT32_MAX * USEC_PER_SEC;
+        r->answer.outcome = r->record.state == HA_STATE_STARTED ? HA_OUTCOME_ENDED : HA_OUTCOME_STOPPED;
+        r->answer.ran_usec = started_usec > 0 ? now_usec() - started_usec : (uint64_t) INT32_MAX * USEC_PER_SEC;
         return 0;
 }
 
@@ -811,7 +815,7 @@ static int check_leases(Job *j, LocalResource *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList volumes = STRLIST_INIT;
         enum ha_disks_place place = HA_DISKS_FREE;
-        const bool is_stopped_here = r->pid == 0 && (r->is_defined || !local_resource_is_domain(r));
+        const bool is_stopped_here = r->process.pid == 0 && (r->inspection.is_defined || !local_resource_is_domain(r));
         int n = 0;
 
         if (!r->record.is_guarded && is_stopped_here) {
@@ -819,8 +823,7 @@ static int check_leases(Job *j, LocalResource *r, struct storaged_error *err)
                 if (n == 0)
                         n = job_ha_disks_locate(j, &volumes, &place, err);
         }
-        r->is_held_here = place == HA_DISKS_HERE;
-        r->is_held_elsewhere = place == HA_DISKS_ELSEWHERE;
+        r->disks.place = place;
         return n;
 }
 
@@ -831,34 +834,35 @@ static void catch_up(Job *j, LocalResource *r)
 
         if (synchronize(j, r, &why) >= 0 || why.code == -ECANCELED)
                 return;
-        if (!str_eq(r->sync_error, why.text))
+        if (!str_eq(r->sync.error, why.text))
                 log_warning("%s: %s", r->guest.id, why.text);
-        str_assign(&r->sync_error, why.text);
-        r->sync_retry_usec = now_usec() + RETRY_USEC;
+        str_assign(&r->sync.error, why.text);
+        r->sync.retry_usec = now_usec() + RETRY_USEC;
 }
 
 /* Handles a guest that has a process, although it was reported as stopped. */
 static void take_unknown_start(LocalResource *r)
 {
-        if (!r->is_known && r->record.is_guarded && local_resource_is_domain(r))
-                r->manual_start = MANUAL_START_ADMITTED; /* the gate admitted it before the agent knew the guest */
+        if (!r->inspection.is_done && r->record.is_guarded && local_resource_is_domain(r))
+                r->gate.manual_start = MANUAL_START_ADMITTED; /* the gate admitted it before the agent knew the guest */
         else if (r->record.state == HA_STATE_STOPPED)
-                r->answered = 0; /* the guest was already starting when it became a resource */
+                r->answer.order = 0; /* the guest was already starting when it became a resource */
 }
 
 static int update_observations(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        bool is_thorough = r->is_owner || r->target || r->is_starting || r->is_admitted || r->pid > 0;
-        uint64_t started_usec = r->started_usec;
+        bool is_thorough = r->role.is_owner || r->role.target || r->process.is_starting || r->gate.is_admitted ||
+                           r->process.pid > 0;
+        uint64_t started_usec = r->process.started_usec;
         HaSighting seen = { 0 };
         bool is_stopped;
 
-        r->is_stale = r->is_admitted = false;
+        r->inspection.is_stale = r->gate.is_admitted = false;
         TRY(find(j, r, is_thorough, &seen, err));
-        is_stopped = r->pid == 0 && !r->is_starting;
-        if (is_stopped && (r->outcome == HA_OUTCOME_RUNNING || manual_start_is_wanted(r)))
+        is_stopped = r->process.pid == 0 && !r->process.is_starting;
+        if (is_stopped && (r->answer.outcome == HA_OUTCOME_RUNNING || manual_start_is_wanted(r)))
                 TRY(take_end(j, r, &seen, started_usec, err));
-        if (r->pid > 0 && r->outcome == HA_OUTCOME_STOPPED && !manual_start_is_pending(r))
+        if (r->process.pid > 0 && r->answer.outcome == HA_OUTCOME_STOPPED && !manual_start_is_pending(r))
                 take_unknown_start(r);
         return check_leases(j, r, err);
 }
@@ -868,10 +872,10 @@ static int inspect_guest(Job *j, LocalResource *r, struct storaged_error *err)
         int n = update_observations(j, r, err);
 
         if (n < 0) {
-                r->is_stale = true;
+                r->inspection.is_stale = true;
                 return n;
         }
-        r->is_known = true;
+        r->inspection.is_done = true;
         if (local_resource_has_new_firmware(r))
                 (void) save_firmware(j, r, &(struct storaged_error) STORAGED_ERROR_INIT);
         if (local_resource_needs_sync(r))
@@ -901,7 +905,7 @@ static int run_step(Job *j, void *local_resource, struct storaged_error *err)
 {
         LocalResource *r = local_resource;
 
-        TRY(steps[r->step].run(j, r, err));
+        TRY(steps[r->job.step].run(j, r, err));
         return error_set(err, -EISCONN, "%s", "");
 }
 
@@ -928,13 +932,14 @@ static int run_watched(Job *j, LocalResource *r, struct storaged_error *err)
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         LocalResource *r = data;
-        const bool only_inspects = r->step == HA_STEP_WAIT || r->step == HA_STEP_REPORT;
-        const bool is_watched = only_inspects && r->pid > 0 && local_resource_is_domain(r) && !is_libvirt_silent(r);
-        int n = TRY(is_watched ? run_watched(j, r, err) : steps[r->step].run(j, r, err));
+        const bool only_inspects = r->job.step == HA_STEP_WAIT || r->job.step == HA_STEP_REPORT;
+        const bool is_watched =
+                only_inspects && r->process.pid > 0 && local_resource_is_domain(r) && !is_libvirt_silent(r);
+        int n = TRY(is_watched ? run_watched(j, r, err) : steps[r->job.step].run(j, r, err));
 
         (void) ret;
-        if (steps[r->step].has_task && r->answered == r->record.order && r->error)
-                return error_set(err, -ECHILD, "%s", r->error); /* fails the task, but on_done() ignores it */
+        if (steps[r->job.step].has_task && r->answer.order == r->record.order && r->answer.error)
+                return error_set(err, -ECHILD, "%s", r->answer.error); /* fails the task, but on_done() ignores it */
         return n;
 }
 
@@ -944,29 +949,29 @@ static void on_done(void *userdata, const Reply *reply, const struct storaged_er
         bool has_failed = err && err->code != -ECHILD;
 
         (void) reply;
-        assert(r->is_busy);
-        r->is_busy = false;
-        r->is_stale |= has_failed;
+        assert(r->job.is_running);
+        r->job.is_running = false;
+        r->inspection.is_stale |= has_failed;
         if (has_failed && err->code == -ETIMEDOUT && !is_libvirt_silent(r))
                 ha_fitness_schedule_check(r);
         if (has_failed)
-                r->retry_usec = now_usec() + RETRY_USEC;
+                r->job.retry_usec = now_usec() + RETRY_USEC;
         else
-                r->retry_usec = r->is_starting ? now_usec() + 2 * POLL_USEC : 0;
-        if (has_failed && err->code != -ECANCELED && !str_eq(r->logged, err->text))
+                r->job.retry_usec = r->process.is_starting ? now_usec() + 2 * POLL_USEC : 0;
+        if (has_failed && err->code != -ECANCELED && !str_eq(r->job.last_warning, err->text))
                 log_warning("%s: %s", r->guest.id, err->text);
-        if (r->step != HA_STEP_WAIT || has_failed)
-                str_assign(&r->logged, has_failed ? err->text : NULL);
+        if (r->job.step != HA_STEP_WAIT || has_failed)
+                str_assign(&r->job.last_warning, has_failed ? err->text : NULL);
         background_task_schedule(r->core, &ha_agent_background_task, 0);
 }
 
 void local_resource_begin(LocalResource *r, enum ha_step step)
 {
-        assert(!r->is_busy); /* a resource has one job at a time */
+        assert(!r->job.is_running); /* a resource has one job at a time */
         assert(steps[step].run);
-        r->is_busy = true;
-        r->step = step;
-        r->begun_usec = now_usec();
+        r->job.is_running = true;
+        r->job.step = step;
+        r->job.begun_usec = now_usec();
         job_begin(r->core,
                   &(JobSpec) { steps[step].name, r->guest.id, .has_task = steps[step].has_task, .is_sync = true,
                                .run = run, .data = r },

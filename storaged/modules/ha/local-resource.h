@@ -4,6 +4,7 @@
 #include "base/strmap.h"
 #include "modules/ha-state/identity.h"
 #include "modules/ha-state/rules/agent.h"
+#include "modules/ha/disks.h"
 #include "modules/ha/runner.h"
 
 /* How far HA has followed a start that it has not ordered; see manual-start.c. */
@@ -14,69 +15,130 @@ enum manual_start {
         MANUAL_START_FOLLOWED, /* the state `started` was requested for the present process */
 };
 
+/* What the store says about the resource and this node. Only is_removed changes while a job runs. */
+typedef struct ResourceRole {
+        char *target;    /* the name of the node in record.target, or NULL */
+        bool is_owner;   /* this node owns the resource */
+        bool is_managed; /* the resource has a record, and is not released */
+        bool is_wanted;  /* the requested state is `started` */
+        bool is_removed; /* the resource is no longer configured */
+} ResourceRole;
+
+/* The guest's process on this node. */
+typedef struct ResourceProcess {
+        pid_t pid;             /* 0 if there is no process */
+        sd_event_source *end;  /* fires when the process ends, and owns its pidfd */
+        uint64_t started_usec; /* when the process was first seen, or 0 if an earlier storaged saw it */
+        bool is_starting;      /* a start is under way, but has no process yet */
+} ResourceProcess;
+
+/* The result of the last search for the guest on this node. */
+typedef struct ResourceInspection {
+        bool is_done;              /* the guest has been inspected at least once */
+        bool is_stale;             /* the guest has to be inspected again */
+        bool is_defined;           /* the guest is defined on this node */
+        HaUuid uuid;               /* the UUID of the local domain with the guest's name */
+        enum ha_identity identity; /* a domain that only shares the name counts as neither defined nor running */
+} ResourceInspection;
+
+/* The requests to start the guest that libvirt, systemd or a migration have made. */
+typedef struct ResourceGate {
+        unsigned n_requests; /* the requests that are being checked now */
+        bool is_admitted;    /* a request may have been admitted since the last inspection */
+        enum manual_start manual_start;
+} ResourceGate;
+
+/* The synchronization of the guest's definition and profile with the cluster's copies. */
+typedef struct ResourceSync {
+        FsSeen definition;   /* the definition's files when they were last copied */
+        FsSeen status;       /* libvirt's status file when it was last copied */
+        bool has_new_config; /* the resource's configuration has changed, so its profile is outdated */
+        bool lacks_history;  /* the snapshots and checkpoints don't fit into the cluster's copy */
+        uint64_t ended_usec; /* when the last synchronization ended */
+        uint64_t retry_usec; /* when a failed synchronization is repeated */
+        char *error;         /* why the synchronization has failed, or NULL */
+} ResourceSync;
+
+/* The copying of the guest's UEFI variables and TPM state to the cluster. */
+typedef struct ResourceFirmware {
+        StrList files;
+        uint64_t hash;          /* a checksum of the files' inodes and times at the last copy */
+        uint64_t retry_usec;    /* no copy begins before this time */
+        bool is_due;            /* the last copy has failed */
+        char *error;            /* why a copy has failed, unless the guest was just writing */
+        sd_event_source *timer; /* polls the files for changes */
+} ResourceFirmware;
+
+/* The state of the guest's disks. */
+typedef struct ResourceDisks {
+        enum ha_disks_place place; /* who holds the volumes; checked only for a stopped, unguarded guest */
+        enum ha_reach reach;       /* whether the running guest reaches its disks */
+        bool has_lost_storage;     /* a storage was lost, and it or the disks are not back yet */
+} ResourceDisks;
+
+/* Whether the guest would start on this node; see fitness.c. */
+typedef struct ResourceFitness {
+        char *obstacle;            /* why the guest would not start here, or NULL */
+        uint64_t unfit_until_usec; /* after a failed start, no check clears the obstacle before this time */
+        unsigned n_unfit_starts;   /* the failed starts since the guest last ran here; each doubles the pause */
+        uint64_t due_usec;         /* the time of the next check */
+} ResourceFitness;
+
+/* The reasons that delay the guest's start. */
+typedef struct ResourceStart {
+        int refusal;             /* the error with which storaged itself has refused the current start, or 0 */
+        uint64_t blocked_usec;   /* since when starts have waited for something that another node may have */
+        uint64_t restore_usec;   /* after `virsh save`, the guest is not booted before this time */
+        uint64_t checked_lost_s; /* the record's lost_s for which the disks were found to be the newest */
+        bool is_held_back;       /* the last start has found an image that may be newer */
+} ResourceStart;
+
+/* A migration of the guest from or to this node. */
+typedef struct ResourceMigration {
+        bool is_active;
+        uint64_t orphan_usec; /* since when an unfinished migration has had no process here */
+        uint64_t moved_usec;  /* when the guest left; cleared once libvirt has removed it here */
+} ResourceMigration;
+
+/* This node's answer to the manager's last order. */
+typedef struct ResourceAnswer {
+        uint64_t order; /* the order that was answered, or 0 */
+        enum ha_outcome outcome;
+        uint64_t ran_usec; /* how long the guest ran before it ended */
+        char *error;       /* why the order has failed or is blocked, or NULL */
+} ResourceAnswer;
+
+/* The job that works on the resource. Only one runs at a time. */
+typedef struct ResourceJob {
+        bool is_running;
+        enum ha_step step; /* HA_STEP_WAIT means that the job only inspects the guest */
+        uint64_t begun_usec;
+        uint64_t retry_usec; /* no new job begins before this time */
+        char *last_warning;  /* keeps a repeated failure from being logged again */
+} ResourceJob;
+
+/* An HA resource as this node's agent sees it. */
 typedef struct LocalResource {
         Core *core;
         LIST_ENTRY(LocalResource) entry;
         StrMapEntry by_id;
 
-        /* From the store. They stay as they are while it is busy. */
+        /* Copies from the store, which the agent does not update while a job runs. */
         HaGuest guest;
         HaRecord record;
-        char *target; /* the name of record.target */
-        bool is_owner, is_managed, is_removed;
-        bool is_wanted;      /* its section asks that it runs */
-        bool has_new_config; /* so its profile is outdated */
 
-        /* What was found. */
-        pid_t pid;
-        sd_event_source *end; /* of that process; it owns the pidfd */
-        uint64_t started_usec;
-        bool is_known;      /* it was looked for */
-        bool is_stale;      /* it has to be looked for again */
-        unsigned n_at_gate; /* requests that are at the gate now */
-        bool is_admitted;   /* it has passed the gate since */
-        enum manual_start manual_start;
-        bool is_starting, is_migrating, is_defined, is_held_here, is_held_elsewhere;
-        HaUuid uuid;               /* of the domain with its name */
-        enum ha_identity identity; /* a namesake counts as neither defined nor running */
-        uint64_t sync_usec;        /* when a synchronization last ended */
-        uint64_t sync_retry_usec;  /* when one that has failed is repeated */
-        char *sync_error;          /* why it has */
-        bool lacks_history;        /* the cluster's copy, which has no room for its snapshots and checkpoints */
-        FsSeen synced, profiled;   /* its definition and its status file, when they were last copied */
-
-        StrList firmware;             /* the files with its UEFI variables and TPM state */
-        uint64_t firmware_seen;       /* their state, when they were last copied */
-        uint64_t firmware_retry_usec; /* no copy begins before this */
-        bool is_firmware_due;         /* the last one has failed */
-        char *firmware_error;         /* why, unless the guest was just writing */
-        sd_event_source *firmware_timer;
-
-        enum ha_reach reach;
-        bool has_lost_storage; /* since its disks were last read */
-
-        char *unfit;               /* why it would not start here; or NULL */
-        uint64_t unfit_until_usec; /* a start has shown that, whatever a check says */
-        unsigned n_unfit_starts;   /* since it last ran here; each doubles that pause */
-        uint64_t fit_due_usec;     /* when that is checked again */
-
-        /* The answer to the last order. */
-        uint64_t answered, ran_usec;
-        enum ha_outcome outcome;
-        char *error;
-
-        bool is_busy;
-        enum ha_step step;       /* of its job; HA_STEP_WAIT: it only looks */
-        uint64_t begun_usec;     /* likewise */
-        int refusal;             /* with which storaged itself has refused the start under way; or 0 */
-        uint64_t blocked_usec;   /* since when its starts have had to wait for something that another node may have */
-        uint64_t restore_usec;   /* after `virsh save`, it is not booted before this */
-        uint64_t checked_lost_s; /* the loss after which its disks were found to be the newest */
-        bool is_held_back;       /* its last start has found an image that may be newer */
-        uint64_t retry_usec;     /* its job has failed, and no other begins before this */
-        uint64_t orphan_usec;    /* since when an unfinished migration has had no process here */
-        uint64_t moved_usec;     /* when a migration took it away, until libvirt here has removed it */
-        char *logged;            /* the last warning */
+        ResourceRole role;
+        ResourceProcess process;
+        ResourceInspection inspection;
+        ResourceGate gate;
+        ResourceSync sync;
+        ResourceFirmware firmware;
+        ResourceDisks disks;
+        ResourceFitness fitness;
+        ResourceStart start;
+        ResourceMigration migration;
+        ResourceAnswer answer;
+        ResourceJob job;
 } LocalResource;
 
 typedef struct HaAgent {

@@ -26,24 +26,24 @@ static bool is_executing(const LocalResource *r)
 void manual_start_note(LocalResource *r)
 {
         if (!local_resource_is_alive(r))
-                r->manual_start = MANUAL_START_ADMITTED;
+                r->gate.manual_start = MANUAL_START_ADMITTED;
 }
 
 bool manual_start_was_resumed(const LocalResource *r)
 {
-        return r->manual_start == MANUAL_START_PAUSED && is_executing(r);
+        return r->gate.manual_start == MANUAL_START_PAUSED && is_executing(r);
 }
 
 bool manual_start_is_pending(const LocalResource *r)
 {
-        return r->manual_start == MANUAL_START_ADMITTED || r->manual_start == MANUAL_START_PAUSED;
+        return r->gate.manual_start == MANUAL_START_ADMITTED || r->gate.manual_start == MANUAL_START_PAUSED;
 }
 
 bool manual_start_is_wanted(const LocalResource *r)
 {
         const enum ha_state state = r->record.state;
 
-        return r->manual_start == MANUAL_START_FOLLOWED && r->is_owner && r->is_managed &&
+        return r->gate.manual_start == MANUAL_START_FOLLOWED && r->role.is_owner && r->role.is_managed &&
                (state == HA_STATE_STARTED || state == HA_STATE_STOPPED || state == HA_STATE_REQUEST_STOP);
 }
 
@@ -65,33 +65,33 @@ static int follow(Job *j, LocalResource *r, struct storaged_error *err)
 
         TRY(job_ha_store_load_one(j, r->guest.id, &s, &i, err));
         if (i == HA_NONE || s.policy.resources[i].section->request == HA_REQUEST_IGNORED) {
-                r->manual_start = MANUAL_START_NONE;
+                r->gate.manual_start = MANUAL_START_NONE;
                 return 0;
         }
         request = s.policy.resources[i].section->request;
         is_error = s.records[i].state == HA_STATE_ERROR;
         if ((request != HA_REQUEST_STARTED || is_error) && !is_executing(r)) {
-                r->manual_start = MANUAL_START_PAUSED;
+                r->gate.manual_start = MANUAL_START_PAUSED;
                 return 0;
         }
-        r->manual_start = MANUAL_START_ADMITTED;
+        r->gate.manual_start = MANUAL_START_ADMITTED;
         /* Only `disabled` clears the state `error`. This function runs again after the manager's next order. */
         if (is_error)
                 return request == HA_REQUEST_DISABLED ? 0 : request_state(j, r, "disabled", err);
         if (request != HA_REQUEST_STARTED)
                 TRY(request_state(j, r, "started", err));
-        r->manual_start = MANUAL_START_FOLLOWED;
-        if (r->outcome == HA_OUTCOME_ENDED || r->outcome == HA_OUTCOME_STOPPED)
-                r->answered = 0; /* the agent reports again */
+        r->gate.manual_start = MANUAL_START_FOLLOWED;
+        if (r->answer.outcome == HA_OUTCOME_ENDED || r->answer.outcome == HA_OUTCOME_STOPPED)
+                r->answer.order = 0; /* the agent reports again */
         return 0;
 }
 
 int job_manual_start_follow(Job *j, LocalResource *r, struct storaged_error *err)
 {
-        if (r->is_starting || r->is_admitted || r->n_at_gate > 0)
+        if (r->process.is_starting || r->gate.is_admitted || r->gate.n_requests > 0)
                 return 0; /* the guest will be inspected again */
-        if (r->pid == 0 || !r->is_owner || !r->is_managed)
-                r->manual_start = MANUAL_START_NONE;
+        if (r->process.pid == 0 || !r->role.is_owner || !r->role.is_managed)
+                r->gate.manual_start = MANUAL_START_NONE;
         return manual_start_is_pending(r) ? follow(j, r, err) : 0;
 }
 
@@ -101,9 +101,9 @@ bool job_manual_start_is_newer_than_stop(Job *j, const LocalResource *r)
         AUTO(ha_store_deinit) HaStore s = { 0 };
         int i = HA_NONE;
 
-        if (r->manual_start == MANUAL_START_NONE || r->record.state != HA_STATE_REQUEST_STOP)
+        if (r->gate.manual_start == MANUAL_START_NONE || r->record.state != HA_STATE_REQUEST_STOP)
                 return false;
-        if (r->reach != HA_REACH_OK || ha_module_state(r->core)->agent->is_stopping)
+        if (r->disks.reach != HA_REACH_OK || ha_module_state(r->core)->agent->is_stopping)
                 return false;
         if (manual_start_is_pending(r))
                 return true;

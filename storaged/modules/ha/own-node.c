@@ -46,7 +46,7 @@ static int reboot_fenced(Job *j, HaAgent *a, const char *reason, struct storaged
         int n;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->is_managed)
+                if (r->role.is_managed)
                         local_resource_kill(r);
         if (a->is_rebooting)
                 return 0;
@@ -206,8 +206,8 @@ static int holds_ha_volume(Job *j, struct storaged_error *err)
 
 static bool has_start_at_gate(const LocalResource *r)
 {
-        return r->n_at_gate > 0 && local_resource_is_domain(r) && !local_resource_has_name_conflict(r) && r->is_owner &&
-               r->is_managed;
+        return r->gate.n_requests > 0 && local_resource_is_domain(r) && !local_resource_has_name_conflict(r) &&
+               r->role.is_owner && r->role.is_managed;
 }
 
 static bool needs_watchdog(const Core *c, const HaStore *s)
@@ -217,9 +217,10 @@ static bool needs_watchdog(const Core *c, const HaStore *s)
 
         for (int i = 0; i < s->policy.n_resources; i++) {
                 const LocalResource *r = local_resource_find(c, s->policy.resources[i].section->id);
-                const HaLocal local = { r && r->pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE,
-                                        .is_busy = is_armed && (!r || !r->is_known || r->is_starting ||
-                                                                r->is_migrating || r->n_at_gate > 0) };
+                const HaLocal local = { r && r->process.pid > 0 ? HA_COPY_RUNNING : HA_COPY_NONE,
+                                        .is_busy =
+                                                is_armed && (!r || !r->inspection.is_done || r->process.is_starting ||
+                                                             r->migration.is_active || r->gate.n_requests > 0) };
 
                 if (ha_needs_watchdog(&s->records[i], s->self, &local))
                         return true;
@@ -431,7 +432,7 @@ static int announce(Job *j, bool is_reboot, struct storaged_error *err)
 
 static bool is_active(const LocalResource *r)
 {
-        return r->pid > 0 || r->is_starting || (r->is_busy && r->step != HA_STEP_WAIT);
+        return r->process.pid > 0 || r->process.is_starting || (r->job.is_running && r->job.step != HA_STEP_WAIT);
 }
 
 static const LocalResource *find_active(const HaAgent *a)
@@ -439,7 +440,7 @@ static const LocalResource *find_active(const HaAgent *a)
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (r->is_managed && is_active(r))
+                if (r->role.is_managed && is_active(r))
                         return r;
         return NULL;
 }
@@ -479,7 +480,7 @@ static int may_use_resources(Job *j, const HaAgent *a, struct storaged_error *er
         if (!guest_process_any_qemu(c->paths.root))
                 return 0;
         LIST_FOREACH (local_resource, &a->local_resources, entry)
-                if (local_resource->pid > 0)
+                if (local_resource->process.pid > 0)
                         return 1;
         return holds_ha_volume(j, err);
 }

@@ -135,14 +135,14 @@ static void check_copies(Problems *list, const char *id)
         const LocalResource *r = local_resource_find(list->core, id);
         const Problem p = { "HA_FAILURE_NOT_ABSORBED", SEVERITY_WARNING, .object = id, .alarm = { "ha-resource" } };
 
-        if (!r || !r->is_owner)
+        if (!r || !r->role.is_owner)
                 return;
-        if (r->is_managed && r->sync_error)
-                problem_add(list, &p, "%s may fail over with an old definition: %s", id, r->sync_error);
-        else if (r->firmware_error)
+        if (r->role.is_managed && r->sync.error)
+                problem_add(list, &p, "%s may fail over with an old definition: %s", id, r->sync.error);
+        else if (r->firmware.error)
                 problem_add(list, &p, "%s would fail over with old UEFI variables and TPM state: %s", id,
-                            r->firmware_error);
-        else if (r->is_managed && r->lacks_history)
+                            r->firmware.error);
+        else if (r->role.is_managed && r->sync.lacks_history)
                 problem_add(list, &p,
                             "%s would fail over without its snapshots and checkpoints, for which the cluster directory "
                             "has no room: delete some",
@@ -157,7 +157,7 @@ static void check_halted(Problems *list, const char *id)
                                               "<domstatus state='paused' reason='panicked'" };
         const Problem p = { "HA_RESOURCE_WAITS", SEVERITY_ERROR, .object = id, .alarm = { "ha-resource" } };
         const LocalResource *r = local_resource_find(list->core, id);
-        const bool is_started_domain = r && local_resource_is_domain(r) && r->is_wanted && r->pid > 0;
+        const bool is_started_domain = r && local_resource_is_domain(r) && r->role.is_wanted && r->process.pid > 0;
         AUTO(freep) char *status = is_started_domain ? domain_read_file(list->core, "run", r->guest.name) : NULL;
 
         for (size_t i = 0; status && i < ELEMENTSOF(states); i++)

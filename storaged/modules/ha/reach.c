@@ -87,8 +87,8 @@ static int read_disks(Job *j, HaAgent *a, const Loss *loss, struct storaged_erro
         const LocalResource *r;
 
         LIST_FOREACH (r, &a->local_resources, entry)
-                if (n >= 0 && r->is_managed && r->pid > 0)
-                        n = json_push(pids, json_object_new_int(r->pid));
+                if (n >= 0 && r->role.is_managed && r->process.pid > 0)
+                        n = json_push(pids, json_object_new_int(r->process.pid));
         n = n < 0 ? error_oom(err) : job_agent(j, AGENT_QEMU, "reach", NULL, args, &answer, err);
         if (n < 0)
                 return n;
@@ -112,7 +112,7 @@ static int examine(Job *j, const char *id, const Loss *all, bool *has_read, stru
         VEC_EACH (storage, &profile.storages)
                 add_loss(c, *storage, &loss);
         TRY(n);
-        if (!r || (!loss.has_any && !r->has_lost_storage))
+        if (!r || (!loss.has_any && !r->disks.has_lost_storage))
                 return 0;
         if (!*has_read) {
                 *has_read = true;
@@ -121,8 +121,8 @@ static int examine(Job *j, const char *id, const Loss *all, bool *has_read, stru
         r = local_resource_find(c, id);
         if (!r)
                 return 0;
-        r->reach = judge(find_reading(ha_module_state(c)->agent, r->pid), &loss);
-        r->has_lost_storage = loss.has_any || r->reach != HA_REACH_OK;
+        r->disks.reach = judge(find_reading(ha_module_state(c)->agent, r->process.pid), &loss);
+        r->disks.has_lost_storage = loss.has_any || r->disks.reach != HA_REACH_OK;
         background_task_schedule(c, &ha_agent_background_task, 0);
         return 0;
 }
@@ -138,13 +138,13 @@ static int run(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
-                if (r->pid > 0 && (loss.has_any || r->has_lost_storage))
+                if (r->process.pid > 0 && (loss.has_any || r->disks.has_lost_storage))
                         strlist_append(&ids, r->guest.id);
         for (size_t i = 0; n >= 0 && i < ids.n; i++)
                 n = examine(j, ids.items[i], &loss, &has_read, err);
         if (n < 0) /* discard the results, because an outdated result must not get a guest killed */
                 LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry)
-                        r->reach = HA_REACH_OK;
+                        r->disks.reach = HA_REACH_OK;
         return n;
 }
 

@@ -27,7 +27,7 @@ static char *read_agreed(const LocalResource *r)
 {
         char *xml = NULL;
 
-        if (local_resource_is_domain(r) && r->is_owner && !local_resource_is_alive(r))
+        if (local_resource_is_domain(r) && r->role.is_owner && !local_resource_is_alive(r))
                 (void) record_load_text(&r->core->paths, &ha_synced_record_kind, r->guest.id, &xml, NULL);
         return xml;
 }
@@ -93,7 +93,7 @@ int job_local_resource_follow_rename(Job *j, LocalResource *r, struct storaged_e
         if (n >= 0)
                 n = rename_definition(j, r, name, err);
         if (n < 0) {
-                str_assign(&r->sync_error, err->text); /* doctor shows this error */
+                str_assign(&r->sync.error, err->text); /* doctor shows this error */
                 return n;
         }
         log_info("%s: its domain was renamed from '%s' to '%s'", r->guest.id, r->guest.name, name);

@@ -34,12 +34,12 @@ static LocalResource *find(const Core *c, const char *name)
 /* Whether HA manages the local guest, which is not just another domain with the resource's name. */
 static bool is_managed_guest(const LocalResource *r)
 {
-        return r->is_managed && !local_resource_has_name_conflict(r);
+        return r->role.is_managed && !local_resource_has_name_conflict(r);
 }
 
 static bool may_have_outdated_disks(const LocalResource *r)
 {
-        return local_resource_is_domain(r) && (r->is_held_back || r->record.lost_s > r->checked_lost_s);
+        return local_resource_is_domain(r) && (r->start.is_held_back || r->record.lost_s > r->start.checked_lost_s);
 }
 
 static bool is_agent_ready(const Core *c)
@@ -55,17 +55,17 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
 
         if (!r)
                 return job_ha_gate(j, name, entry, err);
-        r->n_at_gate++;
+        r->gate.n_requests++;
         if (entry == HA_ENTRY_MANUAL &&
             ha_module_state(c)->agent->is_on_standby) /* the agent has to arm the watchdog */
                 background_task_schedule(c, &ha_agent_background_task, 0);
         n = job_ha_gate(j, name, entry, err);
-        assert(r->n_at_gate > 0);
-        r->n_at_gate--;
+        assert(r->gate.n_requests > 0);
+        r->gate.n_requests--;
         if (n < 0) /* a start by the agent may be retried, because it passed the gate a moment ago */
-                r->refusal = -EAGAIN;
-        r->is_stale = r->is_admitted = true;
-        if (!r->is_busy) /* a busy resource wakes the agent when its job ends */
+                r->start.refusal = -EAGAIN;
+        r->inspection.is_stale = r->gate.is_admitted = true;
+        if (!r->job.is_running) /* a busy resource wakes the agent when its job ends */
                 background_task_schedule(c, &ha_agent_background_task, 0);
         TRY(n);
         if (is_managed_guest(r) && ha_module_state(c)->agent->is_stopping)
@@ -75,7 +75,7 @@ static int admit(Job *j, const char *name, enum ha_entry entry, struct storaged_
                 return error_set(err, -EPERM,
                                  "%s is an HA resource, and its disks may be outdated: see ha-manager status",
                                  r->guest.id);
-        if (entry == HA_ENTRY_MANUAL && r->is_managed)
+        if (entry == HA_ENTRY_MANUAL && r->role.is_managed)
                 manual_start_note(r);
         return n;
 }
@@ -86,7 +86,7 @@ static enum ha_entry choose_entry(Core *c, const char *name)
 
         if (migration_get_role(c, name) == MIGRATION_TARGET)
                 return HA_ENTRY_INCOMING;
-        return r && r->is_busy && r->step == HA_STEP_START ? HA_ENTRY_START : HA_ENTRY_MANUAL;
+        return r && r->job.is_running && r->job.step == HA_STEP_START ? HA_ENTRY_START : HA_ENTRY_MANUAL;
 }
 
 static bool is_agent_starting(const Core *c)
@@ -115,7 +115,8 @@ static LocalResource *find_renamed(const Core *c, const char *name)
                 return NULL;
         LIST_FOREACH (r, &ha_module_state(c)->agent->local_resources, entry) {
                 const bool has_name = str_eq(r->guest.name, name);
-                const bool is_suspect = has_name || !r->uuid.text[0] || str_eq(r->uuid.text, uuid.text);
+                const bool is_suspect =
+                        has_name || !r->inspection.uuid.text[0] || str_eq(r->inspection.uuid.text, uuid.text);
                 AUTO(freep) char *new_name = is_suspect ? local_resource_find_new_name(r) : NULL;
 
                 if (new_name && (has_name || str_eq(new_name, name)))
@@ -134,7 +135,7 @@ static int await_rename(Job *j, const char *name, struct storaged_error *err)
                 if (now_usec() > end_usec)
                         return error_set(err, -EAGAIN, "HA has not followed the new name of %s yet: see `pvesm doctor`",
                                          r->guest.id);
-                r->is_stale = true;
+                r->inspection.is_stale = true;
                 background_task_schedule(r->core, &ha_agent_background_task, 0);
                 TRY(job_sleep(j, POLL_USEC, err));
         }
@@ -167,8 +168,8 @@ void ha_agent_note_refusal(const Core *c, const char *name, int code)
 {
         LocalResource *r = find(c, name);
 
-        if (r && r->refusal == 0)
-                r->refusal = code;
+        if (r && r->start.refusal == 0)
+                r->start.refusal = code;
 }
 
 static int admit_domain(Job *j, void *name, json_object **ret, struct storaged_error *err)

@@ -63,7 +63,7 @@ static int suspend_one(Job *j, size_t i, void *data, struct storaged_error *err)
         (void) err;
         if (g->is_starting || g->suspended)
                 return 0;
-        if (!r || !local_resource_is_domain(r) || r->is_migrating)
+        if (!r || !local_resource_is_domain(r) || r->migration.is_active)
                 return 0;
         name = xstrdup(r->guest.name);
         if (suspend(j, g, name, &why) < 0)
