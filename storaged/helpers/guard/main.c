@@ -48,6 +48,13 @@ static int on_signal(sd_event_source *source, const struct signalfd_siginfo *inf
         return sd_event_exit(g->event, 0);
 }
 
+static int create_event_loop(Guard *g, sd_event **ret)
+{
+        TRY(sd_event_new(ret));
+        TRY(sd_event_add_signal(*ret, NULL, SIGTERM, on_signal, g));
+        return sd_event_add_signal(*ret, NULL, SIGINT, on_signal, g);
+}
+
 static int run(const char *root, struct storaged_error *err)
 {
         AUTO(sd_event_unrefp) sd_event *event = NULL;
@@ -56,16 +63,12 @@ static int run(const char *root, struct storaged_error *err)
         sigset_t signals;
         int r;
 
-        r = sd_event_new(&event);
         (void) sigemptyset(&signals);
         (void) sigaddset(&signals, SIGTERM);
         (void) sigaddset(&signals, SIGINT);
         (void) sigprocmask(SIG_BLOCK, &signals, NULL);
         (void) signal(SIGPIPE, SIG_IGN);
-        if (r >= 0)
-                r = sd_event_add_signal(event, NULL, SIGTERM, on_signal, &g);
-        if (r >= 0)
-                r = sd_event_add_signal(event, NULL, SIGINT, on_signal, &g);
+        r = create_event_loop(&g, &event);
         if (r < 0)
                 return error_set(err, r, "can't create the event loop: %s", strerror(-r));
         g.event = event;

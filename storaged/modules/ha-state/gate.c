@@ -126,15 +126,15 @@ static bool is_unit_of(const HaSection *resource, const Guest *g)
 int job_ha_gate_resume(Job *j, const Guest *g, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int none, r;
+        int none;
 
         if (!ha_is_used(job_get_core(j)))
                 return 0;
         if (g->owner == GUEST_LIBVIRT)
                 return job_ha_gate(j, g->name ?: g->id, HA_ENTRY_RESUME, err);
-        r = job_ha_store_load_one(j, "", &s, &none, err);
-        for (int i = 0; r >= 0 && i < s.policy.n_resources; i++)
+        TRY(job_ha_store_load_one(j, "", &s, &none, err));
+        for (int i = 0; i < s.policy.n_resources; i++)
                 if (is_unit_of(s.policy.resources[i].section, g))
-                        r = job_ha_gate(j, s.policy.resources[i].section->id, HA_ENTRY_RESUME, err);
-        return r;
+                        TRY(job_ha_gate(j, s.policy.resources[i].section->id, HA_ENTRY_RESUME, err));
+        return 0;
 }

@@ -201,13 +201,13 @@ static int add_orphan(const Paths *p, const Loading *l, const char *name, struct
 static int find_orphans(const Paths *p, const Loading *l, StrList *used, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        int r = record_list_names(p, &ha_guest_record_kind, &all, err);
 
+        TRY(record_list_names(p, &ha_guest_record_kind, &all, err));
         strlist_sort(used);
-        for (size_t i = 0; r >= 0 && i < all.n; i++)
+        for (size_t i = 0; i < all.n; i++)
                 if (used->n == 0 || !bsearch(&all.items[i], used->items, used->n, sizeof(char *), compare_names))
-                        r = add_orphan(p, l, all.items[i], err);
-        return r;
+                        TRY(add_orphan(p, l, all.items[i], err));
+        return 0;
 }
 
 static int load_records(const Paths *p, const Loading *l, struct storaged_error *err)
@@ -246,12 +246,12 @@ int ha_store_read_node(const Paths *p, const char *node, HaNodeRecord *ret, StrL
 static int load_nodes(const Paths *p, HaStore *s, struct storaged_error *err)
 {
         StoredMode mode = { 0 };
-        int r = load_struct(p, &ha_mode_record_kind, NULL, mode_fields, &mode, err);
 
+        TRY(load_struct(p, &ha_mode_record_kind, NULL, mode_fields, &mode, err));
         s->mode = mode.mode;
-        for (size_t i = 0; r >= 0 && i < s->names.n; i++)
-                r = ha_store_read_node(p, s->names.items[i], &s->nodes[i], &s->can_fence[i], err);
-        return r;
+        for (size_t i = 0; i < s->names.n; i++)
+                TRY(ha_store_read_node(p, s->names.items[i], &s->nodes[i], &s->can_fence[i], err));
+        return 0;
 }
 
 /* Keeps a guarded resource's domain name, whatever resources.cfg says. Otherwise a typo would lose a running guest. */
@@ -374,14 +374,18 @@ int job_ha_store_lock(Job *j, HaStore *ret, struct storaged_error *err)
 
 int job_ha_store_load_one(Job *j, const char *name, HaStore *ret, int *ret_resource, struct storaged_error *err)
 {
-        int r = load_store(j, ret, name, err), i = r < 0 ? HA_NONE : ha_store_find(ret, name);
-        const char *id = i == HA_NONE ? NULL : ret->policy.resources[i].section->id;
+        int i, identity = HA_IDENTITY_UNKNOWN;
+        const char *id;
 
-        if (id && !str_eq(id, name))
-                r = job_ha_identify(j, id, name, ret->records[i].owner == ret->self ? &ret->records[i] : NULL, err);
-        if (r < 0)
-                return r;
-        *ret_resource = r == HA_IDENTITY_NAME_CONFLICT ? HA_NONE : i;
+        TRY(load_store(j, ret, name, err));
+        i = ha_store_find(ret, name);
+        id = i == HA_NONE ? NULL : ret->policy.resources[i].section->id;
+        if (id && !str_eq(id, name)) {
+                const HaRecord *owned = ret->records[i].owner == ret->self ? &ret->records[i] : NULL;
+
+                identity = TRY(job_ha_identify(j, id, name, owned, err));
+        }
+        *ret_resource = identity == HA_IDENTITY_NAME_CONFLICT ? HA_NONE : i;
         return 0;
 }
 
@@ -505,20 +509,21 @@ bool ha_store_is_managed(const HaStore *s, int resource)
 
 int ha_store_list_owned(const HaStore *s, const char *node, StrList *ret)
 {
-        int index = find_node(s, node), r = 0;
+        int index = find_node(s, node);
 
-        for (int i = 0; r >= 0 && index != HA_NONE && i < s->policy.n_resources; i++)
+        for (int i = 0; index != HA_NONE && i < s->policy.n_resources; i++)
                 if (ha_store_is_managed(s, i) && (s->records[i].owner == index || s->records[i].target == index))
-                        r = strlist_adds(ret, s->policy.resources[i].section->id);
-        return r;
+                        TRY(strlist_adds(ret, s->policy.resources[i].section->id));
+        return 0;
 }
 
 int job_ha_store_list_owned(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int r = ha_is_used(job_get_core(j)) ? job_ha_store_load(j, &s, err) : 0;
 
-        return r >= 0 && ha_store_list_owned(&s, node, ret) < 0 ? error_oom(err) : r;
+        if (ha_is_used(job_get_core(j)))
+                TRY(job_ha_store_load(j, &s, err));
+        return ha_store_list_owned(&s, node, ret) < 0 ? error_oom(err) : 0;
 }
 
 bool ha_store_has_same_policy(const HaStore *a, const HaStore *b)

@@ -49,13 +49,11 @@ static int change_fence(Job *j, void *data, json_object **ret, struct storaged_e
 {
         Action *a = data;
         const FenceOrder order = { a->node, is_wanted, a };
-        int r = a->kind == HA_ACTION_FENCE ? job_fence_node(j, &order, err) : job_unfence_node(j, &order, err);
+        int r = TRY(a->kind == HA_ACTION_FENCE ? job_fence_node(j, &order, err) : job_unfence_node(j, &order, err));
 
         (void) ret;
         if (r == FENCE_E_UNWANTED)
                 job_log(j, "this is no longer needed");
-        if (r < 0)
-                return r;
         return 0;
 }
 

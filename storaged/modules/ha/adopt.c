@@ -166,19 +166,16 @@ int job_ha_adopt(Job *j, const HaSection *resource, char **ret_xml, struct stora
         const NodeAnswer *chosen = NULL;
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
-        int r = 0;
 
-        for (const Member *m = members; r >= 0 && m < members + n; m++)
+        for (const Member *m = members; m < members + n; m++)
                 if (m->is_online || m->is_local)
-                        r = strlist_adds(&online, m->name);
-        if (r < 0)
-                return error_oom(err);
+                        strlist_append(&online, m->name);
         TRY(ask(j, resource, &online, true, &checked, err));
         TRY(choose(resource, &checked, &chosen, err));
         strlist_append(&home, chosen->node);
-        r = resource->type == HA_TYPE_VM ? ask(j, resource, &home, false, &changed, err) : 0;
-        if (r < 0 || changed.n == 0)
-                return r;
-        str_assign(ret_xml, json_get_string(changed.items[0].data, "xml"));
+        if (resource->type == HA_TYPE_VM)
+                TRY(ask(j, resource, &home, false, &changed, err));
+        if (changed.n > 0)
+                str_assign(ret_xml, json_get_string(changed.items[0].data, "xml"));
         return 0;
 }

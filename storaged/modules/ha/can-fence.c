@@ -86,17 +86,16 @@ static int keep_list(Job *j, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList list = STRLIST_INIT;
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int none, asked, r = job_ha_store_load_one(j, "", &s, &none, err);
+        int none, asked;
 
-        if (r < 0 || !is_up(job_get_core(j), &s))
-                return r;
-        asked = ask_storages(j, &s.can_fence[s.self], &list, err);
-        if (asked < 0 || (list.n == s.can_fence[s.self].n && has_all(&list, &s.can_fence[s.self])))
+        TRY(job_ha_store_load_one(j, "", &s, &none, err));
+        if (!is_up(job_get_core(j), &s))
+                return 0;
+        asked = TRY(ask_storages(j, &s.can_fence[s.self], &list, err));
+        if (list.n == s.can_fence[s.self].n && has_all(&list, &s.can_fence[s.self]))
                 return asked;
         if (!has_all(&list, &s.can_fence[s.self]))
-                r = job_guard_set_fenceable(j, false, err);
-        if (r < 0)
-                return r;
+                TRY(job_guard_set_fenceable(j, false, err));
         TRY(write_list(j, &list, err));
         return asked;
 }

@@ -153,13 +153,13 @@ enum op { STATUS, MANAGER_STATUS, PLAN, MIGRATE, RELOCATE, STOP, MAINTENANCE, CO
 static int write_status(Job *j, enum op op, struct storaged_error *err)
 {
         AUTO(ha_view_deinit) HaView v = { 0 };
-        int n = job_ha_view_load(j, &v, err);
 
-        if (n >= 0 && op == MANAGER_STATUS)
+        TRY(job_ha_view_load(j, &v, err));
+        if (op == MANAGER_STATUS)
                 ha_manager_status_write(job_get_core(j), &v, job_get_text(j));
-        else if (n >= 0 && ha_status_write(job_get_core(j), &v, job_get_text(j)) < 0)
-                n = error_oom(err);
-        return n;
+        else if (ha_status_write(job_get_core(j), &v, job_get_text(j)) < 0)
+                return error_oom(err);
+        return 0;
 }
 
 static int run_op(Job *j, void *data, json_object **ret, struct storaged_error *err)

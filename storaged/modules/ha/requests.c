@@ -205,10 +205,9 @@ void ha_agent_admit(Core *c, enum ha_type type, const char *name, reply_fn fn, v
 static int has_guest(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
-        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+        int i = HA_NONE;
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_store_load_one(j, name, &s, &i, err));
         return i != HA_NONE && ha_store_is_managed(&s, i);
 }
 
@@ -216,10 +215,9 @@ static int request_migration(Job *j, const char *name, const char *target, struc
 {
         AUTO(ha_store_deinit) HaStore s = { 0 };
         AUTO_JSON *answer = NULL;
-        int i = HA_NONE, r = job_ha_store_load_one(j, name, &s, &i, err);
+        int i = HA_NONE;
 
-        if (r < 0)
-                return r;
+        TRY(job_ha_store_load_one(j, name, &s, &i, err));
         if (i == HA_NONE)
                 return error_set(err, -EAGAIN, "guest %s is no longer an HA resource: try again", name);
         job_log(j, "guest %s is an HA resource: requesting its migration to node '%s'", name, target);

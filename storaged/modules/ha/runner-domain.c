@@ -81,12 +81,10 @@ static int adopt(Job *j, const HaGuest *g, bool is_dry_run, HaProfile *ret, stru
         r = job_portable_read(j, g->name, &p, err);
         if (r == -ESRCH)
                 return 0;
-        if (r >= 0)
-                r = check(j, g, &p, err);
-        if (r >= 0 && !is_dry_run && p.domain.has_autostart)
-                r = job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err);
-        if (r < 0)
-                return r;
+        TRY(r);
+        TRY(check(j, g, &p, err));
+        if (!is_dry_run && p.domain.has_autostart)
+                TRY(job_domain_do(j, g->name, DOMAIN_AUTOSTART_OFF, err));
         return portable_make_profile(&p, ret) < 0 ? error_oom(err) : 0;
 }
 

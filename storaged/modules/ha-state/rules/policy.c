@@ -155,7 +155,6 @@ static int merge(HaPolicy *p, HaBundle *to, HaBundle *from)
 static int keep_together(HaPolicy *p, const HaSection *s, const Indexes *list)
 {
         const HaNodeRule *rule = NULL;
-        int r = 0;
 
         VEC_EACH (i, list) {
                 const HaBundle *bundle = p->resources[*i].bundle;
@@ -173,10 +172,10 @@ static int keep_together(HaPolicy *p, const HaSection *s, const Indexes *list)
         VEC_EACH (i, list) {
                 HaBundle *to = p->resources[list->items[0]].bundle, *from = p->resources[*i].bundle;
 
-                if (r >= 0 && to != from)
-                        r = merge(p, to, from);
+                if (to != from)
+                        TRY(merge(p, to, from));
         }
-        return r;
+        return 0;
 }
 
 static int keep_apart(HaPolicy *p, const HaSection *s, const Indexes *list)
