@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Not earlier than Proxmox VE's manager says `fence`: it forgives a node that returns within a minute. It gives guests
- * back to a node that has rebooted, so that one is unfenced. Every node watches, and the lock of fencing picks one.
- * pmxcfs reports no change of these files, so they are polled while a node is offline or fenced.
+ * A node is fenced only once Proxmox VE's HA manager gives it the state `fence`, since the manager forgives a node that
+ * returns within a minute. The manager gives guests back to a node that has rebooted, so such a node is unfenced. Every
+ * node watches, and the lock of fencing picks the one that acts. pmxcfs reports no change of the manager's status, so
+ * the file is polled while a node is offline or fenced.
  */
 #include "modules/fencing/auto-fence.h"
 
@@ -32,7 +33,7 @@ static int read_status(Core *c, void *data, struct storaged_error *err)
         if (str_printf(&path, "%s/ha/manager_status", c->paths.cluster) < 0)
                 return error_oom(err);
         if (fs_read_file(path, RECORD_SIZE_MAX, &text, &len) >= 0)
-                (void) json_parse(text, len, data); /* without it nobody is fenced */
+                (void) json_parse(text, len, data); /* without a readable status, no node is fenced */
         return 0;
 }
 
@@ -50,7 +51,10 @@ static enum step judge(const Core *c, const FencingState *fencing_state, json_ob
         return str_eq(json_get_string(json_get(status, "node_status"), node), "fence") ? STEP_FENCE : STEP_WATCH;
 }
 
-/* The node may run guests that only their SAN still serves, so the administrator must have allowed fences. */
+/*
+ * Whether the node is gone and may be fenced. It may still run guests over the SAN, so the administrator must have
+ * allowed such fences.
+ */
 static bool is_gone_unfenced(const Core *c, const FencingState *fencing_state, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -70,7 +74,8 @@ static int is_wanted(Job *j, const char *node, void *data, struct storaged_error
         AUTO_JSON *status = NULL;
         const Order *o = data;
 
-        TRY(job_fencing_state_load(j, &fencing_state, err) ?: job_in_io_thread(j, read_status, &status, err));
+        TRY(job_fencing_state_load(j, &fencing_state, err));
+        TRY(job_in_io_thread(j, read_status, &status, err));
         if (o->step == STEP_FENCE_SILENT)
                 return is_gone_unfenced(job_get_core(j), &fencing_state, node);
         return judge(job_get_core(j), &fencing_state, status, node) == o->step;
@@ -134,7 +139,7 @@ static int knock(void *knocks, atomic_bool *is_ending, struct storaged_error *er
         return 0;
 }
 
-/* 1 or 0. An address that another node has, too, says nothing. */
+/* Returns 1 if the node answers at none of its addresses, else 0. Addresses that another node also has are ignored. */
 static int is_silent(Job *j, const FencingState *fencing_state, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;

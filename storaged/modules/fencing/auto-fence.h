@@ -4,10 +4,11 @@
 #include "core/job/background-task.h"
 
 /*
- * For a node that keeps the others from using these storages. Does nothing unless it counts as gone, one of them can
- * fence, and it answers at none of its addresses: the guests of a node that has only lost Corosync must keep running.
+ * Fences a node that keeps the others from using these storages. Does nothing unless the node counts as gone, one of
+ * the storages can fence, and the node answers at none of its addresses: the guests of a node that has only lost
+ * Corosync must keep running.
  */
 int job_fence_if_silent(Job *j, const char *node, const StrList *storages, struct storaged_error *err);
 
-/* Fences the node that Proxmox VE's HA is about to recover, and ends both kinds of fences. */
+/* Fences the node that Proxmox VE's HA is about to recover, and ends automatic fences after a reboot. */
 extern const BackgroundTask auto_fence_background_task;

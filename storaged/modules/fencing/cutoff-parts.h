@@ -23,5 +23,5 @@ int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err);
 int cutoff_unlock(const Cutoff *x, const char *groups, struct storaged_error *err);
 /* Undoes cutoff_run(), and removes the row. Saves nothing. */
 int cutoff_revert(const Cutoff *x, struct storaged_error *err);
-/* The same for a fence whose row is lost. */
+/* Like cutoff_revert(), for a fence whose row was lost. */
 int cutoff_revert_unrecorded(const Cutoff *x, struct storaged_error *err);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One node and one storage: the others register, the storage shuts the node out and confirms it, then both sides try to
- * write. The row is saved before the storage is changed, so that an interrupted attempt can be undone, and says
- * "fenced" only after all of that.
+ * Cuts one node off one storage. The other nodes register their keys, the storage shuts the node out and confirms it,
+ * and then both sides try to write. The record's row is saved before the storage is changed, so that an interrupted
+ * attempt can be undone. The row says "fenced" only at the end.
  */
 #include "base/alloc.h"
 #include "base/try.h"
@@ -72,17 +72,16 @@ static bool uses_keys(const Cutoff *x)
         return offers_group_step(x, "fence-register");
 }
 
-/* Adds that node's key to `params`, which may be NULL. */
+/* Runs a fencing action on `node`, and adds that node's key to `params`, which may be NULL. */
 static int act(const Cutoff *x, const char *node, const char *action, json_object *params, json_object **ret,
                struct storaged_error *err)
 {
         AUTO_JSON *all = params ? json_object_get(params) : json_object_new_object();
         char key[FENCING_STATE_KEY_SIZE];
 
-        /* The majority breaks the lock as soon as this node has left it. */
-        if (x->fencing_state->lock && (str_eq(action, "fence") || str_eq(action, "unfence")) &&
-            cluster_lock_check(x->fencing_state->lock, err) < 0)
-                return err->code;
+        /* Check that the lock of fencing still holds: the majority breaks it as soon as this node is cut off. */
+        if (x->fencing_state->lock && (str_eq(action, "fence") || str_eq(action, "unfence")))
+                TRY(cluster_lock_check(x->fencing_state->lock, err));
         if (json_add_string(all, "key", fencing_state_get_key(x->fencing_state, job_get_core(x->job), node, key)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_fencing_step(x->job, &(FencingStep) { node, x->storage, action, all }, ret, err);
@@ -119,30 +118,30 @@ static int add_list(json_object *to, const char *key, const StrList *list)
         return text ? json_add_string(to, key, text) : -ENOMEM;
 }
 
-/* An address that another node has, too, is that of a local bridge, or has moved there. It must not be blocked. */
+/*
+ * Adds the addresses to block. An address that another node also has is left out: it belongs to a local bridge, or has
+ * moved there.
+ */
 static int add_addresses(const Cutoff *x, json_object *to)
 {
         AUTO(strlist_deinit) StrList own = STRLIST_INIT, others = STRLIST_INIT;
         AUTO_JSON *here = NULL;
         bool is_complete = true;
-        int r = fencing_state_make_record(false, &here);
+        TRY(fencing_state_make_record(false, &here));
+        if (!str_eq(x->node, job_get_core(x->job)->node))
+                TRY(merge(&others, json_get_string(here, "addresses"), NULL));
+        VEC_EACH (node, &x->fencing_state->nodes) {
+                const char *list = fencing_state_get_text(x->fencing_state, *node, "addresses");
 
-        if (r >= 0 && !str_eq(x->node, job_get_core(x->job)->node))
-                r = merge(&others, json_get_string(here, "addresses"), NULL);
-        for (size_t i = 0; r >= 0 && i < x->fencing_state->nodes.n; i++) {
-                const char *node = x->fencing_state->nodes.items[i],
-                           *list = fencing_state_get_text(x->fencing_state, node, "addresses");
-
-                if (!stays(x, node))
+                if (!stays(x, *node))
                         continue;
                 is_complete &= *list != '\0';
-                r = merge(&others, list, NULL);
+                TRY(merge(&others, list, NULL));
         }
-        if (r >= 0)
-                r = merge(&own, json_get_string(json_get(x->fencing_state->fenced, x->node), "addresses"), &others);
-        if (r >= 0 && is_complete && (x->flags & CUTOFF_KEEP_CEPH))
-                r = add_list(to, "other-addresses", &others);
-        return r < 0 ? r : add_list(to, "addresses", &own);
+        TRY(merge(&own, json_get_string(json_get(x->fencing_state->fenced, x->node), "addresses"), &others));
+        if (is_complete && (x->flags & CUTOFF_KEEP_CEPH))
+                TRY(add_list(to, "other-addresses", &others));
+        return add_list(to, "addresses", &own);
 }
 
 static int add_keys(const Cutoff *x, json_object *to)
@@ -187,24 +186,21 @@ int cutoff_enter(FencingState *r, const char *node, const char *state, struct st
 {
         AUTO(strlist_deinit) StrList addresses = STRLIST_INIT;
         json_object *entry = json_get(r->fenced, node);
-        int e = 0;
-
         if (!entry) {
-                entry = json_object_new_object();
-                e = json_add_new(r->fenced, node, entry);
-                if (e >= 0)
-                        e = json_add_new(entry, "storages", json_object_new_object());
+                entry = JSON_OBJECT(J_VALUE("storages", json_empty_object()));
+                JSON_SET(r->fenced, J_VALUE(node, entry));
         }
-        if (e >= 0 && !fenced_has(r->fenced, node))
-                e = json_add_string(entry, "boot", fencing_state_get_text(r, node, "boot"));
-        if (e < 0 || merge(&addresses, json_get_string(entry, "addresses"), NULL) < 0 ||
+        if (!fenced_has(r->fenced, node))
+                JSON_SET(entry, J_STRING("boot", fencing_state_get_text(r, node, "boot")));
+        if (merge(&addresses, json_get_string(entry, "addresses"), NULL) < 0 ||
             merge(&addresses, fencing_state_get_text(r, node, "addresses"), NULL) < 0 ||
-            add_list(entry, "addresses", &addresses) < 0 || json_add_string(entry, "state", state) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+            add_list(entry, "addresses", &addresses) < 0)
+                return error_oom(err);
+        JSON_SET(entry, J_STRING("state", state));
         return 0;
 }
 
-/* Storages on one volume group share its reservation. */
+/* Returns the volume group, or else the storage's id. Storages on one volume group share its reservation. */
 static const char *get_place(const Cutoff *x)
 {
         const StorageConfig *s = find_storage(x);
@@ -213,7 +209,10 @@ static const char *get_place(const Cutoff *x)
         return vg ? vg : x->storage;
 }
 
-/* `method` NULL: it is not fenced. `params` is borrowed; NULL: the storage was not changed. */
+/*
+ * Saves the storage's row. `method` is NULL if the node is not fenced. `params` is borrowed, and NULL if the storage
+ * was not changed.
+ */
 static int save_row(const Cutoff *x, const char *method, const char *proof, json_object *params,
                     struct storaged_error *err)
 {
@@ -254,15 +253,19 @@ static int register_other(Job *j, size_t i, void *data, struct storaged_error *e
         const char *node = x.fencing_state->nodes.items[i];
 
         x.job = j;
-        if (!stays(&x, node) || !fencing_state_is_online(job_get_core(j), node) ||
-            act(&x, node, "fence-register", NULL, NULL, &why) >= 0 || is_bystander(&x, node))
+        if (!stays(&x, node) || !fencing_state_is_online(job_get_core(j), node))
+                return 0;
+        if (act(&x, node, "fence-register", NULL, NULL, &why) >= 0 || is_bystander(&x, node))
                 return 0;
         return error_set(err, why.code, "a reservation would also lock out node '%s', which can't register%s: %.700s",
                          node, *fencing_state_get_text(x.fencing_state, node, "boot") ? "" : " (upgrade it first)",
                          why.text);
 }
 
-/* Also nodes without the storage: they may have the group's locks started. The plugin checks those that are offline. */
+/*
+ * Registers the keys of all remaining nodes. That includes nodes without the storage, which may have started the
+ * group's locks. The plugin checks the offline nodes.
+ */
 static int register_others(const Cutoff *x, struct storaged_error *err)
 {
         return job_each(x->job, x->fencing_state->nodes.n, FENCING_STEPS_AT_ONCE, register_other, (void *) x, err);
@@ -276,7 +279,10 @@ static bool is_read_only(const Cutoff *x, const CutoffProof *trial)
         return s && trial->can_read && fencing_may_be_read_only(s->contents, storage_config_get(s, "options"));
 }
 
-/* A trial without a result is no obstacle for the majority: it may wait for locks of the node that is to be fenced. */
+/*
+ * In a majority, a trial write without a result is no obstacle: the write may be waiting for locks of the node that is
+ * to be fenced.
+ */
 int cutoff_check_own_access(const Cutoff *x, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -309,7 +315,10 @@ int cutoff_is_refused(const Cutoff *x)
         return r == CUTOFF_E_REFUSED && !is_read_only(x, &trial);
 }
 
-/* The node that was cut off need not answer, but if it does, it must not contradict the storage. */
+/*
+ * Verifies the fence by trial writes from both sides. The node that was cut off need not answer, but its write must not
+ * succeed.
+ */
 static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -319,9 +328,10 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
         int r = job_cutoff_try(x->job, agent, x->storage, &trial, &why);
         bool only_reads = r == CUTOFF_E_REFUSED && is_read_only(x, &trial);
 
+        if (r < 0)
+                return error_set(err, r, "node '%s' can't write either: %.800s", agent, why.text);
         if (r != CUTOFF_E_WRITTEN && !only_reads)
-                return error_set(err, r < 0 ? r : -EIO, "node '%s' can't write either: %.800s", agent,
-                                 r < 0 ? why.text : trial.text);
+                return error_set(err, -EIO, "node '%s' can't write either: %.800s", agent, trial.text);
         r = fencing_state_is_online(job_get_core(x->job), x->node)
                     ? job_cutoff_try(x->job, x->node, x->storage, &trial, &why)
                     : -EHOSTDOWN;
@@ -336,8 +346,8 @@ static int try_both_sides(const Cutoff *x, CutoffProof *proof, struct storaged_e
 }
 
 /*
- * An export that is read-only anyway needs no hook. A denied permission is not enough: a squashed root may write to
- * other directories. Nothing is taken over on this proof: its row has no parameters.
+ * Proves that an export is read-only anyway, and so needs no hook. A denied permission is not enough: a squashed root
+ * may write to other directories. No volume is taken over on this proof, since its row has no parameters.
  */
 static int prove_read_only(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
 {
@@ -376,7 +386,10 @@ static int pass(const char *point, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s: %s", point, strerror(-r)) : 0;
 }
 
-/* *params: those of an earlier attempt, or NULL; replaced if the storage may have been changed. */
+/*
+ * Tries the fence once. *params has the parameters of an earlier attempt or NULL, and is replaced if the storage may
+ * have been changed.
+ */
 static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, struct storaged_error *err)
 {
         bool has_keys = uses_keys(x);
@@ -396,7 +409,7 @@ static int attempt(const Cutoff *x, json_object **params, CutoffProof *ret, stru
                 *params = TAKE(ours);
         }
         if (r == -EOPNOTSUPP && !has_keys &&
-            fenced_has(x->fencing_state->fenced, x->node)) /* a separation ends reading, too */
+            fenced_has(x->fencing_state->fenced, x->node)) /* not for a separation, which has to end reading, too */
                 return prove_read_only(x, ret, err);
         if (r >= 0)
                 r = pass("cutoff.fenced", err);
@@ -420,7 +433,10 @@ int cutoff_run(const Cutoff *x, CutoffProof *ret, struct storaged_error *err)
         return r;
 }
 
-/* DLM's word that a node is fenced reaches all nodes, but each knows only its own lockspaces. */
+/*
+ * Asks each node whether DLM may be told of the fence. That message reaches all nodes, but each node knows only its own
+ * lockspaces.
+ */
 static bool may_tell_dlm(const Cutoff *x, const char *groups)
 {
         for (size_t i = 0; i < x->fencing_state->nodes.n; i++) {

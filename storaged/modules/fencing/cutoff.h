@@ -8,17 +8,20 @@
 #include "core/job/job.h"
 
 typedef struct CutoffProof {
-        char method[128]; /* "SCSI reservation"; of a trial: what was tried */
+        char method[128]; /* such as "SCSI reservation"; for a trial write, what was tried */
         char text[STORAGED_ERROR_TEXT];
-        bool can_read;     /* of a trial write that was refused: a read has succeeded */
-        bool is_read_only; /* and the storage has called itself read-only, rather than denied a permission */
+        bool can_read;     /* a trial write was refused, but a read has succeeded */
+        bool is_read_only; /* the storage refused the write as read-only, and not for lack of permission */
 } CutoffProof;
 
 enum {
         CUTOFF_KEEP_CEPH = 1 << 0, /* the node keeps another pool of that Ceph cluster: don't blocklist it */
 };
 
-/* These two run on another node than `node`. 0: the storage has confirmed it. -EOPNOTSUPP: it has no means. */
+/*
+ * Cut `node` off the storage, and undo that. Both run on another node. They return 0 once the storage has confirmed the
+ * change, and -EOPNOTSUPP if the storage can't fence.
+ */
 int job_cutoff_storage(Job *j, const char *node, const char *storage, unsigned flags, CutoffProof *ret,
                        struct storaged_error *err);
 int job_cutoff_undo(Job *j, const char *node, const char *storage, struct storaged_error *err);
@@ -31,10 +34,13 @@ int job_cutoff_withdraw(Job *j, const char *node, const char *storage, struct st
 
 enum {
         CUTOFF_E_WRITTEN = 1,
-        CUTOFF_E_REFUSED, /* by the storage, or the node does not see the LUN */
+        CUTOFF_E_REFUSED, /* the storage refused the write, or the node does not see the LUN */
 };
 
 /* Makes `node`, which may be this one, try a harmless write, without activating anything. An error proves nothing. */
 int job_cutoff_try(Job *j, const char *node, const char *storage, CutoffProof *ret, struct storaged_error *err);
-/* The storage has a new LUN: all nodes register their keys there, and it refuses those that the others refuse. */
+/*
+ * Extends the storage's fences to a new LUN. All nodes register their keys there, and the LUN then refuses the nodes
+ * that the other LUNs refuse.
+ */
 int job_cutoff_extend(Job *j, const char *storage, struct storaged_error *err);

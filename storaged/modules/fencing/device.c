@@ -23,10 +23,10 @@ enum value_kind { VALUE_AGENT, VALUE_WORD, VALUE_NUMBER, VALUE_FLAG, VALUE_SECRE
 typedef struct Property {
         const char *name;
         enum value_kind kind;
-        bool is_harmless; /* it has no say in where the secrets go, or how they are protected */
+        bool is_harmless; /* the property affects neither where the secrets go, nor how they are protected */
 } Property;
 
-/* An agent knows them with underscores. */
+/* The properties of a device. An agent gets these names with underscores instead of dashes. */
 static const Property properties[] = {
         { "agent", VALUE_AGENT },
         { "ip", VALUE_WORD },
@@ -50,7 +50,7 @@ static const Property properties[] = {
         { "comment", VALUE_COMMENT, .is_harmless = true },
 };
 
-/* When these report `off`, the node may still run: they cut a link, or only watch. */
+/* Agents that only cut a link, or only watch. When they report `off`, the node may still run. */
 static const char *const powerless_agents[] = { "ack_manual", "brocade", "cisco_mds", "compute",
                                                 "crosslink",  "dummy",   "evacuate",  "heuristics_ping",
                                                 "ifmib",      "kdump",   "mpath",     "sanbox2",
@@ -71,9 +71,12 @@ static bool has_only(const char *text, const char *allowed)
 
 static bool is_line(const char *text, bool is_ascii)
 {
-        for (const unsigned char *c = (const unsigned char *) text; *c; c++)
-                if (*c < ' ' || *c == 0x7f || (is_ascii && *c > 0x7f))
+        for (const unsigned char *c = (const unsigned char *) text; *c; c++) {
+                bool is_control = *c < ' ' || *c == 0x7f;
+
+                if (is_control || (is_ascii && *c > 0x7f))
                         return false;
+        }
         return *text && *text != ' ' && !str_ends_with(text, " ");
 }
 
@@ -89,7 +92,7 @@ static const char *judge_agent(const char *value)
         return NULL;
 }
 
-/* NULL, or what to use instead. */
+/* Returns NULL if the value is valid, or else a description of what to use. */
 static const char *judge_value(enum value_kind kind, const char *value)
 {
         if (strlen(value) > VALUE_MAX)
@@ -203,13 +206,17 @@ static int check_secrets(const DeviceEdit *edit, json_object *before, json_objec
         return 0;
 }
 
-/* It would switch one node off, and that would count as the proof for the other. */
+static bool is_same_device(json_object *a, json_object *b)
+{
+        return is_equal(a, b, "ip") && is_equal(a, b, "ipport") && is_equal(a, b, "plug") &&
+               is_equal(a, b, "systems-uri") && (json_get(b, "ip") || is_equal(a, b, "agent"));
+}
+
+/* Refuses one device for two nodes: switching one node off would count as the proof for the other. */
 static int check_unique(json_object *devices, json_object *device, struct storaged_error *err)
 {
         json_object_object_foreach (devices, node, other)
-                if (other != device && is_equal(other, device, "ip") && is_equal(other, device, "ipport") &&
-                    is_equal(other, device, "plug") && is_equal(other, device, "systems-uri") &&
-                    (json_get(device, "ip") || is_equal(other, device, "agent")))
+                if (other != device && is_same_device(other, device))
                         return error_set(err, -EEXIST, "node '%s' has the same fence device: give another ip or plug",
                                          node);
         return 0;
@@ -270,7 +277,7 @@ void device_format_input(json_object *device, const char *action, StrBuf *to)
                         continue;
                 for (const char *c = p->name; *c; c++)
                         strbuf_addc(to, *c == '-' ? '_' : *c);
-                quote = *value == '"' ? "\"" : ""; /* an agent removes one pair of them */
+                quote = *value == '"' ? "\"" : ""; /* an agent removes one pair of quotes */
                 strbuf_addf(to, "=%s%s%s\n", quote, value, quote);
         }
         strbuf_addf(to, "action=%s\n", action);

@@ -25,11 +25,11 @@ int devices_parse(const char *text, size_t len, json_object **ret);
 /* Appends the changed file to `to`. */
 int devices_edit(const DeviceEdit *edit, const char *text, size_t len, StrBuf *to, struct storaged_error *err);
 
-/* -EINVAL unless its agent may be run. The message has no secret. */
+/* Fails with -EINVAL unless the device is valid, so that its agent may be run. The message has no secret. */
 int device_check(json_object *device, struct storaged_error *err);
 /* The standard input of the agent of a valid device. */
 void device_format_input(json_object *device, const char *action, StrBuf *to);
-/* Whether a message of its agent must not be shown. */
+/* Whether the text contains one of the device's secrets, and so must not be shown. */
 bool device_has_secret_in(json_object *device, const char *text);
 /* A FenceDevice of docs/api.md, without secrets. New reference; NULL: out of memory. */
 json_object *device_to_json(const char *node, json_object *device);

@@ -56,7 +56,7 @@ static bool has_volume_on(const StrList *volumes, const char *storage)
         return false;
 }
 
-/* Proxmox VE takes no lease on a whole LUN. */
+/* Whether a guest's configuration names the storage. Leases don't suffice, as Proxmox VE takes none on a whole LUN. */
 static bool has_guest_on(const Inventory *configs, const char *storage)
 {
         INVENTORY_EACH (g, configs)
@@ -66,13 +66,17 @@ static bool has_guest_on(const Inventory *configs, const char *storage)
         return false;
 }
 
-/* Also storages that are disabled or no longer list the node: it may still have their volumes open. */
+/*
+ * Lists the storages to fence. That includes those that are disabled or no longer list the node, which may still have
+ * their volumes open.
+ */
 static int list_storages(Job *j, const char *node, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
-        bool is_known = job_held_or_damaged(j, node, &held, &why) >= 0; /* if not, it may hold any volume */
+        /* If its leases are unknown, the node may hold any volume. */
+        bool is_known = job_held_or_damaged(j, node, &held, &why) >= 0;
         bool are_guests_known = job_read_configs(j, node, &guests, &why) >= 0;
         const Config *config = job_get_core(j)->config;
 
@@ -102,7 +106,7 @@ typedef struct Sweep {
         const StrList *storages;
         void (*visit)(const Cutoff *x, const char *groups);
         const char *groups;
-        StrList places; /* one for each storage */
+        StrList places; /* for each storage: its volume group, its server, or its id */
 } Sweep;
 
 static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *err)
@@ -113,7 +117,7 @@ static int sweep_place(Job *j, size_t first, void *data, struct storaged_error *
                 if (!str_eq(s->places.items[i], s->places.items[first]))
                         continue;
                 if (i < first)
-                        return 0; /* that one visits them all */
+                        return 0; /* the job of the place's first storage visits them all */
                 s->visit(&(Cutoff) { j, s->fencing_state, s->node, s->storages->items[i], 0 }, s->groups);
                 TRY(job_check_stop(j, err));
         }
@@ -133,7 +137,9 @@ static int sweep(Job *j, Sweep *s, struct storaged_error *err)
                 const StorageConfig *config = config_find(job_get_core(j)->config, id);
                 const char *server = storage_get_traits(config)->cluster_id_length ? NULL : storage_get_server(config);
 
-                r = strlist_adds(&s->places, storage_get_volume_group(config) ?: server ?: id);
+                const char *place = storage_get_volume_group(config) ?: server;
+
+                r = strlist_adds(&s->places, place ?: id);
         }
         r = r < 0 ? error_oom(err) : job_each(j, s->places.n, FENCING_STEPS_AT_ONCE, sweep_place, s, err);
         strlist_deinit(&s->places);
@@ -161,7 +167,10 @@ static void unlock_storage(const Cutoff *x, const char *groups)
                 job_log(x->job, "%s: a takeover must wait for the node's locks: %s", x->storage, why.text);
 }
 
-/* The fence holds without this, so a failure only delays the takeover. */
+/*
+ * Releases the fenced node's locks on the storages. The fence holds without this, so a failure only delays the
+ * takeover.
+ */
 static void release_locks(Job *j, FencingState *fencing_state, const char *node, const StrList *storages)
 {
         AUTO(strlist_deinit) StrList groups = STRLIST_INIT, types = STRLIST_INIT;
@@ -174,7 +183,7 @@ static void release_locks(Job *j, FencingState *fencing_state, const char *node,
                 if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && strlist_adds(&types, s->type_name) >= 0)
                         (void) strlist_adds(&groups, storage_get_volume_group(s));
         }
-        /* DLM takes no locks from a member, so it has to give them up itself. */
+        /* DLM takes no locks away from a member, so an online node has to give them up itself. */
         for (size_t i = 0; i < groups.n && fencing_state_is_online(job_get_core(j), node); i++) {
                 JobAction a = { .type = types.items[i],
                                 .action = "cut-off",
@@ -190,7 +199,10 @@ static void release_locks(Job *j, FencingState *fencing_state, const char *node,
                 (void) sweep(j, &(Sweep) { fencing_state, node, storages, unlock_storage, joined }, &why);
 }
 
-/* Under its other locks the node may be changing any storage. A failure only makes the locks last until they expire. */
+/*
+ * Breaks the node's cluster locks. After an incomplete fence, only the locks of the proven storages are broken: under
+ * the others, the node may still be changing a storage. After a failure, the locks last until they expire.
+ */
 static void break_locks(Job *j, const char *node, const StrList *proven, bool is_complete)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -222,7 +234,10 @@ static bool is_shut_out(Job *j, FencingState *fencing_state, const char *node, c
         return r == -ESHUTDOWN;
 }
 
-/* Without a majority the other side may have quorum, too, and a record of its own. Then the storages are the judge. */
+/*
+ * Without a majority, fails if a storage refuses this side. The other side may have quorum, too, and its own record of
+ * fences, so only the storages can decide.
+ */
 static int check_not_shut_out(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
                               struct storaged_error *err)
 {
@@ -275,7 +290,7 @@ static void cut_off_storage(const Cutoff *x, const char *groups)
                 job_log(x->job, "%s: fenced by %s: %s", x->storage, proof.method, proof.text);
                 return;
         }
-        /* It may be the saving of its proof that has failed. */
+        /* Clear the flag, which is already set if only the saving of the proof has failed. */
         (void) json_add_bool01(fenced_get_row(x->fencing_state->fenced, x->node, x->storage), "fenced", false);
         job_log(x->job, "%s: NOT FENCED: %s", x->storage, why.text);
 }
@@ -292,8 +307,8 @@ static int filter_proven(const FencingState *fencing_state, const char *node, co
 
 enum fence_kind {
         FENCE_KIND_NEW,
-        FENCE_KIND_AUTOMATIC, /* a new one that HA makes */
-        FENCE_KIND_RETRY,     /* it leaves the proofs that exist alone, because takeovers may be using them */
+        FENCE_KIND_AUTOMATIC, /* a new fence that HA makes */
+        FENCE_KIND_RETRY,     /* keeps the existing proofs, because takeovers may be using them */
 };
 
 static int fence(Job *j, FencingState *fencing_state, const char *node, enum fence_kind kind,
@@ -357,24 +372,23 @@ static int check_rebooted(const FencingState *fencing_state, const char *node, s
                          node);
 }
 
-/* From here on no takeover relies on the fence. */
+/* Withdraws the fence's proofs, so that no takeover relies on them any more. */
 static int begin_unfence(Job *j, FencingState *fencing_state, const char *node, StrList *ret,
                          struct storaged_error *err)
 {
         json_object *record = json_get(fencing_state->records, node);
-        int r;
 
         json_object_object_foreach (json_get(json_get(fencing_state->fenced, node), "storages"), id, row)
                 if (strlist_adds(ret, id) < 0 || json_add_bool01(row, "fenced", false) < 0 ||
                     json_add_string(row, "proof", "being unfenced") < 0)
                         return error_set(err, -ENOMEM, "out of memory");
-        r = str_eq(node, job_get_core(j)->node) ? 0 : check_not_shut_out(j, fencing_state, node, ret, err);
-        if (r >= 0 && fencing_state_has_watchdog(fencing_state, node) &&
-            !fencing_state_is_online(job_get_core(j), node)) {
-                json_object_object_del(record, "watchdog"); /* or it would be fenced again at once */
-                r = job_record_write(j, &fence_node_record_kind, node, record, NULL, err);
+        if (!str_eq(node, job_get_core(j)->node))
+                TRY(check_not_shut_out(j, fencing_state, node, ret, err));
+        if (fencing_state_has_watchdog(fencing_state, node) && !fencing_state_is_online(job_get_core(j), node)) {
+                json_object_object_del(record, "watchdog"); /* or the node would be fenced again at once */
+                TRY(job_record_write(j, &fence_node_record_kind, node, record, NULL, err));
         }
-        return r < 0 ? r : set_state(j, fencing_state, node, "unfencing", err);
+        return set_state(j, fencing_state, node, "unfencing", err);
 }
 
 /* The storages of a fenced node that its entry says nothing about. */
@@ -382,17 +396,18 @@ static int list_unrecorded(Job *j, FencingState *fencing_state, const char *node
                            struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList all = STRLIST_INIT;
-        int r = list_storages(j, node, &all, err);
-
-        for (size_t i = 0; r >= 0 && i < all.n; i++)
-                if (!fenced_get_row(fencing_state->fenced, node, all.items[i]))
-                        strlist_append(ret, all.items[i]);
-        return r < 0 || str_eq(node, job_get_core(j)->node) ? r : check_not_shut_out(j, fencing_state, node, ret, err);
+        TRY(list_storages(j, node, &all, err));
+        VEC_EACH (storage, &all)
+                if (!fenced_get_row(fencing_state->fenced, node, *storage))
+                        strlist_append(ret, *storage);
+        if (str_eq(node, job_get_core(j)->node))
+                return 0;
+        return check_not_shut_out(j, fencing_state, node, ret, err);
 }
 
 /*
- * When a split heals, the record of one side is dropped, but its fences stay. Returns false if one is left. There may
- * never have been one, so after a failure the node's own trial decides.
+ * Removes a fence that has no record: when a split heals, one side's record is dropped, but its fences stay. Returns
+ * false if a fence is left. There may never have been a fence, so after a failure the node's own trial write decides.
  */
 static bool revert_unrecorded(const Cutoff *x, bool is_forced)
 {
@@ -415,7 +430,8 @@ static int unfence_unrecorded(Job *j, FencingState *fencing_state, const char *n
         size_t n_left = 0;
 
         TRY(list_unrecorded(j, fencing_state, node, &storages, err));
-        TRY(cutoff_enter(fencing_state, node, "unfencing", err)); /* for its addresses; it is not saved */
+        /* This entry only collects the node's addresses, and is not saved. */
+        TRY(cutoff_enter(fencing_state, node, "unfencing", err));
         for (size_t i = 0; i < storages.n; i++) {
                 n_left += !revert_unrecorded(&(Cutoff) { j, fencing_state, node, storages.items[i], 0 }, true);
                 TRY(job_check_stop(j, err));
@@ -430,61 +446,59 @@ static int unfence_unrecorded(Job *j, FencingState *fencing_state, const char *n
         return 0;
 }
 
-/* The caller knows that the node has rebooted, unless it is forced. */
+/* Lets the node in again. Unless `is_forced`, the caller knows that the node has rebooted. */
 static int unfence(Job *j, FencingState *fencing_state, const char *node, bool is_forced, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT, others = STRLIST_INIT;
         size_t n_left = 0;
-        int r;
 
         if (!json_get(fencing_state->fenced, node)) {
                 job_log(j, "node %s is not fenced", node);
                 return is_forced ? unfence_unrecorded(j, fencing_state, node, err) : 0;
         }
-        r = fenced_has(fencing_state->fenced, node) ? list_unrecorded(j, fencing_state, node, &others, err) : 0;
-        if (r >= 0)
-                r = begin_unfence(j, fencing_state, node, &storages, err);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
+        if (fenced_has(fencing_state->fenced, node))
+                TRY(list_unrecorded(j, fencing_state, node, &others, err));
+        TRY(begin_unfence(j, fencing_state, node, &storages, err));
+        for (size_t i = 0; i < storages.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 bool is_left = cutoff_revert(&(Cutoff) { j, fencing_state, node, storages.items[i], 0 }, &why) < 0;
 
                 job_log(j, "%s: %s%s", storages.items[i], is_left ? "NOT UNFENCED: " : "unfenced",
                         is_left ? why.text : "");
                 n_left += is_left;
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
-        for (size_t i = 0; r >= 0 && i < others.n; i++) {
+        for (size_t i = 0; i < others.n; i++) {
                 n_left += !revert_unrecorded(&(Cutoff) { j, fencing_state, node, others.items[i], 0 }, is_forced);
-                r = job_check_stop(j, err);
+                TRY(job_check_stop(j, err));
         }
-        if (r < 0)
-                return r;
         if (n_left == 0)
                 json_object_object_del(fencing_state->fenced, node);
-        r = job_fencing_state_save(j, fencing_state, err);
-        if (r >= 0 && n_left > 0)
+        TRY(job_fencing_state_save(j, fencing_state, err));
+        if (n_left > 0)
                 return error_set(err, -EBUSY,
                                  "node '%s' stays fenced, because %zu of %zu storages failed: remove the cause "
                                  "and unfence it again",
                                  node, n_left, storages.n + others.n);
-        return r;
+        return 0;
 }
 
-/* This node's guests must be gone, so it has to reboot first. The entry is what shows that it has. */
+/*
+ * Lets this node unfence itself. Its guests must be gone, so it has to reboot first, which the boot id in its entry
+ * proves.
+ */
 static int rescue(Job *j, FencingState *fencing_state, struct storaged_error *err)
 {
         const char *self = job_get_core(j)->node;
-        int r = fenced_has(fencing_state->fenced, self) ? 0 : set_state(j, fencing_state, self, "unfencing", err);
-
-        if (r < 0)
-                return r;
+        if (!fenced_has(fencing_state->fenced, self))
+                TRY(set_state(j, fencing_state, self, "unfencing", err));
         if (check_rebooted(fencing_state, self, NULL) < 0)
                 return error_set(err, -EBUSY,
                                  "node '%s' may still have writes pending: reboot it first, and repeat this command",
                                  self);
         if (json_object_object_length(json_get(json_get(fencing_state->fenced, self), "storages")) == 0)
-                r = unfence_unrecorded(j, fencing_state, self, err);
-        return r < 0 ? r : unfence(j, fencing_state, self, true, err);
+                TRY(unfence_unrecorded(j, fencing_state, self, err));
+        return unfence(j, fencing_state, self, true, err);
 }
 
 static int advise_rescue(const Core *c, const FencingState *fencing_state, struct storaged_error *err)
@@ -552,7 +566,7 @@ static bool is_alone(const Core *c, const FencingState *fencing_state)
 
 /* --- the task */
 
-/* Things may have changed while the task waited for the lock. */
+/* Whether an automatic fence is still needed, after the task has waited for the lock. */
 static bool is_needed(const Core *c, const FencingState *fencing_state, const FenceNode *f)
 {
         if (f->work == FENCE_NODE_AGAIN)
@@ -618,7 +632,9 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
 
 /* --- for HA */
 
-/* 0 or FENCE_E_UNWANTED. */
+/*
+ * Locks the fencing state, and checks that the order is still wanted. Returns 0, FENCE_E_UNWANTED or a negative errno.
+ */
 static int begin_order(Job *j, const FenceOrder *order, FencingState *ret, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);

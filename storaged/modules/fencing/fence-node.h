@@ -5,16 +5,16 @@
 
 enum fence_node_work {
         FENCE_NODE,
-        FENCE_NODE_LOST,  /* automatically: only if it is still offline */
-        FENCE_NODE_AGAIN, /* automatically: only the storages that have failed */
+        FENCE_NODE_LOST,  /* an automatic fence, made only if the node is still offline */
+        FENCE_NODE_AGAIN, /* an automatic retry, only of the storages that have failed */
         FENCE_NODE_UNDO,
-        FENCE_NODE_UNDO_FORCED, /* although it has not rebooted */
+        FENCE_NODE_UNDO_FORCED, /* unfences the node although it has not rebooted */
 };
 
 typedef struct FenceRequest {
         enum fence_node_work work;
         const char *node;
-        const char *dead_nodes; /* for a node that unfences itself: those that are powered off; or NULL */
+        const char *dead_nodes; /* for a node that unfences itself: the nodes that are powered off; or NULL */
         const char *user;       /* NULL: root@pam */
 } FenceRequest;
 
@@ -25,7 +25,10 @@ void fence_node_begin(Core *c, const FenceRequest *request, reply_fn fn, void *u
 
 typedef struct FenceOrder {
         const char *node;
-        /* Called under the lock of fencing, before anything is changed. 1: go on; 0: it is no longer wanted. */
+        /*
+         * Called under the lock of fencing, before anything is changed. Returns 1 to go on, or 0 if the order is no
+         * longer wanted.
+         */
         int (*is_wanted)(Job *j, const char *node, void *data, struct storaged_error *err);
         void *data;
 } FenceOrder;
@@ -35,8 +38,8 @@ enum {
 };
 
 /*
- * Fences the node, or completes its fence. A new one counts as automatic (fenced_is_automatic()). -EBUSY: a storage
- * has not proved it; fenced_is_proven() tells which ones have, as soon as each has.
+ * Fences the node, or completes its fence. A new fence counts as automatic (fenced_is_automatic()). Fails with -EBUSY
+ * if a storage has not proved the fence; fenced_is_proven() reports each storage as soon as it has.
  */
 int job_fence_node(Job *j, const FenceOrder *order, struct storaged_error *err);
 /* Ends an automatic fence, and no other. `is_wanted` must have seen that the node has rebooted since. */

@@ -4,8 +4,11 @@
 
 #include <errno.h>
 
+#include "base/macro.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "modules/fencing/fencing-state.h"
+#include "wire/json-literal.h"
 
 /* --- the status */
 
@@ -22,36 +25,35 @@ static int add_rows(json_object *rows, json_object *to)
 
 static int add_node(const FencingState *fencing_state, const char *node, json_object *to)
 {
-        AUTO_JSON *o = json_object_new_object(), *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
         json_object *entry = json_get(fencing_state->fenced, node);
 
-        if ((entry && add_rows(json_get(entry, "storages"), rows) < 0) || json_add_string(o, "node", node) < 0 ||
-            json_add_string(o, "state", entry ? json_get_string(entry, "state") : "unfenced") < 0 ||
-            json_add_string(o, "addresses", fencing_state_get_text(fencing_state, node, "addresses")) < 0 ||
-            json_add_bool01(o, "watchdog", fencing_state_has_watchdog(fencing_state, node)) < 0 ||
-            json_add_new(o, "storages", TAKE(rows)) < 0)
-                return -ENOMEM;
-        return json_push(to, TAKE(o));
+        if (entry)
+                TRY(add_rows(json_get(entry, "storages"), rows));
+        json_array_append(to,
+                          JSON_OBJECT(J_STRING("node", node),
+                                      J_STRING("state", entry ? json_get_string(entry, "state") : "unfenced"),
+                                      J_STRING("addresses", fencing_state_get_text(fencing_state, node, "addresses")),
+                                      J_BOOL01("watchdog", fencing_state_has_watchdog(fencing_state, node)),
+                                      J_VALUE("storages", TAKE(rows))));
+        return 0;
 }
 
 static int query(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
-        AUTO_JSON *o = json_object_new_object(), *nodes = json_object_new_array();
-        int r = job_fencing_state_load(j, &fencing_state, err);
+        AUTO_JSON *nodes = json_array();
 
         (void) data;
-        if (r < 0)
-                return r;
-        for (size_t i = 0; r >= 0 && i < fencing_state.nodes.n; i++)
-                r = add_node(&fencing_state, fencing_state.nodes.items[i], nodes);
+        TRY(job_fencing_state_load(j, &fencing_state, err));
+        VEC_EACH (member, &fencing_state.nodes)
+                if (add_node(&fencing_state, *member, nodes) < 0)
+                        return error_oom(err);
         json_object_object_foreach (fencing_state.fenced, node, entry)
-                if (r >= 0 && entry && !strlist_has(&fencing_state.nodes, node))
-                        r = add_node(&fencing_state, node, nodes);
-        if (r < 0 || json_add_string(o, "mode", fencing_state.options.is_automatic ? "auto" : "manual") < 0 ||
-            json_add_text(o, "error", fencing_state.options.error) < 0 || json_add_new(o, "nodes", TAKE(nodes)) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
-        *ret = TAKE(o);
+                if (entry && !strlist_has(&fencing_state.nodes, node) && add_node(&fencing_state, node, nodes) < 0)
+                        return error_oom(err);
+        *ret = JSON_OBJECT(J_STRING("mode", fencing_state.options.is_automatic ? "auto" : "manual"),
+                           J_TEXT("error", fencing_state.options.error), J_VALUE("nodes", TAKE(nodes)));
         return 0;
 }
 

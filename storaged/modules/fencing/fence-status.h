@@ -5,5 +5,5 @@
 
 /* The reply of GET /cluster/fence. */
 void fence_status_query(Core *c, reply_fn fn, void *userdata);
-/* A check of problem/problem.h. It waits for the cluster directory. */
+/* Reports the fenced nodes as problems. Waits for the cluster directory. */
 void problems_of_fences(Problems *list);

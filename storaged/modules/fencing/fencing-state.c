@@ -42,7 +42,7 @@ static bool take_seconds(const char *text, int64_t min, unsigned *ret)
         return true;
 }
 
-/* NULL, or what to use instead. */
+/* Applies one option of cluster.cfg. Returns NULL, or a description of the valid values. */
 static const char *take_option(FencingOptions *o, const char *key, const char *value)
 {
         const char *number = str_skip(value, "/dev/watchdog");
@@ -60,7 +60,7 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
         if (str_eq(key, "watchdog-timeout"))
                 return take_seconds(value, 5, &o->watchdog_s) ? NULL : "5 to 3600 seconds";
         if (!str_eq(key, "watchdog"))
-                return NULL; /* it may be from a newer release, so it leaves fencing as it is */
+                return NULL; /* an unknown key may be from a newer release, and must not switch fencing off */
         if (!number || strlen(number) > 2 || number[strspn(number, "0123456789")])
                 return "/dev/watchdog or /dev/watchdogN";
         (void) snprintf(o->watchdog, sizeof(o->watchdog), "%s", value);
@@ -69,8 +69,10 @@ static const char *take_option(FencingOptions *o, const char *key, const char *v
 
 static const char *check_option(const char *key, const char *value)
 {
-        if (!str_eq(key, "fencing") && !str_eq(key, "fence-delay") && !str_eq(key, "watchdog") &&
-            !str_eq(key, "watchdog-timeout") && !str_eq(key, "fence-with-pve-ha"))
+        const bool is_known = str_eq(key, "fencing") || str_eq(key, "fence-delay") || str_eq(key, "watchdog") ||
+                              str_eq(key, "watchdog-timeout") || str_eq(key, "fence-with-pve-ha");
+
+        if (!is_known)
                 return "the keys are fencing, fence-delay, fence-with-pve-ha, watchdog and watchdog-timeout";
         return take_option(&(FencingOptions) { 0 }, key, value) ? "its value is invalid; see pvesm fencing list" : NULL;
 }
@@ -109,7 +111,8 @@ static int load_options(const Paths *p, FencingOptions *o)
 
 static void check_options(Aside *work)
 {
-        (void) load_options(&work->core->paths, &(FencingOptions) { 0 }); /* whoever needs them gets the error */
+        /* Only ignored lines are logged here. A caller that needs the options gets the error. */
+        (void) load_options(&work->core->paths, &(FencingOptions) { 0 });
 }
 
 static void on_file(Core *c, const BackgroundEvent *e)
@@ -142,7 +145,7 @@ static int load_records(const Paths *p, FencingState *r)
         return 0;
 }
 
-/* Every node does this every few seconds, with a record for each node. */
+/* Loads all nodes' records through the file cache, since every node does this every few seconds. */
 static int load_nodes(Core *c, FencingState *r, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_unchecked();
@@ -152,11 +155,14 @@ static int load_nodes(Core *c, FencingState *r, struct storaged_error *err)
         if (e < 0)
                 return e;
         if (!r->is_cluster) {
-                e = str_printf(&nodes, "%s/nodes", c->paths.cluster) ?: fs_list_dir(nodes, &r->nodes);
+                nodes = xasprintf("%s/nodes", c->paths.cluster);
+                e = fs_list_dir(nodes, &r->nodes);
                 strlist_sort(&r->nodes);
         }
         if (e >= 0 || e == -ENOENT)
-                e = load_records(&c->paths, r) ?: load_options(&c->paths, &r->options);
+                e = load_records(&c->paths, r);
+        if (e == 0)
+                e = load_options(&c->paths, &r->options);
         if (e < 0)
                 return error_set(err, e, "can't read the records of fencing in %s: %s", c->paths.cluster,
                                  fs_strerror(e));
@@ -166,9 +172,9 @@ static int load_nodes(Core *c, FencingState *r, struct storaged_error *err)
 static int load(Core *c, void *data, struct storaged_error *err)
 {
         FencingState *r = data;
-        int e = removed_load(&c->paths, &r->removed, err) ?: load_nodes(c, r, err);
-
-        return e ?: fenced_load(&c->paths, &r->fenced, err);
+        TRY(removed_load(&c->paths, &r->removed, err));
+        TRY(load_nodes(c, r, err));
+        return fenced_load(&c->paths, &r->fenced, err);
 }
 
 static void complete_options(const Core *c, bool has_ha, FencingOptions *o)
@@ -234,13 +240,14 @@ int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error 
 
 /* --- questions */
 
-/* As in lvmpersist(8): with sanlock a generation and the host id, otherwise just a number for the host. */
+/* The key is built as in lvmpersist(8): with sanlock from a generation and the host id, otherwise from the node id. */
 const char *fencing_state_get_key(const FencingState *r, const Core *c, const char *node,
                                   char ret[static FENCING_STATE_KEY_SIZE])
 {
         const Member *m = membership_find(c->members, node);
         uint64_t host_id = json_get_uint(r->host_ids, node, 0);
-        uint64_t number = host_id ? FIRST_GENERATION | host_id : m ? m->id : 0;
+        uint64_t node_id = m ? m->id : 0;
+        uint64_t number = host_id ? FIRST_GENERATION | host_id : node_id;
 
         ret[0] = '\0';
         if (number)
@@ -253,7 +260,9 @@ uint32_t fencing_state_get_id(const FencingState *r, const Core *c, const char *
         const Member *m = membership_find(c->members, node);
         const RemovedNode *former = removed_find(&r->removed, node);
 
-        return m ? m->id : former ? former->id : 0;
+        if (m)
+                return m->id;
+        return former ? former->id : 0;
 }
 
 const char *fencing_state_get_text(const FencingState *r, const char *node, const char *key)
@@ -282,7 +291,7 @@ bool fencing_state_is_online(const Core *c, const char *node)
 
 /* --- this node's record */
 
-/* All but loopback and link-local ones, which don't identify a machine. */
+/* Lists this node's addresses, except loopback and link-local ones, which don't identify a machine. */
 static int list_addresses(StrList *ret)
 {
         struct ifaddrs *all = NULL;
@@ -298,7 +307,8 @@ static int list_addresses(StrList *ret)
                 if ((family != AF_INET && family != AF_INET6) ||
                     getnameinfo(a->ifa_addr, len, ip, sizeof(ip), NULL, 0, NI_NUMERICHOST) != 0)
                         continue;
-                if (!str_skip(ip, "127.") && !str_eq(ip, "::1") && !strchr(ip, '%') && !strlist_has(ret, ip))
+                const bool is_local_only = str_skip(ip, "127.") || str_eq(ip, "::1") || strchr(ip, '%');
+                if (!is_local_only && !strlist_has(ret, ip))
                         r = strlist_adds(ret, ip);
         }
         freeifaddrs(all);
@@ -310,7 +320,6 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
 {
         AUTO(strlist_deinit) StrList list = STRLIST_INIT;
         AUTO(freep) char *nvme_host = NULL, *addresses = NULL;
-        AUTO_JSON *o = json_object_new_object();
         char boot[BOOT_ID_SIZE];
 
         TRY(boot_id_read(boot));
@@ -318,13 +327,13 @@ int fencing_state_make_record(bool has_watchdog, json_object **ret)
         if (fs_read_file("/etc/nvme/hostid", LINE_MAX, &nvme_host, NULL) >= 0)
                 nvme_host[strspn(nvme_host, "0123456789abcdefABCDEF-")] = '\0';
         addresses = strlist_join(&list, ",");
-        if (!addresses || json_add_string(o, "boot", boot) < 0 || json_add_string(o, "addresses", addresses) < 0 ||
-            json_add_string(o, "nvme-host", nvme_host) < 0 || json_add_bool01(o, "watchdog", has_watchdog) < 0)
-                return -ENOMEM;
-        /* For core/nodes/releases.c, and for nodes of 0.4.0. Older releases rewrite this record without it. */
-        JSON_SET(o, J_BOOL01("volume-locks", true));
-        if (json_add_bool01(o, "volume-types", true) < 0) /* for core/storage/definition.c */
-                return -ENOMEM;
-        *ret = TAKE(o);
+        alloc_check(addresses);
+        /*
+         * "volume-locks" and "volume-types" announce abilities to core/nodes/releases.c, core/storage/definition.c and
+         * nodes of 0.4.0. Older releases rewrite this record without them.
+         */
+        *ret = JSON_OBJECT(J_STRING("boot", boot), J_STRING("addresses", addresses), J_STRING("nvme-host", nvme_host),
+                           J_BOOL01("watchdog", has_watchdog), J_BOOL01("volume-locks", true),
+                           J_BOOL01("volume-types", true));
         return 0;
 }

@@ -17,10 +17,10 @@ typedef struct FencingOptions {
 } FencingOptions;
 
 typedef struct FencingState {
-        ClusterLock *lock;   /* needed to save it; or NULL */
-        bool is_cluster;     /* else `nodes` are the directories in nodes/ */
-        StrList nodes;       /* by their ids */
-        json_object *fenced; /* core/nodes/fenced.h */
+        ClusterLock *lock;   /* the lock of fencing, which saving the state needs; or NULL */
+        bool is_cluster;     /* if false, `nodes` lists the directories in nodes/ */
+        StrList nodes;       /* the nodes' names, sorted by node id */
+        json_object *fenced; /* the record of fenced nodes (core/nodes/fenced.h) */
         /* {NODE: {"boot", "addresses", "nvme-host", "watchdog"}}, as each node wrote it; also former members' */
         json_object *records;
         RemovedNodes removed;
@@ -33,17 +33,17 @@ extern const BackgroundTask fencing_options_background_task;
 
 void fencing_state_deinit(FencingState *r);
 int job_fencing_state_load(Job *j, FencingState *ret, struct storaged_error *err);
-/* With the options as they would be with or without HA resources. */
+/* Loads the state, with the options' defaults as they would be with or without HA resources. */
 int job_fencing_state_load_as(Job *j, bool has_ha, FencingState *ret, struct storaged_error *err);
-/* The same under the cluster lock of fencing, which it keeps. */
+/* Takes the cluster lock of fencing, and loads the state, which then owns the lock. */
 int job_fencing_state_lock(Job *j, FencingState *ret, struct storaged_error *err);
-/* Writes `fenced`. */
+/* Writes the record of fenced nodes. */
 int job_fencing_state_save(Job *j, const FencingState *r, struct storaged_error *err);
 
 /* The node's reservation key; "" if it has none. Returns `ret`. */
 const char *fencing_state_get_key(const FencingState *r, const Core *c, const char *node,
                                   char ret[static FENCING_STATE_KEY_SIZE]);
-/* Its id in Corosync, also if it is a former member; 0: unknown. */
+/* Returns the Corosync id of a present or former member, or 0 if it is unknown. */
 uint32_t fencing_state_get_id(const FencingState *r, const Core *c, const char *node);
 /* A text of the node's record; "" if it has none. */
 const char *fencing_state_get_text(const FencingState *r, const char *node, const char *key);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record and the storages can drift apart. The storages are right. */
+/* The record of fences can differ from what the storages enforce. In that case the storages decide. */
 #include "modules/fencing/follow-up.h"
 
 #include <errno.h>
@@ -26,8 +26,10 @@ int follow_up_find_dropped(const char *self, json_object *before, json_object *a
         if (!before)
                 return 0;
         json_object_object_foreach (before, node, entry) {
-                if (json_get(after, node) || json_get_int(entry, "alone", 0) != 1 ||
-                    !str_eq(json_get_string(entry, "by"), self) || str_eq(json_get_string(entry, "state"), "unfencing"))
+                bool was_made_alone =
+                        json_get_int(entry, "alone", 0) == 1 && str_eq(json_get_string(entry, "by"), self);
+
+                if (json_get(after, node) || !was_made_alone || str_eq(json_get_string(entry, "state"), "unfencing"))
                         continue;
                 if (!*dropped)
                         *dropped = json_object_new_array();
@@ -57,7 +59,7 @@ int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err
 
         if (r < 0 || json_get(fencing_state.fenced, node))
                 return r;
-        if (!is_confirmed(j, entry)) /* it was unfenced */
+        if (!is_confirmed(j, entry)) /* the node was unfenced meanwhile */
                 return job_check_stop(j, err);
         log_warning("the cluster had lost the record that node '%s' is fenced; it is being restored", node);
         if (json_add(fencing_state.fenced, node, json_object_get(entry)) < 0)
@@ -94,7 +96,7 @@ bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, co
         if (!entry || !fencing_state->is_cluster || !membership_is_majority(c->members))
                 return false;
         if (ha_is_used(c) && fenced_is_automatic(fencing_state->fenced, node))
-                return false; /* the manager repeats its own */
+                return false; /* the HA manager repeats its own fences */
         json_object_object_foreach (json_get(entry, "storages"), id, row)
                 facts.has_failed_storage |= json_get_int(row, "fenced", 0) != 1 &&
                                             fencing_step_may_be_offered(c, config_find(c->config, id), "fence");
@@ -104,8 +106,9 @@ bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, co
 /* --- DLM waits for a node */
 
 /*
- * dlm_controld wants every node fenced that leaves Corosync while its own dlm_controld runs, and every change of any
- * lockspace waits for that. One node's word reaches all, and is ignored if nobody waits for it.
+ * dlm_controld waits for the fencing of every node that leaves Corosync while its own dlm_controld runs, and blocks
+ * every change of any lockspace until then. One node's confirmation reaches all nodes, and is ignored if nobody waits
+ * for it.
  */
 bool dlm_wait_is_possible(const Core *c)
 {
@@ -114,7 +117,7 @@ bool dlm_wait_is_possible(const Core *c)
         return str_printf(&path, "%s" DIR_CLUSTER, c->paths.root) >= 0 && access(path, F_OK) == 0;
 }
 
-/* Returns its name, which belongs to the fencing state; or NULL. */
+/* Collects the facts about the node with this id. Returns the node's name, which the fencing state owns, or NULL. */
 static const char *find_node(const Core *c, const FencingState *fencing_state, uint32_t id, AwaitedFacts *ret)
 {
         const char *name = NULL;
@@ -141,15 +144,16 @@ static int list_groups(const Core *c, json_object *entry, StrList *ret_storages,
         json_object_object_foreach (json_get(entry, "storages"), id, row) {
                 const StorageConfig *s = config_find(c->config, id);
 
-                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && json_get_int(row, "fenced", 0) == 1 &&
-                    (strlist_adds(ret_storages, id) < 0 || strlist_adds(ret_groups, storage_get_volume_group(s)) < 0))
-                        return -ENOMEM;
+                if (storage_has_trait(s, STORAGED_TRAIT_GROUP_LOCKS) && json_get_int(row, "fenced", 0) == 1) {
+                        TRY(strlist_adds(ret_storages, id));
+                        TRY(strlist_adds(ret_groups, storage_get_volume_group(s)));
+                }
         }
         return 0;
 }
 
-static int tell_by_groups(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
-                          const StrList *groups, struct storaged_error *err)
+static int report_to_dlm_by_groups(Job *j, FencingState *fencing_state, const char *node, const StrList *storages,
+                                   const StrList *groups, struct storaged_error *err)
 {
         AUTO(freep) char *joined = strlist_join(groups, ",");
 
@@ -182,7 +186,7 @@ static int check_unused(Job *j, const FencingState *fencing_state, struct storag
         return 0;
 }
 
-static int tell(Job *j, const char *node, uint32_t id, struct storaged_error *err)
+static int report_to_dlm(Job *j, const char *node, uint32_t id, struct storaged_error *err)
 {
         char text[16];
         const struct storaged_pair arg = { "node-id", text };
@@ -195,8 +199,8 @@ static int tell(Job *j, const char *node, uint32_t id, struct storaged_error *er
 }
 
 /*
- * It takes no lock, which the node may have held when it died. An unfence that overtakes it does no harm: that needs a
- * node that has rebooted or is off.
+ * Ends DLM's wait for one node, if that is safe. Takes no lock, since the node may have died holding it. A concurrent
+ * unfence does no harm, as it needs a node that has rebooted or is off.
  */
 static int end_wait(Job *j, FencingState *fencing_state, uint32_t id, struct storaged_error *err)
 {
@@ -205,7 +209,6 @@ static int end_wait(Job *j, FencingState *fencing_state, uint32_t id, struct sto
         AwaitedFacts facts;
         const char *node = find_node(c, fencing_state, id, &facts);
         enum awaited_verdict verdict;
-        int r;
 
         if (facts.state && list_groups(c, json_get(fencing_state->fenced, node), &storages, &groups) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
@@ -214,9 +217,10 @@ static int end_wait(Job *j, FencingState *fencing_state, uint32_t id, struct sto
         if (verdict == AWAITED_WAIT)
                 return 0;
         if (verdict == AWAITED_BY_GROUPS)
-                return tell_by_groups(j, fencing_state, node, &storages, &groups, err);
-        r = verdict == AWAITED_IF_UNUSED ? check_unused(j, fencing_state, err) : 0;
-        return r < 0 ? r : tell(j, node, id, err);
+                return report_to_dlm_by_groups(j, fencing_state, node, &storages, &groups, err);
+        if (verdict == AWAITED_IF_UNUSED)
+                TRY(check_unused(j, fencing_state, err));
+        return report_to_dlm(j, node, id, err);
 }
 
 int job_dlm_wait_end(Job *j, struct storaged_error *err)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What a fence needs after it was made. upkeep.c says when. */
+/* Restores lost records of fences, retries failed fences, and informs DLM. upkeep.c schedules this work. */
 #include "modules/fencing/fencing-state.h"
 
 /*
@@ -8,10 +8,10 @@
  * array *dropped, which it creates if need be. Each gets the member "node".
  */
 int follow_up_find_dropped(const char *self, json_object *before, json_object *after, json_object **dropped);
-/* Puts such an entry back, if a storage confirms that it still refuses the node. */
+/* Puts a dropped entry back into the record, if a storage confirms that it still refuses the node. */
 int job_follow_up_restore(Job *j, json_object *entry, struct storaged_error *err);
 
-/* Whether this node has to repeat the fence of that one. */
+/* Whether this node has to repeat the fence of `node`. */
 bool follow_up_is_retry_due(const Core *c, const FencingState *fencing_state, const char *node);
 
 /* Whether dlm_controld runs on this node. */

@@ -25,7 +25,7 @@ int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_
         if (r < 0)
                 return r;
         *ret_timeout_s = (unsigned) json_get_uint(answer, "timeout", 0);
-        if (*ret_timeout_s > c->gone_after_s) /* a driver may round it up */
+        if (*ret_timeout_s > c->gone_after_s) /* a driver may round the timeout up */
                 return error_set(err, -ERANGE,
                                  "the watchdog %s takes %u s, more than --gone-after: lower watchdog-timeout", device,
                                  *ret_timeout_s);

@@ -4,10 +4,11 @@
 #include "core/nodes/guard-client.h"
 
 /*
- * Puts the guard in charge of the watchdog, which storaged hands over if it has it open. `timeout_s` 0 disarms it, and
- * then nobody arms it. *ret_timeout_s is what the driver has set. -EAGAIN: the node has no pulse; -ERANGE: the timeout
- * does not suit Corosync or --gone-after. The others go by the node's record, so write a longer timeout there first.
+ * Puts the guard in charge of the watchdog, which storaged hands over if it has the device open. A `timeout_s` of 0
+ * disarms the watchdog for good. *ret_timeout_s is what the driver has set. Fails with -EAGAIN if the quorum check
+ * fails, and with -ERANGE if the timeout does not suit Corosync or --gone-after. The other nodes go by this node's
+ * record, so write a longer timeout there first.
  */
 int job_guard_arm(Job *j, const char *device, unsigned timeout_s, unsigned *ret_timeout_s, struct storaged_error *err);
-/* HA is no longer used: the watchdog is storaged's again. -EBUSY: the guard still has guests. */
+/* Returns the watchdog to storaged when HA is no longer used. Fails with -EBUSY if the guard still has guests. */
 int job_guard_retire(Job *j, struct storaged_error *err);

@@ -13,11 +13,11 @@
 #include "cluster/membership.h"
 #include "core/volume/lock.h"
 
-#define IDLE_S 5 /* a storaged that has just started may take a lock before it is heard */
+#define IDLE_S 5 /* only locks that are idle this long are broken: a new storaged may take one before it is heard */
 
 typedef struct Breaking {
         uint32_t holder;
-        const char *only; /* or NULL */
+        const char *only; /* restricts which locks are broken; NULL for all */
         bool is_dry_run;
         StrList found;
 } Breaking;
@@ -40,7 +40,9 @@ static int job_visit(Job *j, const char *node, Breaking *b, struct storaged_erro
         const Membership *members = job_get_core(j)->members;
         const Member *m = membership_find(members, node);
 
-        if (!m || m->is_online || m->id == 0 || !membership_is_majority(members))
+        const bool is_offline_member = m && !m->is_online && m->id != 0;
+
+        if (!is_offline_member || !membership_is_majority(members))
                 return 0;
         b->holder = m->id;
         return job_in_io_thread(j, visit_locks, b, err);

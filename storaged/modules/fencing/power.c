@@ -82,7 +82,10 @@ static int run_in_thread(void *data, atomic_bool *is_ending, struct storaged_err
         return proc_run(&spec, &a->result, err);
 }
 
-/* Agents end a message with an empty line, or with advice about their command line. */
+/*
+ * Picks the line that says why the agent has failed. Agents end a message with an empty line, or with advice about
+ * their command line.
+ */
 static const char *get_reason(json_object *device, const ProcResult *result)
 {
         bool is_advice = !result->last_error[0] || strstr(result->last_error, "for usage");
@@ -93,7 +96,7 @@ static const char *get_reason(json_object *device, const ProcResult *result)
         return *reason ? reason : "it gives no reason";
 }
 
-/* Returns 0, or STATUS_OFF for `status`. */
+/* Runs the device's agent. Returns 0, or STATUS_OFF if the action `status` finds the power off. */
 static int run_agent(Job *j, json_object *device, const char *action, struct storaged_error *err)
 {
         AUTO(agent_run_deinit) AgentRun a = { json_get_string(device, "agent") };
@@ -135,12 +138,9 @@ int job_power_list_nodes(Job *j, StrList *ret, struct storaged_error *err)
 int job_power_off(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *device = NULL;
-        int r = read_device(j, node, &device, err) ?: run_agent(j, device, "off", err)
-                                                   ?: run_agent(j, device, "status", err);
-
-        if (r < 0)
-                return r;
-        if (r != STATUS_OFF)
+        TRY(read_device(j, node, &device, err));
+        TRY(run_agent(j, device, "off", err));
+        if (TRY(run_agent(j, device, "status", err)) != STATUS_OFF)
                 return error_set(err, -EBUSY, "%s has switched node '%s' off, but reports that it is still on",
                                  json_get_string(device, "agent"), node);
         log_warning("node '%s' was switched off by %s", node, json_get_string(device, "agent"));
@@ -151,14 +151,13 @@ int job_power_off(Job *j, const char *node, struct storaged_error *err)
 static int switch_on(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *device = NULL;
-        int r = read_device(j, node, &device, err) ?: run_agent(j, device, "on", err);
-
-        if (r >= 0)
-                job_log(j, "%s has switched node %s on", json_get_string(device, "agent"), node);
-        return r;
+        TRY(read_device(j, node, &device, err));
+        TRY(run_agent(j, device, "on", err));
+        job_log(j, "%s has switched node %s on", json_get_string(device, "agent"), node);
+        return 0;
 }
 
-/* A BMC may refuse commands for a while after it has cut the power. */
+/* Retries, because a BMC may refuse commands for a while after it has cut the power. */
 int job_power_on(Job *j, const char *node, struct storaged_error *err)
 {
         for (unsigned pause_s = 2;; pause_s *= 2) {
@@ -212,14 +211,17 @@ int job_power_edit(Job *j, const DeviceEdit *edit, struct storaged_error *err)
         return job_edit_file(j, &devices_file, apply_edit, (void *) edit, err);
 }
 
-/* The device of another machine would prove that a node is off while it runs. */
+/* Fails if the device reports an online node as off: the device of another machine would give false proofs. */
 int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *device = NULL, *o = json_object_new_object();
         Core *c = job_get_core(j);
-        int r = read_device(j, node, &device, err) ?: run_agent(j, device, "status", err);
-        const Member *m = membership_find(c->members, node);
+        int r = read_device(j, node, &device, err);
+        const Member *m;
 
+        if (r == 0)
+                r = run_agent(j, device, "status", err);
+        m = membership_find(c->members, node);
         background_task_schedule(c, &power_background_task, 0);
         if (r < 0)
                 return r;

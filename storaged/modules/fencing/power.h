@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Switches a node off and on with the agent of its fence device. -ENOENT: it has none. */
+/*
+ * Switches a node off and on with the agent of its fence device. The functions fail with -ENOENT if the node has no
+ * device.
+ */
 #include "core/job/background-task.h"
 #include "core/problem/problem.h"
 #include "modules/fencing/device.h"
@@ -19,5 +22,5 @@ int job_power_test(Job *j, const char *node, json_object **ret, struct storaged_
 
 /* Checks the devices of the other nodes hourly, and after a change. */
 extern const BackgroundTask power_background_task;
-/* A check of problem/problem.h: what that has found. */
+/* Reports the fence devices that have failed their last check. */
 void problems_of_fence_devices(Problems *list);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each of these asks for positive evidence: what is not known counts against acting. */
+/* Each of these rules asks for positive evidence: what is not known counts against acting. */
 #include "modules/fencing/rules.h"
 
 #include <errno.h>
@@ -18,9 +18,13 @@
 #define WATCHDOG_S 60u
 #define DELAY_S 20u
 #define HA_WATCHDOG_S 15u
-#define HA_FENCE_LEAD_S 2u /* so the fence is made while the manager waits for the watchdog */
+#define HA_FENCE_LEAD_S 2u /* HA fences this long before the watchdog's timeout ends, while its manager waits anyway \
+                            */
 
-/* The survivors stall, too, while Corosync drops a node. The guard acts earlier than the watchdog does. */
+/*
+ * Returns the shortest safe timeout. The survivors also stall while Corosync drops a node, and with HA the guard acts
+ * before the watchdog does.
+ */
 static unsigned get_least_timeout(bool has_ha, uint64_t stall_usec)
 {
         return (unsigned) ((stall_usec + USEC_PER_SEC - 1) / USEC_PER_SEC) +
@@ -31,8 +35,10 @@ void fencing_fill_defaults(bool has_ha, uint64_t stall_usec, unsigned *watchdog_
 {
         unsigned least_s = get_least_timeout(has_ha, stall_usec);
 
-        if (*watchdog_s == 0)
-                *watchdog_s = !has_ha ? WATCHDOG_S : least_s > HA_WATCHDOG_S ? least_s : HA_WATCHDOG_S;
+        if (*watchdog_s == 0 && has_ha)
+                *watchdog_s = least_s > HA_WATCHDOG_S ? least_s : HA_WATCHDOG_S;
+        else if (*watchdog_s == 0)
+                *watchdog_s = WATCHDOG_S;
         if (*delay_s == 0)
                 *delay_s = has_ha ? *watchdog_s - HA_FENCE_LEAD_S : DELAY_S;
 }
@@ -74,7 +80,7 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f)
                 return "is not part of a majority";
         if (f->quorum_check_age_usec > RECENT_USEC)
                 return "gets no messages through Corosync";
-        /* Then it would not learn that it is fenced. */
+        /* Without the cluster file system, the node would not learn that it is fenced. */
         if (f->files_age_usec > fencing_get_probe_interval_usec(f->timeout_s) + RECENT_USEC)
                 return "has no working cluster file system";
         return NULL;
@@ -83,8 +89,10 @@ const char *fencing_judge_watchdog(const WatchdogFacts *f)
 bool fencing_explains_reservation(json_object *fenced, const char *vg)
 {
         json_object_object_foreach (fenced, node, entry) {
+                if (!*node)
+                        continue;
                 json_object_object_foreach (json_get(entry, "storages"), id, row)
-                        if (*node && *id && json_get(row, "params") && str_eq(json_get_string(row, "place"), vg))
+                        if (*id && json_get(row, "params") && str_eq(json_get_string(row, "place"), vg))
                                 return true;
         }
         return false;
@@ -103,15 +111,23 @@ enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f)
         return str_eq(f->state, "fenced") ? AWAITED_IF_UNUSED : AWAITED_WAIT;
 }
 
-/* An armed watchdog shows that storaged runs there. Otherwise the author is most likely to have the hooks. */
+/* An armed watchdog shows that storaged runs on a member. Otherwise the fence's author most likely has the hooks. */
+static int rank_keeper(const KeeperFacts *m)
+{
+        if (!m->is_online || m->is_fenced)
+                return 0;
+        if (m->has_watchdog)
+                return 3;
+        return m->is_author ? 2 : 1;
+}
+
 size_t fencing_pick_keeper(const KeeperFacts *members, size_t n)
 {
         size_t best = n;
         int best_rank = 0;
 
         for (size_t i = 0; i < n; i++) {
-                const KeeperFacts *m = &members[i];
-                int rank = !m->is_online || m->is_fenced ? 0 : m->has_watchdog ? 3 : m->is_author ? 2 : 1;
+                int rank = rank_keeper(&members[i]);
 
                 if (rank > best_rank) {
                         best = i;
@@ -121,7 +137,10 @@ size_t fencing_pick_keeper(const KeeperFacts *members, size_t n)
         return best;
 }
 
-/* A member that runs and has no watchdog would lose its guests at a time that nobody has chosen. */
+/*
+ * With manual fencing, the fence of an online member is not retried: it would lose its guests at a time that nobody has
+ * chosen.
+ */
 bool fencing_wants_retry(const RetryFacts *f)
 {
         if (f->is_online && !f->is_automatic)

@@ -23,13 +23,13 @@ bool fencing_may_be_automatic(const AutomaticFacts *f, char *ret_why, size_t siz
 typedef struct WatchdogFacts {
         unsigned timeout_s;
         bool is_fenced, is_majority;
-        uint64_t quorum_check_age_usec; /* of the last round trip through Corosync */
+        uint64_t quorum_check_age_usec; /* the age of the last round trip through Corosync */
         uint64_t files_age_usec;        /* since the cluster file system last answered that it has quorum */
 } WatchdogFacts;
 
 /* How often a node with a watchdog of that timeout checks its cluster file system. */
 uint64_t fencing_get_probe_interval_usec(unsigned timeout_s);
-/* Why the watchdog must not be fed, after "this node"; or NULL. */
+/* Returns why the watchdog must not be fed, as words that follow "this node"; or NULL. */
 const char *fencing_judge_watchdog(const WatchdogFacts *f);
 
 /*
@@ -41,15 +41,15 @@ bool fencing_explains_reservation(json_object *fenced, const char *vg);
 typedef struct AwaitedFacts {
         bool is_member, is_online;
         bool has_left_cleanly; /* RemovedNode.is_clean */
-        const char *state;     /* in the record; or NULL */
-        size_t n_groups;       /* volume groups from which it is fenced */
+        const char *state;     /* the node's state in the record of fences; or NULL */
+        size_t n_groups;       /* the number of volume groups from which the node is fenced */
 } AwaitedFacts;
 
 enum awaited_verdict {
-        AWAITED_WAIT,      /* it may still write */
-        AWAITED_TELL,      /* it holds no lock */
-        AWAITED_BY_GROUPS, /* tell DLM if the groups confirm the fence, and it locks nothing else */
-        AWAITED_IF_UNUSED, /* tell DLM if it locks nothing at all */
+        AWAITED_WAIT,      /* the node may still write */
+        AWAITED_TELL,      /* tell DLM, since the node holds no lock */
+        AWAITED_BY_GROUPS, /* tell DLM if the groups confirm the fence, and DLM locks nothing else */
+        AWAITED_IF_UNUSED, /* tell DLM if DLM locks nothing at all */
 };
 
 /* What to do about a node for whose fencing DLM waits. */
@@ -57,7 +57,7 @@ enum awaited_verdict fencing_judge_awaited(const AwaitedFacts *f);
 
 typedef struct KeeperFacts {
         bool is_online, is_fenced, has_watchdog;
-        bool is_author; /* it has made the fence */
+        bool is_author; /* this member has made the fence */
 } KeeperFacts;
 
 /* Which of the members, sorted by id, repeats a fence that has failed. Returns `n` if none does. */
@@ -66,7 +66,7 @@ size_t fencing_pick_keeper(const KeeperFacts *members, size_t n);
 typedef struct RetryFacts {
         const char *state;
         bool is_automatic, is_online;
-        bool has_failed_storage; /* of a type that can fence */
+        bool has_failed_storage; /* a storage of a type that can fence has failed */
 } RetryFacts;
 
 /* Whether a fence that is unfinished or has failed is repeated automatically. */
@@ -77,7 +77,7 @@ bool fencing_may_be_read_only(uint32_t contents, const char *options);
 
 typedef struct RescueFacts {
         bool is_fenced, is_online;
-        bool is_named; /* the administrator says that it is powered off */
+        bool is_named; /* the administrator says that the node is powered off */
 } RescueFacts;
 
 /* The first member that keeps a fenced node from unfencing itself, or `n`. One that is online comes first. */

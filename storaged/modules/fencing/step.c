@@ -17,7 +17,7 @@
 #include "wire/json-literal.h"
 #include "wire/json.h"
 
-#define TIMEOUT_USEC (130 * USEC_PER_SEC) /* two calls of an export hook */
+#define TIMEOUT_USEC (130 * USEC_PER_SEC) /* enough for two calls of an export hook */
 #define TRIAL_TIMEOUT_USEC (45 * USEC_PER_SEC)
 
 bool fencing_step_is_offered(const StorageConfig *s, const char *action)
@@ -84,7 +84,7 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
         return job_worker(j, s->type, s, &call, ret, err);
 }
 
-/* On this node it runs within the caller's job, so that a node at its limit of jobs can still fence. */
+/* A local step runs within the caller's job, so that a node at its limit of jobs can still fence. */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err)
 {
         const char *params = step->params ? json_text(step->params) : "{}";

@@ -11,11 +11,11 @@ typedef struct FencingStep {
         json_object *params; /* an object of texts; borrowed; may be NULL */
 } FencingStep;
 
-/* `s` may be NULL. */
+/* Whether the storage's plugin has this action. `s` may be NULL. */
 bool fencing_step_is_offered(const StorageConfig *s, const char *action);
-/* The same, but also true if only the storage's own nodes can tell, because this node lacks the plugin. */
+/* Like fencing_step_is_offered(), but also true if this node lacks the plugin, and so can't know. */
 bool fencing_step_may_be_offered(const Core *c, const StorageConfig *s, const char *action);
-/* `ret` may be NULL. */
+/* Runs the step on its node, and waits for the result. `ret` may be NULL. */
 int job_fencing_step(Job *j, const FencingStep *step, json_object **ret, struct storaged_error *err);
-/* On this node, for another one. Copies everything. */
+/* Runs a step on this node at the request of another node. Copies the step. */
 void fencing_step_run(Core *c, const FencingStep *step, reply_fn fn, void *userdata);

@@ -57,11 +57,12 @@ typedef struct Fencing {
         IdleWatchdog idle;
         bool is_guarded; /* storaged-guard is in charge of the watchdog */
         bool is_guard_armed;
-        bool is_watchdog_busy; /* another program has it */
+        bool is_watchdog_busy; /* another program has the watchdog open */
         bool is_recorded;      /* the cluster has this node's present record */
-        bool has_enabled_keys; /* in multipathd */
-        json_object *fenced;   /* as it was read last */
-        json_object *dropped;  /* its entries that this node made without a majority, and that have vanished; or NULL */
+        bool has_enabled_keys; /* multipathd was configured to register reservation keys */
+        json_object *fenced;   /* the record of fenced nodes, as it was last read */
+        /* entries that this node made without a majority, and that have vanished from the record; or NULL */
+        json_object *dropped;
         char key[FENCING_STATE_KEY_SIZE];
         Uevents *paths;
         sd_event_source *addresses;
@@ -100,7 +101,7 @@ static int serve_dlm(Job *j, void *data, struct storaged_error *err)
         return 0;
 }
 
-static void look_at_dlm(Fencing *f)
+static void schedule_dlm_check(Fencing *f)
 {
         if (!membership_is_cluster(f->core->members) || (!has_fences(f) && !dlm_wait_is_possible(f->core)))
                 return;
@@ -147,8 +148,8 @@ static int keep_key(Job *j, const Fencing *f, const FencingState *fencing_state,
 }
 
 /*
- * On a reserved LUN, writes over a new path fail until it has the key. Only multipathd can register it before it uses
- * the path. It learns the key from the next registration.
+ * Has multipathd register the key on new paths before it uses them, since on a reserved LUN writes over a path without
+ * the key fail. multipathd learns the key from the next registration.
  */
 static void enable_keys(Job *j, Fencing *f)
 {
@@ -175,8 +176,9 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
         for (size_t i = 0; f->key[0] && i < config->n_storages; i++) {
                 const StorageConfig *s = config->storages[i];
 
-                if (s->is_shared && fencing_step_is_offered(s, "fence-register") &&
-                    (has_fences(f) || storage_config_is_enabled_on(s, f->core->node)))
+                bool is_relevant = has_fences(f) || storage_config_is_enabled_on(s, f->core->node);
+
+                if (s->is_shared && fencing_step_is_offered(s, "fence-register") && is_relevant)
                         strlist_append(&storages, s->id);
         }
         for (size_t i = 0; r != -ECANCELED && i < storages.n; i++) {
@@ -185,22 +187,33 @@ static int keep_keys(Job *j, void *data, struct storaged_error *err)
                 if (keep_key(j, f, &fencing_state, storages.items[i], &why) < 0)
                         r = error_set(err, why.code, "storage '%s': %.900s", storages.items[i], why.text);
         }
-        if (r != -ECANCELED && storages.n > 0 && has_fences(f) && !f->has_enabled_keys)
+        if (r == -ECANCELED)
+                return r;
+        if (storages.n > 0 && has_fences(f) && !f->has_enabled_keys)
                 enable_keys(j, f);
         return r;
+}
+
+/* Whether the event may announce a new path: a disk is added, or a multipath map changes. */
+static bool may_add_path(const Uevent *e)
+{
+        if (str_skip(e->name, "dm-"))
+                return str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED");
+        return str_skip(e->name, "sd") && str_eq(e->action, "add");
 }
 
 static void on_uevent(void *userdata, const Uevent *e)
 {
         Fencing *f = userdata;
 
-        /* A map changes when it gets a new path. */
-        if (!e || (str_skip(e->name, "dm-") && str_eq(e->action, "change") && !str_eq(e->dm_action, "PATH_FAILED")) ||
-            (str_skip(e->name, "sd") && str_eq(e->action, "add")))
+        if (!e || may_add_path(e))
                 background_task_schedule(f->core, &keys_background_task, 0);
 }
 
-/* The LVM plugin registers the key in this file when it starts a group's locks. `key` "": none. */
+/*
+ * Writes the key to the file from which the LVM plugin registers it when it starts a group's locks. An empty `key`
+ * removes the file.
+ */
 static int publish_key(Fencing *f, const char *key, struct storaged_error *err)
 {
         const Paths *p = &f->core->paths;
@@ -231,7 +244,10 @@ static int restore_dropped(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* Paths matter only while a LUN may be reserved: before that, all nodes register again. */
+/*
+ * Reacts to the current record of fences. New paths are watched only while a LUN may be reserved, since all nodes
+ * register again before a fence.
+ */
 static int follow_fences(Fencing *f, const FencingState *fencing_state, struct storaged_error *err)
 {
         const Core *c = f->core;
@@ -249,7 +265,7 @@ static int follow_fences(Fencing *f, const FencingState *fencing_state, struct s
         json_object_put(f->fenced);
         f->fenced = json_object_get(fencing_state->fenced);
         if (has_fences(f))
-                look_at_dlm(f);
+                schedule_dlm_check(f);
         if (has_fences(f) && !ha_is_used(c) && background_task_get_pause(c, &auto_fence_background_task) == 0)
                 background_task_schedule(f->core, &auto_fence_background_task, 0);
         if (had_fences != has_fences(f) || was_out || background_task_get_pause(c, &keys_background_task) > 0)
@@ -273,7 +289,7 @@ static int run_fence(Job *j, enum fence_node_work work, const char *node, struct
         return job_call_wait(call, NULL, NULL, NULL, err);
 }
 
-/* The lock makes it wait for a fence that is still running. */
+/* Lists the fences to retry. Takes the lock of fencing, so as to wait for a fence that is still running. */
 static int list_unfinished(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
@@ -318,7 +334,7 @@ static void plan_retries(Fencing *f, const FencingState *fencing_state)
 /* --- the record and the watchdog */
 
 /* A member keeps its record even if no storage can fence, because unfence needs it as proof of a reboot. */
-static void look(Core *c)
+static void schedule_record_update(Core *c)
 {
         bool is_needed = fencing_module_state(c)->upkeep->watchdog || fencing_module_state(c)->upkeep->is_guarded;
 
@@ -337,7 +353,7 @@ static int on_address(sd_event_source *source, int fd, uint32_t events, void *us
         (void) source;
         (void) events;
         (void) recv(fd, &byte, 1, MSG_DONTWAIT); /* drops the rest of the message */
-        look(userdata);
+        schedule_record_update(userdata);
         return 0;
 }
 
@@ -356,10 +372,13 @@ static int watch_addresses(Fencing *f)
 
 typedef struct Probe {
         bool is_in_step;
-        json_object *fenced; /* NULL: it can't be read */
+        json_object *fenced; /* the record of fenced nodes, or NULL if it can't be read */
 } Probe;
 
-/* Whether the cluster file system's own status says so. An answer that we can't parse must not reset all nodes. */
+/*
+ * Whether the cluster file system's own status reports quorum. An unparsable status counts as quorum, so that it can't
+ * reset all nodes.
+ */
 static bool has_quorum(const char *text, size_t len)
 {
         AUTO_JSON *status = NULL;
@@ -371,7 +390,10 @@ static bool has_quorum(const char *text, size_t len)
                json_get_int(json_get(status, "cluster"), "quorate", 0) == 1;
 }
 
-/* It only reads: a write would make storaged unkillable for as long as Corosync hangs. */
+/*
+ * Checks that the cluster file system works. Only reads: a write would make storaged unkillable for as long as Corosync
+ * hangs.
+ */
 static int probe_files(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(freep) char *options = NULL, *members = NULL, *text = NULL;
@@ -393,7 +415,10 @@ static int probe_files(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* A node learns from the cluster file system that it is fenced, so that must be in step. The watchdog logs failures. */
+/*
+ * Tells the watchdog whether the cluster file system is current, since a node learns from there that it is fenced. The
+ * watchdog logs failures.
+ */
 static int keep_in_step(Job *j, void *data, struct storaged_error *err)
 {
         Fencing *f = fencing_module_state(job_get_core(j))->upkeep;
@@ -413,7 +438,10 @@ static int keep_in_step(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* The watchdog has one owner. If the guard's state can't be read, that stays who it was. */
+/*
+ * Finds out whether storaged or the guard owns the watchdog. If the guard's state can't be read, the owner stays the
+ * same.
+ */
 static int follow_guard(Fencing *f, struct storaged_error *err)
 {
         AUTO(guard_state_deinit) GuardState s = { 0 };
@@ -452,9 +480,9 @@ static int arm_watchdog(Fencing *f, struct storaged_error *err)
 }
 
 /*
- * It is first armed in a majority, so that a node that boots alone is not reset again and again. A storaged that
- * restarts without quorum arms it all the same if the node's record says so, because the others rely on that record.
- * Where no node can be replaced, it would only reset the survivor.
+ * Arms or disarms the watchdog. It is first armed in a majority, so that a node that boots alone is not reset again and
+ * again. A storaged that restarts without quorum arms it all the same if the node's record says so, because the other
+ * nodes rely on that record. A cluster that needs all its nodes gets no watchdog, which would only reset the survivor.
  */
 static int keep_watchdog(Fencing *f, const FencingState *fencing_state, const char *boot, struct storaged_error *err)
 {
@@ -473,8 +501,9 @@ static int keep_watchdog(Fencing *f, const FencingState *fencing_state, const ch
                 idle_watchdog_adopt(&f->idle, f->core);
         f->options = *o;
         f->is_watchdog_busy = false;
-        if (r >= 0 && is_wanted && !f->watchdog && !f->is_guarded &&
-            (is_promised || membership_is_majority(f->core->members))) {
+        const bool is_missing = is_wanted && !f->watchdog && !f->is_guarded;
+        const bool may_arm = is_promised || membership_is_majority(f->core->members);
+        if (r >= 0 && is_missing && may_arm) {
                 r = arm_watchdog(f, err);
                 f->is_watchdog_busy = r == -EBUSY;
                 background_task_schedule(f->core, &probe_background_task, 0);
@@ -501,18 +530,16 @@ static int update_record(Job *j, Fencing *f, const FencingState *fencing_state, 
                 background_task_schedule(f->core, &losses_background_task, 0);
         plan_retries(f, fencing_state);
         r = follow_fences(f, fencing_state, err);
-        if (r >= 0 && json_add_bool01(record, "watchdog", f->watchdog || f->is_guard_armed) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && pve_manages_multipath(c) && json_add_bool01(record, PVE_MULTIPATH_ABILITY, true) < 0)
-                r = error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && is_member && is_quorate &&
-            !json_object_equal(record, json_get(fencing_state->records, c->node))) {
+        JSON_SET(record, J_BOOL01("watchdog", f->watchdog || f->is_guard_armed),
+                 J_IF(pve_manages_multipath(c), J_BOOL01(PVE_MULTIPATH_ABILITY, true)));
+        const bool may_write = r >= 0 && is_member && is_quorate;
+        if (may_write && !json_object_equal(record, json_get(fencing_state->records, c->node))) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
                 if (job_record_write(j, &fence_node_record_kind, c->node, record, NULL, &why) < 0)
                         return error_set(err, why.code, "%s", why.text);
         }
-        f->is_recorded = r >= 0 && is_quorate && is_member && fencing_state->is_cluster;
+        f->is_recorded = may_write && fencing_state->is_cluster;
         if (r < 0)
                 return r;
         return armed;
@@ -542,15 +569,19 @@ static bool is_in_charge(const Core *c, const FencingState *fencing_state)
         for (size_t i = 0; membership_is_majority(c->members) && i < fencing_state->nodes.n; i++) {
                 const char *node = fencing_state->nodes.items[i];
 
-                if (fencing_state_is_online(c, node) &&
-                    (fencing_state_has_watchdog(fencing_state, node) || membership_needs_all(c->members)) &&
-                    !fenced_has(fencing_state->fenced, node))
+                bool runs_storaged =
+                        fencing_state_has_watchdog(fencing_state, node) || membership_needs_all(c->members);
+
+                if (fencing_state_is_online(c, node) && runs_storaged && !fenced_has(fencing_state->fenced, node))
                         return str_eq(node, c->node);
         }
         return false;
 }
 
-/* A node that was shut down has disarmed its watchdog, and is not lost. With HA, its manager fences. */
+/*
+ * Fences the lost nodes, unless the HA manager does that. A node that was shut down has disarmed its watchdog, and is
+ * not lost.
+ */
 static int fence_lost(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
@@ -566,7 +597,9 @@ static int fence_lost(Job *j, void *data, struct storaged_error *err)
                 const Member *m = membership_find(c->members, node);
                 uint64_t due, now = now_usec();
 
-                if (!m || m->is_online || !m->gone_usec || !fencing_state_has_watchdog(&fencing_state, node) ||
+                bool has_left = m && !m->is_online && m->gone_usec;
+
+                if (!has_left || !fencing_state_has_watchdog(&fencing_state, node) ||
                     json_get(fencing_state.fenced, node))
                         continue;
                 due = m->gone_usec + fencing_state.options.delay_s * USEC_PER_SEC;
@@ -588,12 +621,12 @@ static void on_event(Core *c, const BackgroundEvent *e)
         if (!f || c->is_stopping)
                 return;
         if (e->trigger == WAKE_ON_START || e->trigger == WAKE_ON_MEMBERS)
-                look_at_dlm(f);
+                schedule_dlm_check(f);
         /* When members change, the cluster file system is slow, so it is read only if something depends on them. */
-        if (e->trigger != WAKE_ON_MEMBERS || !f->is_recorded ||
-            background_task_get_pause(c, &fencing_background_task) > 0 || f->options.is_automatic ||
-            f->options.error[0] || has_fences(f))
-                look(c);
+        const bool depends_on_members = !f->is_recorded || background_task_get_pause(c, &fencing_background_task) > 0 ||
+                                        f->options.is_automatic || f->options.error[0] || has_fences(f);
+        if (e->trigger != WAKE_ON_MEMBERS || depends_on_members)
+                schedule_record_update(c);
 }
 
 const BackgroundTask fencing_background_task = {
@@ -641,19 +674,19 @@ void fencing_follow_guard(Core *c)
 {
         if (!fencing_module_state(c)->upkeep || c->is_stopping)
                 return;
-        (void) follow_guard(fencing_module_state(c)->upkeep, NULL); /* the background task reports it */
+        (void) follow_guard(fencing_module_state(c)->upkeep, NULL); /* the background task reports a failure */
         background_task_schedule(c, &fencing_background_task, 0);
 }
 
 int fencing_open(Core *c)
 {
-        fencing_module_state(c)->upkeep = calloc(1, sizeof(*fencing_module_state(c)->upkeep));
-        if (!fencing_module_state(c)->upkeep)
-                return -ENOMEM;
-        fencing_module_state(c)->upkeep->core = c;
-        fencing_module_state(c)->upkeep->idle = IDLE_WATCHDOG_INIT;
-        (void) follow_guard(fencing_module_state(c)->upkeep,
-                            NULL); /* an idle watchdog can't wait for the background task, which reports failures */
+        Fencing *f = xcalloc(1, sizeof(*f));
+
+        f->core = c;
+        f->idle = IDLE_WATCHDOG_INIT;
+        fencing_module_state(c)->upkeep = f;
+        /* An idle watchdog must be fed at once. The background task repeats this call, and reports a failure. */
+        (void) follow_guard(f, NULL);
         return 0;
 }
 
@@ -665,9 +698,9 @@ void fencing_close(Core *c)
         if (!f)
                 return;
         (void) follow_guard(f, NULL);
-        if ((f->watchdog || (f->is_guarded && !f->is_guard_armed)) &&
-            (fencing_state_make_record(false, &record) < 0 ||
-             record_store(&c->paths, &fence_node_record_kind, c->node, record, FENCE_NONE, NULL) < 0))
+        const bool ends_disarmed = f->watchdog || (f->is_guarded && !f->is_guard_armed);
+        if (ends_disarmed && (fencing_state_make_record(false, &record) < 0 ||
+                              record_store(&c->paths, &fence_node_record_kind, c->node, record, FENCE_NONE, NULL) < 0))
                 log_warning("can't announce that storaged stops: this node will be fenced if it leaves the cluster");
         (void) watchdog_free(f->watchdog);
         idle_watchdog_deinit(&f->idle);

@@ -6,17 +6,17 @@
 /* Keeps the record and the watchdog, and wakes the other background tasks of upkeep.c. */
 extern const BackgroundTask fencing_background_task;
 
-/* Sets Core.fencing. 0 or -ENOMEM. */
+/* Creates the module's state. Returns 0 or -ENOMEM. */
 int fencing_open(Core *c);
-/* After the jobs have ended. */
+/* Disarms the watchdog, and frees the state. Call this after the jobs have ended. */
 void fencing_close(Core *c);
 /* Whether cluster.cfg has `fencing: auto`. */
 bool fencing_is_automatic(const Core *c);
 /* The watchdog, if storaged has armed it; else -EBADF. Borrowed. */
 int fencing_get_watchdog_fd(const Core *c);
-/* The same, or else the idle watchdog that storaged feeds. */
+/* Returns the armed watchdog's descriptor, or else that of the idle watchdog that storaged feeds. */
 int fencing_get_fd_for_guard(const Core *c);
-/* storaged-guard may have taken the watchdog, or given it back. */
+/* Reads the guard's state again, because storaged-guard may have taken the watchdog or given it back. */
 void fencing_follow_guard(Core *c);
 /* Whether another program had the watchdog at the last try to arm it. If so, that is tried again now. */
 bool fencing_is_watchdog_busy(Core *c);

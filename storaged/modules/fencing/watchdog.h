@@ -5,15 +5,15 @@
 
 typedef struct Watchdog Watchdog;
 
-/* Arms it. `device` is below the root directory. */
+/* Opens and arms the watchdog. `device` is a path below the root directory. */
 int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s, struct storaged_error *err);
-/* Disarms it, unless this node is fenced. A device that can't be stopped is left to idle_watchdog_adopt(). */
+/* Disarms the watchdog, unless this node is fenced. A device that can't be stopped is left to idle_watchdog_adopt(). */
 Watchdog *watchdog_free(Watchdog *w);
-/* Its descriptor, borrowed, to be passed to storaged-guard. */
+/* Returns the device's descriptor, borrowed, to be passed to storaged-guard. */
 int watchdog_get_fd(const Watchdog *w);
-/* Frees it, but leaves it armed: storaged-guard has the descriptor. */
+/* Frees the struct, but leaves the device armed, because storaged-guard now has the descriptor. */
 Watchdog *watchdog_leave(Watchdog *w);
 /* While this node is fenced, the watchdog is not fed. */
 void watchdog_set_fenced(Watchdog *w, bool is_fenced);
-/* The cluster file system has just answered, and has quorum. */
+/* Notes that the cluster file system has just answered, and has quorum. */
 void watchdog_note_files(Watchdog *w);

@@ -2,9 +2,11 @@
 /* Alarms, the targets that they are sent to, and the settings of monitoring. Each request is a job. */
 #include "access/access.h"
 #include "api/request.h"
+#include "base/try.h"
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/monitor.h"
 #include "modules/health/monitor/notify-file.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 static int reply_with(json_object *data, json_object **ret, struct storaged_error *err)
@@ -53,47 +55,42 @@ static json_object *settings_to_json(const Monitor *m)
 {
         const NotifyConfig *c = &m->config;
         AUTO(freep) char *networks = strlist_join(&c->metrics_from, ",");
-        AUTO_JSON *o = json_object_new_object();
-
-        if (json_add_bool01(o, "active", rounds_are_wanted(m)) < 0 || json_add_bool01(o, "always", c->is_always) < 0 ||
-            json_add_uint(o, "interval", c->interval_s) < 0 || json_add_uint(o, "delay", c->delay_s) < 0 ||
-            json_add_uint(o, "repeat", c->repeat_s) < 0 || json_add_uint(o, "full", c->full_percent) < 0 ||
-            json_add_text(o, "metrics-from", networks) < 0)
-                return NULL;
-        return TAKE(o);
+        return JSON_OBJECT(J_BOOL01("active", rounds_are_wanted(m)), J_BOOL01("always", c->is_always),
+                           J_UINT("interval", c->interval_s), J_UINT("delay", c->delay_s),
+                           J_UINT("repeat", c->repeat_s), J_UINT("full", c->full_percent),
+                           J_TEXT("metrics-from", networks));
 }
 
 static int get_settings(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        int n = job_notify_file_read(j, err);
-
         (void) data;
-        return n < 0 ? n : reply_with(settings_to_json(health_module_state(job_get_core(j))->monitor), ret, err);
+        TRY(job_notify_file_read(j, err));
+        *ret = settings_to_json(health_module_state(job_get_core(j))->monitor);
+        return 0;
 }
 
 static int list_targets(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const NotifyConfig *c = &health_module_state(job_get_core(j))->monitor->config;
-        AUTO_JSON *rows = json_object_new_array();
-        int n = job_notify_file_read(j, err);
-
         (void) data;
-        for (size_t i = 0; n >= 0 && i < json_object_array_length(c->targets); i++)
-                if (json_push(rows, notify_target_to_json(json_object_array_get_idx(c->targets, i))) < 0)
-                        n = error_set(err, -ENOMEM, "out of memory");
-        return n < 0 ? n : reply_with(TAKE(rows), ret, err);
+        TRY(job_notify_file_read(j, err));
+        *ret = json_array();
+        JSON_EACH (target, c->targets)
+                json_array_append(*ret, notify_target_to_json(target));
+        return 0;
 }
 
 static int test_target(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const char *name = request_get(data, "name");
-        int n = job_notify_file_read(j, err);
-        json_object *target = notify_config_find(&health_module_state(job_get_core(j))->monitor->config, name);
+        json_object *target;
 
         (void) ret;
-        if (n >= 0 && !target)
-                n = error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", name);
-        return n < 0 ? n : job_deliver_test(j, target, err);
+        TRY(job_notify_file_read(j, err));
+        target = notify_config_find(&health_module_state(job_get_core(j))->monitor->config, name);
+        if (!target)
+                return error_set_param(err, -ENOENT, "name", "notification target '%s' does not exist", name);
+        return job_deliver_test(j, target, err);
 }
 
 static int collect_pairs(const Request *r, json_object *pairs, struct storaged_error *err)
@@ -127,10 +124,10 @@ static int edit_config(Job *j, void *data, json_object **ret, struct storaged_er
                             .type = request_get(r, "type"),
                             .pairs = pairs,
                             .is_root = str_eq(r->user, "root@pam") };
-        int n = collect_pairs(r, pairs, err);
 
         (void) ret;
-        return n < 0 ? n : job_notify_file_edit(j, &edit, err);
+        TRY(collect_pairs(r, pairs, err));
+        return job_notify_file_edit(j, &edit, err);
 }
 
 enum { OP_ALARMS = NOTIFY_SETTINGS + 1, OP_ACKNOWLEDGE, OP_CHECK, OP_SETTINGS, OP_TARGETS, OP_TEST };
@@ -162,7 +159,8 @@ static const char *const types[] = { "webhook", "smtp", "script", NULL };
         { .name = "severity", .description = "Lowest severity to send: warning (default) or error." }, \
         { .name = "url", .description = "webhook: where to post the message." }, \
         { .name = "authorization", .description = "webhook: value of the Authorization header. Never shown." }, \
-        { .name = "ca-file", .flags = PARAM_ROOT, .description = "webhook, smtp: file with the only authorities to trust." }, \
+        { .name = "ca-file", .flags = PARAM_ROOT, \
+          .description = "webhook, smtp: file with the only authorities to trust." }, \
         { .name = "server", .description = "smtp: host name or address." }, \
         { .name = "port", .type = PARAM_INTEGER, .description = "smtp: default 465, 587 or 25, by mode." }, \
         { .name = "mode", .description = "smtp: tls (default), starttls or insecure." }, \

@@ -3,10 +3,12 @@
 #include "access/access.h"
 #include "api/details.h"
 #include "api/visible.h"
+#include "base/alloc.h"
 #include "core/config/cluster-file.h"
 #include "core/config/foreign.h"
 #include "modules/health/doctor/examination.h"
 #include "modules/health/doctor/problem-views.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/message-codes.h"
 
@@ -30,7 +32,7 @@ static void examine_cluster(Request *r)
 static void on_problems(void *request, const Reply *reply, const struct storaged_error *err)
 {
         const Request *r = request;
-        /* The route of a node has checked that itself. */
+        /* The route for one node has already required Sys.Audit. */
         bool is_auditor = request_get(r, "node") || access_may(r->core, r->user, PRIV_SYS_AUDIT, "/", NULL);
         AUTO_JSON *rows = err ? NULL : visible_problems(r, reply->data, is_auditor);
 
@@ -72,11 +74,10 @@ static void get_health(Request *r)
         }
         rows = json_object_new_array();
         row = json_push_object(rows);
-        if (json_add_string(row, "severity", "info") < 0 || json_add_string(row, "code", "SERVED_BY_PVE") < 0 ||
-            message_code_add(row, "summary", FOREIGN_REASON) < 0 || json_add_bool01(row, "repairable", false) < 0)
-                request_fail(r, -ENOMEM, NULL);
-        else
-                request_reply(r, rows);
+        JSON_SET(row, J_STRING("severity", "info"), J_STRING("code", "SERVED_BY_PVE"));
+        alloc_check(message_code_add(row, "summary", FOREIGN_REASON) >= 0);
+        JSON_SET(row, J_BOOL01("repairable", false));
+        request_reply(r, rows);
 }
 
 static void list_cluster_work(Request *r)

@@ -13,8 +13,8 @@
 #include "modules/health/monitor/monitor.h"
 #include "wire/json.h"
 
-#define LISTENERS_MAX 900u     /* they must leave connections for other requests */
-#define LISTENERS_CROWDED 600u /* from here on, a user gets only a share */
+#define LISTENERS_MAX 900u     /* listeners must leave connections for other requests */
+#define LISTENERS_CROWDED 600u /* from this many listeners on, each user gets only USER_SHARE */
 #define USER_SHARE 16u
 
 typedef struct EventStream {
@@ -54,7 +54,7 @@ static bool may_see(const EventStream *s, const Event *e)
         }
 }
 
-/* Up to the data. */
+/* Writes the beginning of an event, up to its data. */
 static void add_head(EventStream *s, const char *type)
 {
         char id[EVENT_ID_SIZE];
@@ -119,7 +119,9 @@ static ssize_t on_read(void *userdata, char *buf, size_t size)
         if (strbuf_error(&s->unsent) < 0)
                 return -ENOMEM;
         if (s->unsent.len == 0) {
-                /* The connection's write buffer is nearly half of what an idle stream costs. */
+                /*
+                 * Release the connection's write buffer, which is nearly half of the memory that an idle stream costs.
+                 */
                 pages_release(buf, size);
                 return s->is_over ? 0 : -EAGAIN;
         }
@@ -167,7 +169,10 @@ static int parse_types(const char *text, unsigned *ret, struct storaged_error *e
         return 0;
 }
 
-/* A browser that reconnects by itself repeats the old URL, so the header is the newer of the two. */
+/*
+ * Sends the first event. The header Last-Event-ID overrides the parameter, since a browser that reconnects by itself
+ * repeats the old URL.
+ */
 static void greet(EventStream *s)
 {
         const char *header = request_header(s->request, "Last-Event-ID"),

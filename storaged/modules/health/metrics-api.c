@@ -37,7 +37,7 @@ static void refresh(Request *r, reply_fn then)
                              r);
 }
 
-/* False if the request was refused. The daemon may have begun to stop meanwhile. */
+/* Whether the refresh has succeeded. If not, or if the daemon has begun to stop meanwhile, fails the request. */
 static bool is_refreshed(Request *r, const struct storaged_error *err)
 {
         if (!err && health_module_state(r->core)->monitor)

@@ -4,7 +4,7 @@
 #include "core/module.h"
 
 typedef struct HealthModuleState {
-        struct Monitor *monitor; /* monitor/monitor.h; NULL: passive */
+        struct Monitor *monitor; /* monitor/monitor.h; NULL in a passive core, which runs no background tasks */
 } HealthModuleState;
 
 HealthModuleState *health_module_state(const Core *c);

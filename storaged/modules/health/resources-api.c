@@ -34,7 +34,7 @@ static bool filter_resource(const Request *r, json_object *row)
         return true;
 }
 
-/* New reference; NULL: out of memory. */
+/* Returns a new array of the rows that pass the filter, or NULL if memory is short. */
 static json_object *filter_rows(const Request *r, json_object *rows, bool (*filter)(const Request *r, json_object *row))
 {
         AUTO_JSON *visible = json_object_new_array();
@@ -73,7 +73,9 @@ static void on_resources(void *userdata, const Reply *reply, const struct storag
         const char *type = request_get(r, "type");
         AUTO_JSON *rows = err ? NULL : filter_rows(r, reply->data, filter_resource);
 
-        if (!rows || ((!type || str_eq(type, "pool")) && add_pools(r, rows) < 0))
+        const bool wants_pools = !type || str_eq(type, "pool");
+
+        if (!rows || (wants_pools && add_pools(r, rows) < 0))
                 request_fail(r, -ENOMEM, err);
         else
                 request_reply(r, rows);
@@ -164,7 +166,7 @@ static void get_options(Request *r)
                   r);
 }
 
-/* `delete` is the last row. */
+/* The options that can be set. `delete` must stay the last row. */
 static const ParamSpec option_params[] = {
         { .name = "ha",
           .description = "shutdown_policy= with conditional, freeze, failover or migrate; then overcommit=1 to start "
@@ -267,7 +269,8 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
         int64_t lower = json_get_int(json_get(options, "next-id"), "lower", VMID_LOWER);
         int64_t upper = json_get_int(json_get(options, "next-id"), "upper", VMID_UPPER);
         int64_t wanted = params_get_int(&r->params, "vmid", 0);
-        int64_t vmid = wanted ? wanted : lower > VMID_LOWER ? lower : VMID_LOWER;
+        int64_t first = lower > VMID_LOWER ? lower : VMID_LOWER;
+        int64_t vmid = wanted ?: first;
         char text[24];
 
         if (n >= 0)

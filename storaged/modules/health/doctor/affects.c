@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/shell.h"
 #include "base/try.h"
@@ -14,6 +15,7 @@
 #include "modules/guest/domain/stranded.h"
 #include "modules/guest/guest.h"
 #include "modules/ha/problems.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define NAMES_TOLD 10
@@ -52,7 +54,8 @@ static int add_fate(json_object *affects, const Guest *g, enum guest_fate fate)
         if (word &&
             (str_printf(&action, "pvesm guest recover %s", word) < 0 || json_add_string(row, "action", action) < 0))
                 return -ENOMEM;
-        return row ? json_add_string(row, "fate", names[fate]) ?: json_push(affects, TAKE(row)) : -ENOMEM;
+        JSON_SET(row, J_STRING("fate", names[fate]));
+        return json_push(affects, TAKE(row));
 }
 
 static int add_resource(void *affects, const char *id, const char *name, const char *node, enum guest_fate fate)
@@ -60,20 +63,22 @@ static int add_resource(void *affects, const char *id, const char *name, const c
         return add_fate(affects, &(Guest) { .id = (char *) id, .name = (char *) name, .node = (char *) node }, fate);
 }
 
-/* NULL if a record can't be read: a part of the list would pass for the whole. */
+/*
+ * Lists what became of the lost node's guests. Returns NULL if a record can't be read, since a part of the list would
+ * pass for the whole.
+ */
 static json_object *list_fates(Job *j, const char *lost)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        AUTO_JSON *affects = json_object_new_array();
+        AUTO_JSON *affects = json_array();
         AUTO(inventory_deinit) Inventory others = { 0 };
 
-        if (!affects || job_ha_each_fate(j, lost, add_resource, affects, &ignored) < 0 ||
+        if (job_ha_each_fate(j, lost, add_resource, affects, &ignored) < 0 ||
             job_stranded_collect(j, &others, &ignored) < 0 || job_read_configs(j, lost, &others, &ignored) < 0)
                 return NULL;
         INVENTORY_EACH (g, &others)
-                if (str_eq(g->node, lost) && !g->is_template && !json_find_row(affects, "guest", g->id) &&
-                    add_fate(affects, g, FATE_STRANDED) < 0)
-                        return NULL;
+                if (str_eq(g->node, lost) && !g->is_template && !json_find_row(affects, "guest", g->id))
+                        alloc_check(add_fate(affects, g, FATE_STRANDED) >= 0);
         return TAKE(affects);
 }
 
@@ -81,10 +86,13 @@ static void tell_fate(StrBuf *text, json_object *affects, const char *fate, cons
 {
         size_t n = 0;
 
-        JSON_EACH (guest, affects)
+        JSON_EACH (guest, affects) {
+                const char *name = json_get_string(guest, "name");
+
                 if (str_eq(json_get_string(guest, "fate"), fate) && n++ < NAMES_TOLD)
                         strbuf_addf(text, "%s%s", n == 1 ? label : ", ",
-                                    json_get_string(guest, "name") ?: json_object_get_string(json_get(guest, "vmid")));
+                                    name ?: json_object_get_string(json_get(guest, "vmid")));
+        }
         if (n > NAMES_TOLD)
                 strbuf_addf(text, " and %zu more", n - NAMES_TOLD);
 }
@@ -98,7 +106,9 @@ void job_affects_tell(Job *j, const char *lost, StrBuf *text)
         tell_fate(text, affects, "restarted", "; restarted: ");
 }
 
-/* Each node reports the same offline ones. Without quorum, this node is the one that is away, and its records are old.
+/*
+ * Adds the guests to the rows about offline nodes. Each list is read once, since all nodes report the same offline
+ * nodes. Does nothing without quorum, as this node's records are then outdated.
  */
 static void add_to_offline_nodes(Job *j, json_object *rows)
 {

@@ -45,7 +45,10 @@ static int list_managed(Core *c, void *ids, struct storaged_error *err)
         return managed_list(&c->paths, ids, err);
 }
 
-/* Beside Proxmox VE an unknown key is no mistake. But on a managed storage it is storaged that should act on it. */
+/*
+ * Reports unknown keys of managed storages. Beside Proxmox VE an unknown key is normally no mistake, but on a managed
+ * storage, storaged would have to act on it.
+ */
 static void check_keys_of_managed(Doctor *d)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports a cluster directory that fails */
@@ -70,7 +73,9 @@ void check_config(Doctor *d)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *options = NULL;
 
-        /* These are read only when they are needed. Another check reports a cluster directory that fails. */
+        /*
+         * Read the files that are otherwise read only on demand. Another check reports a cluster directory that fails.
+         */
         if (job_read_options(d->job, &options, &why) >= 0) {
                 AUTO(ha_store_deinit) HaStore ha = { 0 };
 

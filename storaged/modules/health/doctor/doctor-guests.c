@@ -38,8 +38,8 @@ static json_object *list_storage(Round *round, const char *storage)
 }
 
 /*
- * -ENOENT: it is missing; 0: it is usable, or its storage can't tell. A list leaves out the content types that are not
- * enabled, so only the volume itself can prove that it is missing.
+ * Returns -ENOENT if the volume is missing, and 0 if it is usable or its storage can't answer. A list leaves out the
+ * content types that are not enabled, so an unlisted volume is looked up by itself.
  */
 static int probe(Round *round, const char *volid, char storage[static STORAGE_ID_MAX], struct storaged_error *why)
 {
@@ -87,7 +87,10 @@ static void check_exists(Round *round, const Guest *g, const DiskRef *n)
                    n->section ? " in section " : "", n->section ?: "");
 }
 
-/* A disk that was named by hand is opened without its storage. */
+/*
+ * Reports a disk on a storage that is not enabled here. A disk that was named by hand is opened without its storage,
+ * and so is skipped.
+ */
 static void check_enabled(Round *round, const Guest *g, const DiskRef *n)
 {
         const Core *c = round->d->core;
@@ -96,8 +99,11 @@ static void check_enabled(Round *round, const Guest *g, const DiskRef *n)
         const StorageConfig *s =
                 volid_split(n->volid, storage, &volname, NULL) < 0 ? NULL : config_find(c->config, storage);
 
-        if (!s || storage_config_is_enabled_on(s, c->node) || !disk_ref_is_drive(n) || (n->is_cdrom && g->vmid == 0) ||
-            volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
+        const bool needs_storage = disk_ref_is_drive(n) && !(n->is_cdrom && g->vmid == 0);
+
+        if (!s || storage_config_is_enabled_on(s, c->node) || !needs_storage)
+                return;
+        if (volume_is_lease_only(c, n->volid) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
         doctor_row(round->d, "warning", "GUEST_STORAGE_OFF", g->id,
@@ -109,8 +115,11 @@ static void check_writable(Round *round, const Guest *g, const DiskRef *n)
 {
         const char *name = volid_get_file_name(n->volid);
 
-        if (g->vmid == 0 || g->is_template || g->is_running || g->lock || !disk_ref_is_drive(n) || n->is_readonly ||
-            !(str_skip(name, "base-") || str_skip(name, "basevol-")) || round->n_missing >= DOCTOR_ROWS_MAX)
+        const bool may_be_started = g->vmid > 0 && !g->is_template && !g->is_running && !g->lock;
+        const bool writes_to_template =
+                disk_ref_is_drive(n) && !n->is_readonly && (str_skip(name, "base-") || str_skip(name, "basevol-"));
+
+        if (!may_be_started || !writes_to_template || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
         doctor_row(round->d, "warning", "GUEST_DISK_TEMPLATE", g->id,
@@ -118,10 +127,12 @@ static void check_writable(Round *round, const Guest *g, const DiskRef *n)
                    "guest %s can't start: '%s' (%s) is a template, which can't be written", g->id, n->volid, n->slot);
 }
 
-/* Proxmox VE locks a guest while it renames the layers below it. */
+/* Reports a guest that writes to a snapshot. A locked guest is skipped, since Proxmox VE may be renaming its layers. */
 static void check_snapshot(Round *round, const Guest *g, const DiskRef *n)
 {
-        if (!disk_ref_is_drive(n) || n->is_readonly || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
+        const bool is_written = disk_ref_is_drive(n) && !n->is_readonly;
+
+        if (!is_written || g->lock || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
         doctor_row(round->d, "error", "GUEST_DISK_SNAPSHOT", g->id, GUEST_LEAVE_SNAPSHOT,
@@ -133,8 +144,9 @@ static void check_machine(Round *round, const Guest *g, const DiskRef *n)
         char storage[STORAGE_ID_MAX];
         const char *volname;
 
-        if (!disk_ref_is_drive(n) || !disk_ref_rules_out_chains(g, n) || !str_ends_with(n->volid, ".qcow2") ||
-            volid_split(n->volid, storage, &volname, NULL) < 0 ||
+        if (!disk_ref_is_drive(n) || !disk_ref_rules_out_chains(g, n) || !str_ends_with(n->volid, ".qcow2"))
+                return;
+        if (volid_split(n->volid, storage, &volname, NULL) < 0 ||
             !storage_has_chains(config_find(round->d->core->config, storage)) || round->n_missing >= DOCTOR_ROWS_MAX)
                 return;
         round->n_missing++;
@@ -164,10 +176,13 @@ static void check_held(Round *round, const Guest *g, const DiskRef *n)
         const Core *c = round->d->core;
         const StorageConfig *s = storage ? core_find_usable(round->d->core, storage, &err) : NULL;
 
-        if (!s || !s->is_shared || !(disk_ref_is_exclusive(n) || disk_ref_get_lease(g, n) == DISK_REF_LEASE_TAKE) ||
-            (disk_ref_may_be_overlay(n) && disk_ref_get_lease(g, n) != DISK_REF_LEASE_TAKE) ||
-            !disk_ref_is_in_use(g, n) || round->n_unheld >= DOCTOR_ROWS_MAX ||
-            job_read_records(round->d->job, n->volid, &v, &err) < 0 || volume_is_held_by(v, c->node) ||
+        const bool needs_lease = s && s->is_shared &&
+                                 (disk_ref_get_lease(g, n) == DISK_REF_LEASE_TAKE ||
+                                  (disk_ref_is_exclusive(n) && !disk_ref_may_be_overlay(n)));
+
+        if (!needs_lease || !disk_ref_is_in_use(g, n) || round->n_unheld >= DOCTOR_ROWS_MAX)
+                return;
+        if (job_read_records(round->d->job, n->volid, &v, &err) < 0 || volume_is_held_by(v, c->node) ||
             v->is_shared_disk)
                 return;
         round->n_unheld++;
@@ -183,7 +198,9 @@ static void check_held(Round *round, const Guest *g, const DiskRef *n)
                            g->id, n->volid, n->slot);
 }
 
-/* Only a shared storage has leases for several nodes, and the mark of a shared disk. */
+/*
+ * Reports a volume of two guests that is not marked as a shared disk. Only a volume on a shared storage can be marked.
+ */
 static void check_second_guest(Round *round, const Inventory *guests, const Guest *g, const DiskRef *n)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -191,8 +208,9 @@ static void check_second_guest(Round *round, const Inventory *guests, const Gues
         AUTO(freep) VolumeRecords *v = NULL;
         const char *action;
 
-        if (!other || round->n_doubled >= DOCTOR_ROWS_MAX || job_read_records(round->d->job, n->volid, &v, &err) < 0 ||
-            v->is_local || v->is_shared_disk)
+        if (!other || round->n_doubled >= DOCTOR_ROWS_MAX)
+                return;
+        if (job_read_records(round->d->job, n->volid, &v, &err) < 0 || v->is_local || v->is_shared_disk)
                 return;
         round->n_doubled++;
         action = doctor_action(round->d, "detach it from one of them, or run `pvesm shared-volume add %s`",

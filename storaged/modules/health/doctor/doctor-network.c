@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks of the network between this node and the others. Connections that exist outlive a new firewall until a boot.
+/*
+ * Checks the network between this node and the others with new connections, since existing ones survive a new firewall
+ * rule until a reboot.
  */
 #include "base/alloc.h"
 #include "cluster/knock.h"
@@ -22,12 +24,12 @@
 #include "wire/network.h"
 
 #define DLM_PORT 21064
-#define MIGRATION_PORT 60000 /* the first that storaged-relay tries */
+#define MIGRATION_PORT 60000 /* the first port that storaged-relay tries */
 #define LATENCY_MAX_MS 10
 
 typedef struct Knocks {
         VEC(Knock) all;
-        StrList nodes; /* one for each */
+        StrList nodes; /* the node of each item in `all` */
 } Knocks;
 
 static void knocks_deinit(Knocks *k)
@@ -68,6 +70,13 @@ static int add_migration_knock(Knocks *k, const FencingState *fencing_state, con
         return r;
 }
 
+static const char *describe_port(unsigned port)
+{
+        if (port == DLM_PORT)
+                return "DLM's locks";
+        return port == MIGRATION_PORT ? "migrations" : "storaged";
+}
+
 static int check_ports(Doctor *d, const StrList *migration_networks, struct storaged_error *err)
 {
         const Core *c = d->core;
@@ -84,9 +93,11 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
         for (const Member *m = members; m < members + n; m++) {
                 if (!m->is_online || m->is_local)
                         continue;
-                if ((port > 0 && add_knock(&k, m, m->ip, port) < 0) ||
-                    (has_dlm && add_knock(&k, m, m->ip, DLM_PORT) < 0) ||
-                    (domain_has_hook(c) && add_migration_knock(&k, &fencing_state, m, migration_networks) < 0))
+                if (port > 0 && add_knock(&k, m, m->ip, port) < 0)
+                        return error_oom(err);
+                if (has_dlm && add_knock(&k, m, m->ip, DLM_PORT) < 0)
+                        return error_oom(err);
+                if (domain_has_hook(c) && add_migration_knock(&k, &fencing_state, m, migration_networks) < 0)
                         return error_oom(err);
         }
         r = k.all.n > 0 ? job_thread(d->job, "trying the ports of other nodes", knock, &k, err) : 0;
@@ -100,14 +111,12 @@ static int check_ports(Doctor *d, const StrList *migration_networks, struct stor
                 else if (one->result == KNOCK_BLOCKED && !doctor_has_row(d, "LINK_DOWN", node))
                         doctor_row(d, "warning", "PORT_BLOCKED", node, "open that port in the firewalls of both nodes",
                                    "TCP port %u of node '%s' can't be reached; it is needed for %s", one->port, node,
-                                   one->port == DLM_PORT         ? "DLM's locks"
-                                   : one->port == MIGRATION_PORT ? "migrations"
-                                                                 : "storaged");
+                                   describe_port(one->port));
         }
         return r;
 }
 
-/* Other checks report a Corosync that fails. */
+/* Reports slow cluster links. Other checks report a Corosync that fails. */
 static void check_latency(Doctor *d)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -131,7 +140,7 @@ static void check_latency(Doctor *d)
                 }
 }
 
-/* Only numeric addresses are looked at: a name server may hang. */
+/* Whether traffic to the storage leaves from this address. Host names are skipped, since a name server may hang. */
 static bool is_reached_from(const StorageConfig *s, const char *from)
 {
         static const char *const keys[] = { "server", "portal", "portals", "monhost" };
@@ -140,7 +149,7 @@ static bool is_reached_from(const StorageConfig *s, const char *from)
         for (size_t i = 0; i < ELEMENTSOF(keys); i++)
                 (void) strlist_split(&hosts, storage_config_get(s, keys[i]) ?: "", " ,;[]");
         VEC_EACH (host, &hosts) {
-                if (strchr(*host, ':') == strrchr(*host, ':')) /* a port, if any */
+                if (strchr(*host, ':') == strrchr(*host, ':')) /* a single colon begins a port, which is cut off */
                         *strchrnul(*host, ':') = '\0';
                 if (knock_leaves_from(*host, from))
                         return true;
@@ -148,7 +157,7 @@ static bool is_reached_from(const StorageConfig *s, const char *from)
         return false;
 }
 
-/* NULL if it is missing or invalid. */
+/* Parses a JSON file of Proxmox VE. Returns NULL if the file is missing or invalid. */
 static json_object *read_pve_file(Doctor *d, const char *name)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -220,7 +229,10 @@ void check_network(Doctor *d)
         self = membership_find(d->core->members, d->core->node);
         if (!self)
                 return;
-        /* Without a network of their own, ours use the first link. Proxmox VE's use the address of the node's name. */
+        /*
+         * Without a migration network, storaged migrates over the first cluster link, and Proxmox VE over the address
+         * of the node's name.
+         */
         migrates_on_link = networks.n > 0 ? networks_have(&networks, self->ip)
                                           : domain_has_hook(d->core) || str_eq(named_ip, self->ip);
         if (!self->other_ips[0][0])

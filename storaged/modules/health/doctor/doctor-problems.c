@@ -31,7 +31,10 @@ static bool is_reported_by(json_object *alarm, const char *node)
         return false;
 }
 
-/* What this node reports itself was just examined: either another row has it, or the alarm is about to end. */
+/*
+ * Adds the open alarms that no row explains. An alarm that this node reports is only a note: the node was just
+ * examined, so that alarm is about to end.
+ */
 static void check_alarms(Doctor *d)
 {
         static const char *const keys[] = { "since", NULL };

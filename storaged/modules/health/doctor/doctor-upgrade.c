@@ -9,7 +9,10 @@
 #include "core/volume/ticket.h"
 #include "wire/json.h"
 
-/* Of the doctor's findings. A storage that is down does not count: a restart does not make it worse. */
+/*
+ * Whether a finding of the doctor matters for a restart. A storage that is down does not, since a restart does not make
+ * it worse.
+ */
 static bool is_relevant(json_object *row)
 {
         static const char *const codes[] = { "SINGLE_NODE",       "QUORATE",

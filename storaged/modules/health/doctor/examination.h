@@ -40,11 +40,13 @@ int doctor_examine_nodes(Job *j, void *data, struct storaged_error *err);
 /* --- for the API */
 /* Reply: [{"node", "check", "severity", "code", "object"?, "summary", "action"?}] of this node. */
 void doctor_run(Core *c, reply_fn fn, void *userdata);
-/* The same without the records that all nodes share. */
+/* Like doctor_run(), but skips the records that all nodes share. */
 void doctor_run_own(Core *c, reply_fn fn, void *userdata);
-/* The same of all nodes, and what only comparing them shows: clocks, versions, what their storages reach. */
+/* Examines all nodes, and compares their clocks, their versions, and what their storages reach. */
 void doctor_run_all(Core *c, reply_fn fn, void *userdata);
-/* doctor-upgrade.c: such rows; with a warning or an error among them, no node should restart its daemons now. */
+/*
+ * Replies with rows like doctor_run(). With a warning or an error among them, no node should restart its daemons now.
+ */
 void doctor_run_upgrade(Core *c, reply_fn fn, void *userdata);
 /* work-list.c: the unfinished work (job/work.h) of the cluster, or that whose journals are on this node. */
 void work_query(Core *c, bool is_cluster, reply_fn fn, void *userdata);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "modules/health/doctor/problem-views.h"
 
+#include "base/macro.h"
 #include "base/try.h"
 #include "core/config/traits.h"
 #include "core/nodes/gather.h"
@@ -36,7 +37,7 @@ static void refresh_status(Job *j, const char *storage, bool is_patient)
         (void) job_call_wait(call, NULL, NULL, NULL, &err);
 }
 
-/* Any LUN may have a copy of a volume group. `storage` NULL: any storage. */
+/* Whether the storage, or any storage if it is NULL, has a volume group. Any LUN may then have a copy of that group. */
 static bool has_group(const Core *c, const char *storage)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
@@ -83,7 +84,10 @@ void problems_query(Core *c, reply_fn fn, void *userdata)
         job_begin(c, &(JobSpec) { .name = "list", .id = "problems", .run = list_run }, fn, userdata);
 }
 
-/* The others report a node that is offline or too old. Its last answer no longer counts. */
+/*
+ * Adds a node's problems. The last answer of a node that is offline or too old is dropped, since the other nodes report
+ * that node.
+ */
 static int add_node(json_object *rows, const Core *c, const Member *m, const Gathered *answer)
 {
         const Problem silence = { "CHECK_FAILED", .member = m->name, .object = m->name, .check = "node",
@@ -124,7 +128,7 @@ static bool is_among(json_object *findings, size_t n, const Problem *p)
         return false;
 }
 
-/* The plugin only knows that it gets no answer. */
+/* Adds a failed LUN to the error's text, since the plugin only knows that it gets no answer. */
 static int explain_failure(const Problems *list, struct storaged_error *err)
 {
         const struct storaged_error plain = *err;
@@ -153,16 +157,19 @@ static int health_run(Job *j, void *data, json_object **ret, struct storaged_err
         s = config_find(list.core->config, storage);
         if (s)
                 problems_of_storage(&list, s);
-        if (r < 0 && (r != -EOPNOTSUPP || !s || !s->type || !s->type->has_plugin))
+        const bool has_no_own_checks = r == -EOPNOTSUPP && s && s->type && s->type->has_plugin;
+        if (r < 0 && !has_no_own_checks)
                 return explain_failure(&list, err);
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         if (!findings)
                 findings = json_object_new_array();
         n_own = json_count_rows(findings);
-        PROBLEMS_EACH (p, &list)
-                /* Of what is cached, the plugin has just given its own findings again. */
-                if (!(p->is_cached && p->alarm.name) && !is_among(findings, n_own, p) && add_finding(findings, p) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
+        PROBLEMS_EACH (p, &list) {
+                bool is_old_finding = p->is_cached && p->alarm.name; /* the plugin has just answered again */
+
+                if (!is_old_finding && !is_among(findings, n_own, p) && add_finding(findings, p) < 0)
+                        return error_oom(err);
+        }
         *ret = TAKE(findings);
         return 0;
 }

@@ -5,10 +5,10 @@
 
 /* Reply: the problems that this node knows of, as problem_to_json(). It waits for no storage. */
 void problems_query(Core *c, reply_fn fn, void *userdata);
-/* The same of all nodes that are online. */
+/* Replies with the problems of all nodes that are online. */
 void problems_query_all(Core *c, reply_fn fn, void *userdata);
 /* Reply: the findings of the storage's plugin, and its problems. */
 void health_query(Core *c, const char *storage, reply_fn fn, void *userdata);
 
-/* Brings what the checks rest on up to date, for one storage or (NULL) all. */
+/* Refreshes the facts that the checks use, for one storage, or for all if `storage` is NULL. */
 void job_problems_refresh(Job *j, const char *storage);

@@ -20,7 +20,7 @@ static unsigned n_runs;
 
 static void run_for_waiting(void);
 
-/* Each caller gets a copy, which it may change. */
+/* Gives each waiting caller its own copy of the result, which the caller may change. */
 static void on_examined(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         n_runs--;
@@ -39,7 +39,7 @@ static void on_examined(void *userdata, const Reply *reply, const struct storage
 
 static void run_for_waiting(void)
 {
-        static bool is_own; /* the two kinds take turns */
+        static bool is_own; /* runs with and without the shared records take turns */
         Caller *callers;
 
         if (n_runs == RUNS_MAX || (!waiting && !waiting_for_own))

@@ -17,7 +17,7 @@
 
 #define STUCK_S 600
 
-/* The journal of a move does not name its task. */
+/* Loads this node's journals. The journal of a move does not name its task, so running moves are looked up. */
 static int load_own(Core *c, WorkList *list, struct storaged_error *err)
 {
         int r = work_list_load(list, &c->paths, RECORD_ON_NODE, c->node, err);
@@ -41,7 +41,9 @@ static bool is_online(const Core *c, const char *node)
         return str_eq(node, c->node) || (m && m->is_online);
 }
 
-/* A record still says "running" after its task was killed. A task that has succeeded did so after the record was read.
+/*
+ * Corrects the state of work whose task has ended: a record still says "running" after its task was killed. If the task
+ * has succeeded, it did so after the record was read.
  */
 static void check_task(Job *j, Work *w)
 {
@@ -132,7 +134,7 @@ static bool is_damaged(const RecordKind *kind, const RecordEntry *entry)
         return !entry->data || !volume_record_is_valid(kind, entry->data);
 }
 
-/* It looks for damage, so it reads the files themselves. */
+/* Reports damaged records, and returns their number. Reads the files themselves instead of the cache. */
 static int find_damage(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(file_scan_end) FileScan scan = file_scan_begin_uncached();
@@ -147,9 +149,10 @@ static int find_damage(Core *c, void *data, struct storaged_error *err)
                         break;
                 if (d->skips_shared && kind->place == RECORD_IN_CLUSTER)
                         continue;
-                /* The last two have codes of their own. */
-                if (!(kind->flags & RECORD_OPAQUE) && kind != &lun_removal_record_kind &&
-                    !(kind == &fenced_record_kind && doctor_has_row(d, "FENCE_RECORD_DAMAGED", NULL)))
+                const bool has_own_check =
+                        kind == &lun_removal_record_kind ||
+                        (kind == &fenced_record_kind && doctor_has_row(d, "FENCE_RECORD_DAMAGED", NULL));
+                if (!(kind->flags & RECORD_OPAQUE) && !has_own_check)
                         r = record_list(&c->paths, kind, &records, err);
                 for (size_t i = 0; i < records.n && n < DOCTOR_ROWS_MAX; i++) {
                         const RecordEntry *entry = &records.items[i];
@@ -174,9 +177,12 @@ void check_records(Doctor *d)
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(work_list_deinit) WorkList list = { 0 };
         int n = job_in_io_thread(d->job, find_damage, d, &err);
-        int r = n < 0 ? n : load_own(d->core, &list, &err);
-        size_t n_own = list.n; /* pending work in the cluster directory has codes of its own */
+        int r = n;
+        size_t n_own; /* pending work in the cluster directory is reported by other checks */
 
+        if (r >= 0)
+                r = load_own(d->core, &list, &err);
+        n_own = list.n;
         if (r >= 0)
                 r = job_in_io_thread(d->job, load_shared, &list, &err);
         for (size_t i = 0; r >= 0 && i < list.n && n < (int) DOCTOR_ROWS_MAX; i++) {
@@ -185,8 +191,8 @@ void check_records(Doctor *d)
                 if (!str_eq(w->node, d->node))
                         continue;
                 check_task(d->job, w);
-                if (w->state == WORK_STOPPED ||
-                    (i < n_own && w->state == WORK_PENDING && time(NULL) - w->since > STUCK_S)) {
+                const bool is_stuck = i < n_own && w->state == WORK_PENDING && time(NULL) - w->since > STUCK_S;
+                if (w->state == WORK_STOPPED || is_stuck) {
                         report(d, "warning", "WORK_STOPPED", w,
                                w->state == WORK_STOPPED ? "has stopped" : "makes no progress");
                         n++;

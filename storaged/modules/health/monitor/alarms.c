@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/job/record.h"
@@ -20,6 +21,7 @@
 #include "modules/health/monitor/rounds.h"
 #include "modules/health/monitor/state.h"
 #include "modules/health/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 #include "wire/message-codes.h"
@@ -35,7 +37,7 @@ int alarms_init(Monitor *m)
         Alarms *a = m->alarms;
         json_object *record;
 
-        /* Without it, alarms are raised again. */
+        /* If the record can't be read, the alarms are simply raised again. */
         (void) record_load(&m->core->paths, &local_alarms_record_kind, NULL, &record, NULL);
         a->local = ledger_from_record(record);
         a->shared = json_object_new_object();
@@ -80,7 +82,7 @@ static void log_missing(json_object *these, json_object *from, int level, const 
         }
 }
 
-/* Puts this node's change in force. Takes `new`. */
+/* Replaces the ledger with `new`, whose reference it takes, and logs and publishes the differences. */
 static void replace(Monitor *m, json_object **ledger, json_object *old, json_object *new)
 {
         AUTO_JSON *before = json_object_new_array(), *after = json_object_new_array();
@@ -93,14 +95,16 @@ static void replace(Monitor *m, json_object **ledger, json_object *old, json_obj
         *ledger = new;
 }
 
-/* 1 with *ret if the edit changes something. */
+/* Applies the edit to a copy of the ledger. Returns 1 and the copy in *ret if anything has changed, else 0. */
 static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *copy = NULL;
         int r = json_object_deep_copy(ledger, &copy, NULL) < 0 ? -ENOMEM : edit(copy, data);
 
-        if (r < 0 || !json_text(copy))
-                return error_set(err, r < 0 ? r : -ENOMEM, "out of memory");
+        if (r < 0)
+                return error_set(err, r, "out of memory");
+        if (!json_text(copy))
+                return error_oom(err);
         if (json_object_equal(ledger, copy))
                 return 0;
         *ret = TAKE(copy);
@@ -110,7 +114,7 @@ static int try_edit(json_object *ledger, ledger_edit_fn edit, void *data, json_o
 typedef struct Saving {
         OffloadJob work;
         char *path;
-        json_object *ledger; /* a copy */
+        json_object *ledger; /* a copy that belongs to the saving thread */
         int error;
 } Saving;
 
@@ -228,8 +232,8 @@ static int edit_ledger(Job *j, bool is_local, ledger_edit_fn edit, void *data, s
 /* --- from this node's problems to a report for the ledgers; docs/monitoring.md lists the alarms */
 
 typedef struct Findings {
-        Report report;               /* without `found`, which is one of these: */
-        json_object *local, *shared; /* for each ledger */
+        Report report;               /* its `found` is set later, to `local` or `shared` */
+        json_object *local, *shared; /* the findings for the local ledger, and for the cluster's */
         bool is_quorate;
         int n_left_out;
         json_object *suspects;
@@ -241,7 +245,6 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
         const ProblemAlarm *a = &p->alarm;
         const char *node = list->core->node;
         bool is_error = a->is_error || p->severity == SEVERITY_ERROR;
-        AUTO_JSON *o = NULL;
         char id[ALARM_ID_SIZE];
         uint64_t now = now_usec(), since;
         json_object *to;
@@ -258,17 +261,14 @@ static int suspect(Findings *f, Problems *list, const Problem *p)
                                                                                                           : f->shared;
         if (json_get(to, id) && !is_error)
                 return 0;
-        o = json_object_new_object();
-        if (json_add_string(o, "code", a->name) < 0 ||
-            json_add_string(o, "object", problem_get_alarm_object(p, node)) < 0 ||
-            json_add_string(o, "severity", is_error ? "error" : "warning") < 0 ||
-            json_add_string(o, "summary", problem_text(list, "%.*s", SUMMARY_MAX, a->text ?: p->summary)) < 0 ||
-            json_add_string(o, "owner", a->is_shared ? NULL : node) < 0)
-                return -ENOMEM;
-        return json_add(to, id, TAKE(o));
+        return json_add(to, id,
+                        JSON_OBJECT(J_STRING("code", a->name), J_STRING("object", problem_get_alarm_object(p, node)),
+                                    J_STRING("severity", is_error ? "error" : "warning"),
+                                    J_STRING("summary", problem_text(list, "%.*s", SUMMARY_MAX, a->text ?: p->summary)),
+                                    J_IF(!a->is_shared, J_STRING("owner", node))));
 }
 
-/* After a restart the forecast has to be read first. */
+/* Reads the forecasts of nearly full storages, which are not in memory after a restart. */
 static void read_forecasts(Job *j, Monitor *m)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -322,7 +322,10 @@ static int make_report(Findings *f, Problems *list)
         return list->has_failed || !f->local || !f->shared ? -ENOMEM : 0;
 }
 
-/* `f` is zeroed. A problem is only found when every round has seen it for the configured delay. */
+/*
+ * Runs the checks, and fills the zeroed `f`. A problem counts only when every round has seen it for the configured
+ * delay.
+ */
 static int run_checks(Job *j, Findings *f, struct storaged_error *err)
 {
         AUTO(problems_deinit) Problems list = { job_get_core(j), j, PROBLEMS_ALARMED };
@@ -360,20 +363,23 @@ static int merge_and_claim(json_object *ledger, void *data)
         return u->monitor->is_config_known ? ledger_claim(ledger, &u->report, &u->monitor->config, u->outbox) : 0;
 }
 
-static int settle(json_object *ledger, void *data)
+static int record_deliveries(json_object *ledger, void *data)
 {
         const Update *u = data;
 
         return ledger_reconcile(ledger, &u->report, u->outbox);
 }
 
-/* What is not sent stays due, and is tried again in the next round. */
+/* Sends the outbox. A notification that is not sent stays due, and is tried again in the next round. */
 static void send_all(Job *j, json_object *outbox)
 {
         AUTO(strlist_deinit) StrList failed = STRLIST_INIT;
         uint64_t end = now_usec() + SENDING_USEC;
         size_t n = json_object_array_length(outbox);
-        /* From another one each time, so that a message that a target refuses does not block those behind it. */
+        /*
+         * Begin with another message after each failure, so that a message that a target refuses does not block the
+         * others.
+         */
         size_t first = (size_t) health_module_state(job_get_core(j))->monitor->delivery->n_failed;
 
         for (size_t i = 0; i < n && now_usec() < end && !job_get_core(j)->is_stopping; i++) {
@@ -403,7 +409,7 @@ static int update_ledger(Job *j, Findings *f, bool is_local, struct storaged_err
         if (r >= 0 && json_object_array_length(u.outbox) > 0) {
                 u.monitor->alarms->is_sending = true;
                 send_all(j, u.outbox);
-                r = edit_ledger(j, is_local, settle, &u, err);
+                r = edit_ledger(j, is_local, record_deliveries, &u, err);
                 u.monitor->alarms->is_sending = false;
         }
         json_object_put(u.outbox);

@@ -11,23 +11,23 @@ typedef struct Alarms {
         json_object *suspects;                         /* {id: since when every round has found it, CLOCK_MONOTONIC} */
         struct storaged_error read_error, write_error; /* of the cluster's ledger */
         bool is_overflowing;
-        bool is_sending; /* a stop should wait, or the next daemon sends the same again */
+        bool is_sending; /* notifications are being sent. A stop should wait, or the next daemon sends them again */
 } Alarms;
 
 /* Reads the local ledger. 0 or -ENOMEM. */
 int alarms_init(Monitor *m);
 /* Frees the ledgers; it saves nothing. */
 void alarms_deinit(Alarms *a);
-/* Whether this node reports one, and so has to go on looking until it ends. */
+/* Whether this node reports an open alarm, and so has to go on checking until the alarm ends. */
 bool alarms_are_open(const Monitor *m);
-/* The rounds pause, so nothing is known to last. */
+/* Forgets since when each problem was seen. While the rounds pause, no problem is known to last. */
 void alarms_forget_suspects(Monitor *m);
 /* The reply of GET /cluster/alarms from what is known. New reference; NULL: out of memory. */
 json_object *alarms_to_json(const Monitor *m);
 
-/* Reads the cluster's ledger. After a failure the last one stays. */
+/* Reads the cluster's ledger. After a failure, the previous copy stays. */
 void job_alarms_read(Job *j);
 /* Runs the checks, raises and ends alarms, and sends what is due. */
 int job_alarms_update(Job *j, struct storaged_error *err);
-/* Notes who has acknowledged an alarm, and tells the targets. -ENOENT: it is not open. */
+/* Notes who has acknowledged an alarm, and notifies the targets. Fails with -ENOENT if the alarm is not open. */
 int job_alarms_acknowledge(Job *j, const char *id, const char *user, struct storaged_error *err);

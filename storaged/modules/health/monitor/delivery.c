@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/proc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -17,6 +18,7 @@
 #include "modules/health/module-state.h"
 #include "modules/health/monitor/state.h"
 #include "wire/command-name.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define DEADLINE_MS 20000
@@ -64,8 +66,7 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
 {
         const Sending *s = data;
         AUTO(closep)
-        int input = memfd_create("notification", MFD_CLOEXEC),
-            null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+        int input = memfd_create("notification", MFD_CLOEXEC), null = open("/dev/null", O_WRONLY | O_CLOEXEC);
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         const char *const argv[] = { s->program, NULL };
         const ProcSpec spec = { .argv = argv,
@@ -86,7 +87,10 @@ static int sending_run(void *data, atomic_bool *is_ending, struct storaged_error
         return error_set(err, -EIO, "%s", str_show(result.last_error, strlen(result.last_error), shown, sizeof(shown)));
 }
 
-/* "text" is the member that chat services show. Only it names guests: the alarm's readers may have no right to them. */
+/*
+ * Builds the message. Chat services show its member "text". Only "text" names guests, since the readers of the alarm
+ * may have no right to see them.
+ */
 static json_object *message_new(Job *j, const char *event, json_object *alarm)
 {
         const Core *c = job_get_core(j);
@@ -99,14 +103,13 @@ static json_object *message_new(Job *j, const char *event, json_object *alarm)
         if (is_call && str_eq(json_get_string(alarm, "code"), "node-offline"))
                 health_module_state(c)->monitor->tell_guests(j, json_get_string(alarm, "object") ?: "", &guests);
         cluster = membership_get_name(c->members);
-        if (json_object_deep_copy(alarm, &o, NULL) < 0 ||
-            str_printf(&text, "[%s] %s: %s%s", cluster ? cluster : c->node, is_call ? severity : event,
-                       json_get_string(alarm, "summary"), guests.data ?: "") < 0 ||
-            json_add_string(o, "event", event) < 0 || json_add_string(o, "text", text) < 0 ||
-            json_add_string(o, "cluster", cluster) < 0 || json_add_string(o, "sender", c->node) < 0 ||
-            json_add_int(o, "time", time(NULL)) < 0 ||
-            (schema_is_beside_pve(c->schema) && json_add_string(o, "command", COMMAND_NAME_BESIDE_PVE) < 0))
+        if (json_object_deep_copy(alarm, &o, NULL) < 0)
                 return NULL;
+        text = xasprintf("[%s] %s: %s%s", cluster ?: c->node, is_call ? severity : event,
+                         json_get_string(alarm, "summary"), guests.data ?: "");
+        JSON_SET(o, J_STRING("event", event), J_STRING("text", text), J_STRING("cluster", cluster),
+                 J_STRING("sender", c->node), J_INT("time", time(NULL)),
+                 J_IF(schema_is_beside_pve(c->schema), J_STRING("command", COMMAND_NAME_BESIDE_PVE)));
         return TAKE(o);
 }
 
@@ -133,7 +136,10 @@ static Sending *sending_new(Job *j, json_object *target, const char *event, json
         return s->program && s->input ? TAKE(s) : NULL;
 }
 
-/* An alarm may say that the cluster directory hangs, so it is sent with the last known proxy then. */
+/*
+ * Adds the HTTP proxy from datacenter.cfg. Uses the last known one if the file can't be read, since the alarm may be
+ * about just that.
+ */
 static int add_proxy(Job *j, Sending *s)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -151,7 +157,7 @@ static int add_proxy(Job *j, Sending *s)
         return str_printf(&s->input, "%s", json_text(input));
 }
 
-/* Without memory, the failure is only in the log. */
+/* Records since when a target has been failing. If memory is short, the failure is only logged. */
 static void note_result(Delivery *d, const char *name, int result)
 {
         if (result >= 0)
@@ -163,12 +169,11 @@ static void note_result(Delivery *d, const char *name, int result)
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err)
 {
         AUTO(sending_freep) Sending *s = sending_new(j, target, event, alarm);
-        AUTO(freep) char *name = strdup(json_get_string(target, "name")), *step = NULL;
+        AUTO(freep) char *name = xstrdup(json_get_string(target, "name")), *step = xasprintf("notifying '%s'", name);
         struct storaged_error why = STORAGED_ERROR_INIT;
         int r;
 
-        if (!s || !name || str_printf(&step, "notifying '%s'", name) < 0 ||
-            (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
+        if (!s || (str_eq(json_get_string(target, "type"), "webhook") && add_proxy(j, s) < 0))
                 return error_set(err, -ENOMEM, "out of memory");
         TRY(job_check_stop(j, err));
         r = job_thread(j, step, sending_run, s, &why);
@@ -192,7 +197,10 @@ int job_deliver_test(Job *j, json_object *target, struct storaged_error *err)
         return job_deliver(j, target, "test", alarm, err);
 }
 
-/* The reason may quote the target's address, which takes more privileges to read than the list does. */
+/*
+ * The problem leaves out the reason, which may quote the target's address. Reading that takes more privileges than the
+ * list of problems.
+ */
 void problems_of_targets(Problems *list)
 {
         const Monitor *m = health_module_state(list->core)->monitor;

@@ -13,12 +13,12 @@ typedef struct Delivery {
 
 /* storaged-notify is expected beside the worker. */
 int delivery_init(Delivery *d, const char *worker_path);
-/* After the jobs have ended. */
+/* Frees the state. Call this after the jobs have ended. */
 void delivery_deinit(Delivery *d);
 
 /*
- * `event`: raised, repeated, acknowledged, ended or test. `alarm`: a row of GET /cluster/alarms. Neither JSON object is
- * used after the wait has begun.
+ * Sends one notification. `event` is raised, repeated, acknowledged, ended or test. `alarm` is a row of GET
+ * /cluster/alarms. Neither JSON object is used after the wait has begun.
  */
 int job_deliver(Job *j, json_object *target, const char *event, json_object *alarm, struct storaged_error *err);
 /* Sends a made-up alarm. */

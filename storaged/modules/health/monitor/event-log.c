@@ -91,12 +91,16 @@ static Event *event_new(EventType type, json_object *data, bool is_relayed)
         return e;
 }
 
+static bool has_space_for(const EventLog *l, const Event *e)
+{
+        return l->next - l->first < EVENT_LOG_MAX && l->bytes + e->size <= EVENT_LOG_BYTES_MAX;
+}
+
 void event_log_add(EventLog *l, EventType type, json_object *data, bool is_relayed)
 {
         Event *e = data ? event_new(type, data, is_relayed) : NULL;
 
-        while (l->first < l->next &&
-               (!e || l->next - l->first == EVENT_LOG_MAX || l->bytes + e->size > EVENT_LOG_BYTES_MAX))
+        while (l->first < l->next && (!e || !has_space_for(l, e)))
                 drop_oldest(l);
         if (!e) {
                 l->first = ++l->next;
@@ -122,7 +126,9 @@ int event_log_find_id(const EventLog *l, const char *id, uint64_t *ret)
         char ours[EVENT_ID_SIZE];
         uint64_t position;
 
-        if (!dash || parse_u64(dash + 1, &position) < 0 || position < l->first || position > l->next)
+        if (!dash || parse_u64(dash + 1, &position) < 0)
+                return -ESTALE;
+        if (position < l->first || position > l->next)
                 return -ESTALE;
         event_log_format_id(l, position, ours);
         if (!str_eq(id, ours))

@@ -30,10 +30,10 @@ extern const char *const event_type_names[N_EVENT_TYPES + 1];
 
 typedef struct Event {
         EventType type;
-        bool is_relayed; /* other nodes get it from this one */
+        bool is_relayed; /* this node passes the event on to the other nodes */
         size_t size;
         const char *data; /* one line of JSON */
-        /* Its members that decide who may see it; "" or 0 if absent. */
+        /* The members of the data that decide who may see the event; "" or 0 if absent. */
         const char *node, *storage, *upid, *content;
         uint32_t vmid;
         char texts[];
@@ -46,19 +46,22 @@ typedef struct EventLog {
         Event *events[EVENT_LOG_MAX];
 } EventLog;
 
-/* -EINVAL if there is no such type. */
+/* Returns the EventType with this name, or -EINVAL. */
 int event_type_from_name(const char *name);
 
-/* NULL: out of memory. */
+/* Returns an empty log, or NULL if memory is short. */
 EventLog *event_log_new(void);
-/* NULL is fine; returns NULL. */
+/* Frees the log, which may be NULL, and returns NULL. */
 EventLog *event_log_free(EventLog *l);
-/* Drops old events to make room. If the event can't be stored, or `data` is NULL, every reader falls behind. */
+/*
+ * Appends an event, and drops old ones as needed. If the event can't be stored, or `data` is NULL, every reader is
+ * reset.
+ */
 void event_log_add(EventLog *l, EventType type, json_object *data, bool is_relayed);
-/* NULL if it was dropped or is still to come. */
+/* Returns the event at this position, or NULL if it was dropped or is still to come. */
 const Event *event_log_get(const EventLog *l, uint64_t position);
 
-/* An id is the position at which to continue. */
+/* Formats the id with which a client continues at this position. */
 void event_log_format_id(const EventLog *l, uint64_t position, char ret[static EVENT_ID_SIZE]);
-/* -ESTALE unless all events since that id are in this log. */
+/* Finds the position for an id. Fails with -ESTALE unless all events since that id are in this log. */
 int event_log_find_id(const EventLog *l, const char *id, uint64_t *ret);

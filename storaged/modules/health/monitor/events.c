@@ -2,6 +2,7 @@
 /* Events are only made while somebody wants them, so a daemon without listeners has no work and no timer here. */
 #include "modules/health/monitor/events.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/timer.h"
 #include "base/try.h"
@@ -64,8 +65,10 @@ void events_check_rights(Monitor *m)
         AUTO(freep) char *path = NULL;
         FsSeen seen;
 
-        if (!m->events->log || str_printf(&path, "%s/user.cfg", m->core->paths.cluster) < 0 ||
-            fs_glance(path, &seen) < 0 || memcmp(&seen, &m->events->users_seen, sizeof(seen)) == 0)
+        if (!m->events->log)
+                return;
+        path = xasprintf("%s/user.cfg", m->core->paths.cluster);
+        if (fs_glance(path, &seen) < 0 || memcmp(&seen, &m->events->users_seen, sizeof(seen)) == 0)
                 return;
         m->events->users_seen = seen;
         events_reset(m, m->core->node, "rights");
@@ -142,7 +145,7 @@ static int on_changes(sd_event_source *source, uint64_t usec, void *userdata)
                 AUTO_JSON *status = NULL;
 
                 if (task_store_status(m->core->tasks, m->events->tasks.items[i], &status, NULL) >= 0)
-                        json_object_object_del(status, "result"); /* it may have any size */
+                        json_object_object_del(status, "result"); /* a result may have any size */
                 events_add(m, EVENT_TASK, status, true);
         }
         strlist_deinit(&m->events->tasks);
@@ -207,8 +210,8 @@ void events_report_volume(Monitor *m, const char *storage, const char *action, c
         jsonw_add_string(&b, "storage", storage);
         jsonw_add_string(&b, "action", action);
         /* The name comes only with its content type and owner, which decide who may see it. */
-        if (s && s->type && volname_parse(s->type->naming, volname, &name, &ignored) >= 0 &&
-            str_printf(&volid, "%s:%s", storage, volname) >= 0) {
+        if (s && s->type && volname_parse(s->type->naming, volname, &name, &ignored) >= 0) {
+                volid = xasprintf("%s:%s", storage, volname);
                 jsonw_add_string(&b, "volid", volid);
                 jsonw_add_string(&b, "content", content_to_string(name.content));
                 if (name.vmid)

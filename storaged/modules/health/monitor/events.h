@@ -8,10 +8,10 @@ typedef struct Monitor Monitor;
 
 typedef struct EventListener {
         LIST_ENTRY(EventListener) entry;
-        /* There may be something to send. Must not remove another listener. */
+        /* Called when there may be something to send. Must not remove another listener. */
         void (*wake)(void *userdata);
         void *userdata;
-        bool is_ping_due; /* the listener clears it */
+        bool is_ping_due; /* the listener clears this flag when it sends the ping */
 } EventListener;
 
 typedef struct Events {
@@ -28,25 +28,25 @@ typedef struct Events {
 
 /* Begins to watch tasks and locks. `on_open` is called whenever events begin to be kept. */
 void events_init(Monitor *m, void (*on_open)(Monitor *m));
-/* Before tasks and locks are freed. */
+/* Stops watching. Call this before tasks and locks are freed. */
 void events_deinit(Monitor *m);
 
 /* Adds a listener, which must not move until it leaves. 0 or -ENOMEM. */
 int events_listen(Monitor *m, EventListener *l);
-/* Events are kept for a while, so that it can resume. */
+/* Removes a listener. Events are kept for a while, so that its client can resume. */
 void events_leave(Monitor *m, EventListener *l);
 /* Whether this node has listeners, or had one a moment ago. */
 bool events_have_listeners(const Monitor *m);
 /* Begins to keep events. That ends by itself when nobody wants them. */
 int events_open(Monitor *m);
 
-/* Does nothing while no events are kept. `data` is borrowed. */
+/* Adds an event, unless no events are being kept. `data` is borrowed. */
 void events_add(Monitor *m, EventType type, json_object *data, bool is_relayed);
 /* An event of this node. `data` is the text of a JSON object, or NULL for an empty one; "node" is added. */
 void events_publish(Monitor *m, EventType type, const StrBuf *data);
 /* Tells listeners that events of that node may be missing. */
 void events_reset(Monitor *m, const char *node, const char *reason);
-/* user.cfg may have changed. */
+/* Resets the listeners if user.cfg has changed. */
 void events_check_rights(Monitor *m);
 /* `volname` is "" if the action concerns the whole storage. */
 void events_report_volume(Monitor *m, const char *storage, const char *action, const char *volname);

@@ -5,7 +5,7 @@
 
 #define FINGERPRINT_INIT UINT64_C(0xcbf29ce484222325)
 
-/* NULL counts as "". */
+/* Adds a text to the hash. NULL counts as "". */
 static inline uint64_t fingerprint_add(uint64_t hash, const char *text)
 {
         const unsigned char *p = (const unsigned char *) (text ? text : "");

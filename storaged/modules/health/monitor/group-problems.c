@@ -22,7 +22,7 @@
 
 /* --- finding the volumes that two nodes have open */
 
-/* A guest that is being migrated has its disks open on two nodes, and a shared disk is meant to be. */
+/* Reports a volume that is open on two nodes, unless it is being migrated or is a shared disk. */
 static int add_open_twice(Job *j, const char *storage, const char *lv, const char *other, json_object *rows)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -42,7 +42,10 @@ static int add_open_twice(Job *j, const char *storage, const char *lv, const cha
         return json_add_string(row, "node", other);
 }
 
-/* The other nodes are asked only if this one has a volume open. Negative: `rows` may be incomplete. */
+/*
+ * Finds the volumes that this node and another both have open. The others are asked only if this node has one open.
+ * After an error, `rows` may be incomplete.
+ */
 static int compare_open(Job *j, const char *storage, const char *vg, const StrList *nodes, json_object *rows)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -124,7 +127,7 @@ void job_open_volumes_read(Job *j, const char *storage)
                 const StorageConfig *s = c->config->storages[i];
 
                 if (storage_get_volume_group(s) && (!storage || str_eq(s->id, storage)))
-                        (void) strlist_adds(&ids, s->id); /* else its last result stays */
+                        (void) strlist_adds(&ids, s->id); /* after a failure, the storage's last result stays */
         }
         for (size_t i = 0; i < ids.n && !c->is_stopping; i++)
                 read_storage(j, ids.items[i]);

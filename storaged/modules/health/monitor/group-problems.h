@@ -5,7 +5,10 @@
 #include "core/job/job.h"
 #include "core/problem/problem.h"
 
-/* Asks the nodes which volumes they have open, and again from time to time while two have the same. NULL: all. */
+/*
+ * Asks the nodes which volumes of the storage (NULL: of all storages) they have open. Repeats that from time to time
+ * while two nodes have the same volume open.
+ */
 void job_open_volumes_read(Job *j, const char *storage);
 /* Adds what is known about the storage's volume group, without waiting. */
 void problems_of_group(Problems *list, const StorageConfig *s);

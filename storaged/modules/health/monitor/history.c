@@ -34,7 +34,7 @@ typedef struct FileWork {
         Forecast forecast;
         int error;
 
-        /* a query; without `fn` the sample is written */
+        /* The following members describe a query. Without `fn`, the work writes the sample instead. */
         Timeframe timeframe; /* N_TIMEFRAMES: the forecast */
         bool is_max;
         struct storaged_space space;
@@ -46,7 +46,7 @@ typedef struct FileWork {
 
 /* --- in the thread */
 
-/* What the file lacks stays zero. */
+/* Reads a storage's history. Whatever the file lacks stays zero. */
 static int read_series(const char *path, Series *ret)
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -228,7 +228,9 @@ void history_query_forecast(Monitor *m, const char *storage, reply_fn fn, void *
         history_query(m, storage, N_TIMEFRAMES, false, fn, userdata);
 }
 
-/* Not on demand: the first write may come at the stop, when the event loop takes no new sources. */
+/*
+ * The thread is not started on demand: the first write may come at the stop, when the event loop takes no new sources.
+ */
 int history_init(Monitor *m)
 {
         return offload_new(&m->history->files, m->core->event);

@@ -18,7 +18,7 @@
 #include "wire/guest.h"
 #include "wire/volname.h"
 
-#define SETTLE_USEC (200 * USEC_PER_MSEC)
+#define DEBOUNCE_USEC (200 * USEC_PER_MSEC)
 #define AGAIN_USEC (10 * USEC_PER_SEC)
 
 typedef struct Search {
@@ -69,7 +69,7 @@ static int count(DeadHolders *h, const DeadLease *l)
         return VEC_PUSH(&h->found, new);
 }
 
-/* The storages of the old result and of the new one have changed. */
+/* Counts the dead holders again. If they differ, announces the storages of both the old and the new result. */
 static void recount(Monitor *m)
 {
         DeadHolders *h = m->holders;
@@ -77,7 +77,7 @@ static void recount(Monitor *m)
 
         memset(&h->found, 0, sizeof(h->found));
         VEC_EACH (l, &h->leases)
-                (void) count(h, l); /* without memory, it is left out */
+                (void) count(h, l); /* if memory is short, the lease is left out */
         if (old.found.n == h->found.n &&
             (old.found.n == 0 || memcmp(old.found.items, h->found.items, old.found.n * sizeof(DeadHolder)) == 0))
                 return;
@@ -87,14 +87,17 @@ static void recount(Monitor *m)
                 storage_watch_announce(m, holder->storage);
 }
 
-/* `name`: the file of a lease, or a volume. The end of a very long name of a file is a hash, after a ~. */
-static bool doubt(DeadHolders *h, const char *name)
+/*
+ * Marks the matching leases for reading again. `name` is a lease's file or a volume. A very long file name ends with ~
+ * and a hash, and may match any lease.
+ */
+static bool flag_for_recheck(DeadHolders *h, const char *name)
 {
         bool has_any = false;
 
         VEC_EACH (l, &h->leases)
                 if (str_ends_with(name, l->file) || strchr(name, '~') || str_ends_with(l->volume, name))
-                        l->is_doubted = has_any = true;
+                        l->needs_recheck = has_any = true;
         return has_any;
 }
 
@@ -133,13 +136,13 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
                         r = strlist_adds(&s.online, members[i].name);
         }
         h->n_scans++;
-        /* A node without quorum is the one that is away. */
+        /* Without quorum, this node itself is away, so no other holder counts as dead. */
         if (r >= 0 && membership_is_cluster(c->members) && membership_is_quorate(c->members))
                 r = job_each_held_volume(j, add_if_dead, &s, err);
         if (c->is_stopping)
                 return -ECANCELED;
         VEC_EACH (name, &h->changed)
-                (void) doubt(&s.result, *name);
+                (void) flag_for_recheck(&s.result, *name);
         if (--h->n_scans == 0)
                 strlist_deinit(&h->changed);
         if (r < 0)
@@ -152,15 +155,18 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
         return 0;
 }
 
-/* --- those that may have been taken over */
+/* --- the leases that may have been taken over */
 
-/* pmxcfs reports no changes of leases. The first of each holder shows whether it still has any. */
-static void doubt_firsts(DeadHolders *h, const DeadLease *like)
+/*
+ * Marks the first lease of each holder for reading again, which shows whether the holder has any left. pmxcfs reports
+ * no changes of leases.
+ */
+static void flag_first_leases(DeadHolders *h, const DeadLease *like)
 {
         VEC_EACH (holder, &h->found)
                 VEC_EACH (l, &h->leases)
                         if (is_of(l, holder) && (!like || is_of(like, holder))) {
-                                l->is_doubted = true;
+                                l->needs_recheck = true;
                                 break;
                         }
 }
@@ -175,27 +181,30 @@ static void forget(DeadHolders *h, const DeadLease *gone)
                 }
 }
 
-/* The list may be replaced while a lease is read. 1: there may be more to read. */
-static int read_doubted(Job *j, Monitor *m, struct storaged_error *err)
+/*
+ * Reads one marked lease again. Works on a copy, since the list may be replaced meanwhile. Returns 1 if there may be
+ * more to read.
+ */
+static int recheck_next(Job *j, Monitor *m, struct storaged_error *err)
 {
         AUTO(dead_lease_deinit) DeadLease copy = { 0 };
         DeadHolders *h = m->holders;
         int r;
 
         VEC_EACH (l, &h->leases)
-                if (l->is_doubted && !copy.volume && str_set(&copy.volume, l->volume) >= 0) {
+                if (l->needs_recheck && !copy.volume && str_set(&copy.volume, l->volume) >= 0) {
                         memcpy(copy.node, l->node, sizeof(copy.node));
-                        l->is_doubted = false;
+                        l->needs_recheck = false;
                 }
         if (!copy.volume)
                 return 0;
-        r = job_held_is_by(j, copy.volume, copy.node, err);
-        if (r < 0 || job_get_core(j)->is_stopping)
-                return r < 0 ? r : -ECANCELED;
+        r = TRY(job_held_is_by(j, copy.volume, copy.node, err));
+        if (job_get_core(j)->is_stopping)
+                return -ECANCELED;
         if (r == 0)
                 forget(h, &copy);
         if (r == 0 && !watch_is_told(m->core->watch))
-                doubt_firsts(h, &copy);
+                flag_first_leases(h, &copy);
         return 1;
 }
 
@@ -210,15 +219,17 @@ static int read_leases(Job *j, void *data, struct storaged_error *err)
         if (r < 0)
                 return r;
         if (!watch_is_told(c->watch))
-                doubt_firsts(h, NULL);
+                flag_first_leases(h, NULL);
         do
-                r = read_doubted(j, m, err);
+                r = recheck_next(j, m, err);
         while (r > 0);
         if (c->is_stopping)
                 return r;
         h->changes += r < 0;
         recount(m);
-        return r < 0 ? r : h->found.n > 0 && !watch_is_told(c->watch) ? BACKGROUND_E_AGAIN : 0;
+        if (r < 0)
+                return r;
+        return h->found.n > 0 && !watch_is_told(c->watch) ? BACKGROUND_E_AGAIN : 0;
 }
 
 static const BackgroundTask holders_background_task = {
@@ -236,7 +247,7 @@ void job_dead_holders_read(Job *j)
 
         if (read_all(j, health_module_state(c)->monitor, &ignored) >= 0 &&
             health_module_state(c)->monitor->holders->found.n > 0)
-                background_task_schedule(c, &holders_background_task, SETTLE_USEC);
+                background_task_schedule(c, &holders_background_task, DEBOUNCE_USEC);
 }
 
 void dead_holders_recheck(Monitor *m, const char *name)
@@ -245,15 +256,15 @@ void dead_holders_recheck(Monitor *m, const char *name)
 
         if (h->n_scans > 0 && strlist_adds(&h->changed, name) < 0)
                 dead_holders_request(m);
-        if (doubt(h, name))
-                background_task_schedule(m->core, &holders_background_task, SETTLE_USEC);
+        if (flag_for_recheck(h, name))
+                background_task_schedule(m->core, &holders_background_task, DEBOUNCE_USEC);
 }
 
 void dead_holders_request(Monitor *m)
 {
         m->holders->changes++;
         if (membership_is_cluster(m->core->members) || m->holders->found.n > 0)
-                background_task_schedule(m->core, &holders_background_task, SETTLE_USEC);
+                background_task_schedule(m->core, &holders_background_task, DEBOUNCE_USEC);
 }
 
 bool dead_holders_are_unknown(const Monitor *m)

@@ -9,34 +9,34 @@ typedef struct Monitor Monitor;
 
 typedef struct DeadHolder {
         char node[NODE_NAME_MAX], storage[STORAGE_ID_MAX];
-        char volume[VOLID_MAX]; /* one of them */
+        char volume[VOLID_MAX]; /* one of the volumes that the node holds */
         unsigned n_volumes;
         bool is_member;
 } DeadHolder;
 
 typedef struct DeadLease {
         char node[NODE_NAME_MAX];
-        char *volume, *file; /* the end of its file's name */
+        char *volume, *file; /* `file` is the end of the name of the lease's file */
         bool is_member;
-        bool is_doubted; /* it has to be read again */
+        bool needs_recheck; /* the lease has to be read again */
 } DeadLease;
 
 typedef struct DeadHolders {
-        VEC(DeadHolder) found; /* counted from: */
+        VEC(DeadHolder) found; /* the summary of `leases` for each node and storage */
         VEC(DeadLease) leases;
-        unsigned changes, changes_read; /* of the members, after which all leases have to be read */
-        unsigned n_scans;               /* under way */
-        StrList changed;                /* meanwhile */
+        unsigned changes, changes_read; /* counts of membership changes; all leases are read when the two differ */
+        unsigned n_scans;               /* the number of scans that are under way */
+        StrList changed;                /* the leases that have changed during those scans */
 } DeadHolders;
 
 /* Frees the last result. */
 void dead_holders_deinit(DeadHolders *h);
-/* Soon reads all leases. */
+/* Schedules reading all leases. */
 void dead_holders_request(Monitor *m);
-/* Soon looks whether this one was taken over. `name`: the path of a lease, or the name of a volume. */
+/* Schedules a check whether one lease was taken over. `name` is the path of a lease, or the name of a volume. */
 void dead_holders_recheck(Monitor *m, const char *name);
-/* Reads them now. After a failure the last result stays. */
+/* Reads the leases now. After a failure, the last result stays. */
 void job_dead_holders_read(Job *j);
 
-/* The members have changed since they were read. */
+/* Whether the members have changed since the leases were read. */
 bool dead_holders_are_unknown(const Monitor *m);

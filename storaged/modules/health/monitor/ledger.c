@@ -56,7 +56,7 @@ bool ledger_names_node(json_object *ledger, const char *node)
         return false;
 }
 
-/* `keys` ends with NULL. */
+/* Shares the listed members with `to`. `keys` ends with NULL. */
 static int copy_members(json_object *to, json_object *from, const char *const *keys)
 {
         for (; *keys; keys++)
@@ -99,7 +99,10 @@ static int add_stamp(json_object *to, const char *key, const char *what, const c
         return json_add(to, key, TAKE(stamp));
 }
 
-/* In either direction, so that a time from a wrong clock blocks nothing for ever. */
+/*
+ * Returns the distance from a stored time to now, in either direction, so that a time from a wrong clock blocks nothing
+ * for ever.
+ */
 static uint64_t seconds_from(json_object *o, const char *key, int64_t now)
 {
         uint64_t then = json_get_uint(o, key, 0);
@@ -143,7 +146,10 @@ static void withdraw(const char *id, json_object *alarm, const Report *report)
         }
 }
 
-/* Nodes describe a shared problem in different words, and must not overwrite each other in every round. */
+/*
+ * Whether this node is the first online one that reports the alarm. Only that node sets the text: nodes describe a
+ * shared problem in different words, and must not overwrite each other in every round.
+ */
 static bool is_first_reporter(json_object *alarm, const Report *report)
 {
         json_object_iter i;
@@ -155,7 +161,7 @@ static bool is_first_reporter(json_object *alarm, const Report *report)
         return true;
 }
 
-/* The alarm is news again, also for whoever has acknowledged it. */
+/* Makes the alarm due again for all targets, even if it was acknowledged. */
 static void renew(json_object *alarm)
 {
         json_object_iter i;
@@ -195,8 +201,11 @@ static int add_alarm(json_object *ledger, const char *id)
         return json_add(ledger, id, TAKE(alarm));
 }
 
-/* One kind gets a quarter of the ledger, so that a thousand storages on one full disk hide no other problem. */
-static bool has_room(json_object *ledger, const char *code)
+/*
+ * Whether another alarm with this code fits. One code gets a quarter of the ledger, so that a thousand storages on one
+ * full disk hide no other problem.
+ */
+static bool has_space(json_object *ledger, const char *code)
 {
         json_object_iter i;
         int n = 0;
@@ -215,7 +224,7 @@ int ledger_merge(json_object *ledger, const Report *report)
         json_object_object_foreachC (report->found, i) {
                 bool is_known = json_get(ledger, i.key);
 
-                if (!is_known && !has_room(ledger, json_get_string(i.val, "code")))
+                if (!is_known && !has_space(ledger, json_get_string(i.val, "code")))
                         n_left_out++;
                 else if ((!is_known && add_alarm(ledger, i.key) < 0) ||
                          confirm(json_get(ledger, i.key), i.val, report) < 0)
@@ -231,7 +240,7 @@ int ledger_merge(json_object *ledger, const Report *report)
 
 /* --- notifications */
 
-/* NULL: the target needs none. */
+/* Returns the event that the target has to be sent for this alarm, or NULL. */
 static const char *due_event(json_object *alarm, json_object *target, bool is_seen, uint64_t repeat_s, int64_t now)
 {
         json_object *sent = json_get(json_get(alarm, "sent"), json_get_string(target, "name"));
@@ -251,7 +260,7 @@ static const char *due_event(json_object *alarm, json_object *target, bool is_se
         return repeat_s > 0 && seconds_from(sent, "time", now) >= repeat_s ? "repeated" : NULL;
 }
 
-/* Returns the number of notifications. */
+/* Appends the alarm's due notifications to the outbox, and returns their number. */
 static int add_due(const char *id, json_object *alarm, const Report *report, const NotifyConfig *config,
                    json_object *outbox)
 {
@@ -261,15 +270,12 @@ static int add_due(const char *id, json_object *alarm, const Report *report, con
                 json_object *target = json_object_array_get_idx(config->targets, i);
                 const char *event =
                         due_event(alarm, target, json_get(report->found, id), config->repeat_s, report->now);
-                AUTO_JSON *item = NULL;
 
                 if (!event)
                         continue;
-                item = json_object_new_object();
-                if (json_add(item, "target", json_object_get(target)) < 0 ||
-                    json_add_string(item, "event", event) < 0 || json_add_new(item, "alarm", row_new(id, alarm)) < 0 ||
-                    json_push(outbox, TAKE(item)) < 0)
-                        return -ENOMEM;
+                json_array_append(outbox,
+                                  JSON_OBJECT(J_VALUE("target", json_object_get(target)), J_STRING("event", event),
+                                              J_VALUE("alarm", json_checked(row_new(id, alarm)))));
                 n++;
         }
         return n;

@@ -15,7 +15,7 @@
 #include "modules/health/monitor/notify-config.h"
 
 #define LEDGER_ALARMS_MAX 256
-#define LEDGER_CLAIM_S 180 /* then another node takes over from one that died while it was sending */
+#define LEDGER_CLAIM_S 180 /* after this time, another node takes over from one that died while it was sending */
 
 /* What one node has found in one round. */
 typedef struct Report {
@@ -39,7 +39,7 @@ int ledger_list(json_object *ledger, json_object *rows);
 
 /* Raises and ends alarms. Returns how many did not fit, or -ENOMEM. */
 int ledger_merge(json_object *ledger, const Report *report);
-/* -ENOENT: it is not open. */
+/* Marks an alarm as acknowledged. Fails with -ENOENT if the alarm is not open. */
 int ledger_acknowledge(json_object *ledger, const char *id, const char *user, int64_t now);
 /* Appends the notifications that this node has to send to `outbox`, as {target, event, alarm}, and claims their alarms.
  */

@@ -30,7 +30,7 @@ static uint64_t lost_since(const WatchedLun *w)
 typedef struct LunCount {
         const char *alarm;
         unsigned n;
-        size_t first; /* in the list */
+        size_t first; /* the index of the first such problem in the list */
         const WatchedLun *lun;
 } LunCount;
 
@@ -65,8 +65,10 @@ static void check_paths(Problems *list, const LunWatch *watch)
         for (size_t i = 0; (lun = json_get_row(json_get(watch->inventory, "luns"), i)); i++) {
                 const WatchedLun *w = strmap_get(&watch->by_wwid, json_get_string(lun, "wwid"));
 
-                /* Neither a single disk without a map, such as a card reader, nor a LUN that is being removed. */
-                if (!w || (!json_get(lun, "dm") && w->n_expected < 2) || json_get_bool(lun, "held", false))
+                bool is_single_disk = w && !json_get(lun, "dm") && w->n_expected < 2; /* such as a card reader */
+                bool is_being_removed = json_get_bool(lun, "held", false);
+
+                if (!w || is_single_disk || is_being_removed)
                         continue;
                 if (w->n_active == 0) {
                         add_lun(list, (Problem) { "LUN_BROKEN", SEVERITY_ERROR }, w,
@@ -118,14 +120,14 @@ void problems_of_luns(Problems *list)
         problem_add(list, &p, "%s", error);
 }
 
-/* --- of a storage */
+/* --- the LUNs of one storage */
 
 /* Why a guest can't use the LUN, or NULL. */
 static const char *find_failure(json_object *lun, bool is_active)
 {
         const char *state = json_get_string(lun, "state");
 
-        if (str_eq(state, "missing")) /* an active storage has given it up */
+        if (str_eq(state, "missing")) /* if the storage is active, it no longer needs the LUN */
                 return is_active ? NULL : "this node no longer sees it";
         if (str_eq(state, "failed") || str_eq(state, "changed"))
                 return json_get_string(lun, "reason") ?: state;
@@ -138,7 +140,7 @@ const char *problems_of_luns_below(Problems *list, const StorageConfig *s)
         const WatchedStorage *storage = m ? storage_watch_find(m, s->id) : NULL;
         bool is_active = storage_get_status(list->core, s)->state == STORAGE_ACTIVE;
         const char *cause = NULL;
-        unsigned n_named[2] = { 0 }; /* by severity */
+        unsigned n_named[2] = { 0 }; /* the number of LUNs named so far, for each severity */
         json_object *lun;
 
         for (size_t i = 0; storage && (lun = json_get_row(storage->luns, i)); i++) {

@@ -52,20 +52,20 @@ void lun_watch_init(Monitor *m)
         (void) record_load(&m->core->paths, &lost_paths_record_kind, NULL, &m->luns->losses, NULL);
 }
 
-/* The next daemon can't see the paths that the kernel has deleted, and would end their alarm. */
+/*
+ * Saves the lost paths for the next daemon, which can't see paths that the kernel has deleted, and would end their
+ * alarm.
+ */
 static int save_losses(Monitor *m, struct storaged_error *err)
 {
         AUTO_JSON *losses = json_empty_object();
         const WatchedLun *w;
 
         LIST_FOREACH (w, &m->luns->items, entry) {
-                AUTO_JSON *loss = w->lost_usec ? json_object_new_object() : NULL;
-
-                if (w->lost_usec &&
-                    (json_add_uint(loss, "paths", w->n_expected) < 0 ||
-                     json_add_uint(loss, "since", w->lost_usec) < 0 ||
-                     json_add_uint(loss, "timeout", w->timeout_s) < 0 || json_add(losses, w->wwid, TAKE(loss)) < 0))
-                        return error_oom(err);
+                if (w->lost_usec)
+                        JSON_SET(losses, J_VALUE(w->wwid, JSON_OBJECT(J_UINT("paths", w->n_expected),
+                                                                      J_UINT("since", w->lost_usec),
+                                                                      J_UINT("timeout", w->timeout_s))));
         }
         if (m->luns->losses ? json_object_equal(losses, m->luns->losses) : json_object_object_length(losses) == 0)
                 return 0;
@@ -86,7 +86,7 @@ void lun_watch_deinit(LunWatch *table)
         table->timer = sd_event_source_disable_unref(table->timer);
 }
 
-/* `lun` NULL: it is gone. */
+/* Publishes an event about the LUN. `lun` is NULL if the LUN is gone. */
 static void publish(Monitor *m, const char *wwid, json_object *lun)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;

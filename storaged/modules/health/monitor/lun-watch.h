@@ -9,7 +9,7 @@ typedef struct Monitor Monitor;
 typedef struct WatchedLun {
         LIST_ENTRY(WatchedLun) entry;
         StrMapEntry by_wwid;
-        uint64_t state; /* fingerprint */
+        uint64_t state; /* a fingerprint of the LUN's last state */
         bool is_listed;
         uint64_t n_paths, n_active;
         /* While paths are lost: how many there were, since when (CLOCK_MONOTONIC), and their timeout. Else 0. */
@@ -21,7 +21,7 @@ typedef struct LunWatch {
         LIST_HEAD(, WatchedLun) items;
         StrMap by_wwid;
         sd_event_source *timer;
-        json_object *inventory; /* the last one; or NULL */
+        json_object *inventory; /* the last inventory of LUNs; or NULL */
         bool is_used;           /* a storage is on a LUN */
         json_object *losses;    /* as saved for the next daemon: {wwid: {paths, since, timeout}}; or NULL */
 } LunWatch;
@@ -30,7 +30,7 @@ typedef struct LunWatch {
 void lun_watch_init(Monitor *m);
 /* Forgets all LUNs. */
 void lun_watch_deinit(LunWatch *w);
-/* As CoreEvents.luns_changed. */
+/* Takes a new inventory of LUNs, or NULL if the kernel has reported a change. */
 void lun_watch_update(Monitor *m, json_object *inventory);
 /* Whether each change leads to a new inventory. If not, the last one may be outdated. */
 bool lun_watch_is_following(const Monitor *m);

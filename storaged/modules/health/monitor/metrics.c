@@ -24,7 +24,7 @@ typedef struct Page {
         Core *core;
         const MetricsQuery *query;
         StrBuf *text;
-        const char *name; /* of the current family */
+        const char *name; /* the name of the current metric family */
 } Page;
 
 /* Counters end in _total, which OpenMetrics does not count as part of the family's name. */
@@ -49,7 +49,7 @@ static void add_label(StrBuf *to, char separator, const char *name, const char *
         strbuf_addc(to, '"');
 }
 
-/* `labels`: LABELS(name, value, …), or NULL. */
+/* Appends one sample. `labels` is LABELS(name, value, …) or NULL. */
 static void sample(Page *p, const char *const *labels, double value)
 {
         strbuf_addf(p->text, "storaged_%s", p->name);
@@ -100,14 +100,19 @@ static const char *const storage_metrics[N_STORAGE_METRICS][2] = {
         [VOLUME_BYTES] = { "storage_volumes_size_bytes", "Sum of the sizes of the volumes." },
 };
 
+static const char *get_state_label(const Page *p, const StorageConfig *s, enum storage_state state)
+{
+        if (s->broken)
+                return "broken";
+        if (state == STORAGE_ACTIVE && status_is_degraded(p->core, s))
+                return "degraded";
+        return storage_state_to_string(state);
+}
+
 static void add_storage(Page *p, enum storage_metric metric, const StorageConfig *s, const WatchedStorage *w)
 {
         const StorageStatus *status = storage_get_status(p->core, s);
         bool is_up = status->state == STORAGE_ACTIVE, is_thin = is_up && status->space.allocated > 0;
-        const char *state = s->broken ? "broken"
-                            : is_up && metric == STATE && status_is_degraded(p->core, s)
-                                    ? "degraded"
-                                    : storage_state_to_string(status->state);
         const struct {
                 bool is_known;
                 double value;
@@ -130,7 +135,7 @@ static void add_storage(Page *p, enum storage_metric metric, const StorageConfig
         if (metric == STATE)
                 sample(p,
                        LABELS("storage", s->id, "type", s->type_name, "shared", s->is_shared ? "1" : "0", "state",
-                              state),
+                              get_state_label(p, s, status->state)),
                        1);
         if (metric == CHECKS && is_up && w->health) {
                 sample(p, LABELS("storage", s->id, "severity", "warning"), w->n_warnings);
@@ -148,14 +153,16 @@ static void add_storages(Page *p)
                         const StorageConfig *s = config->storages[i];
                         const WatchedStorage *w = storage_watch_find(p->monitor, s->id);
 
-                        if (w && s->type && s->type->has_plugin && storage_config_is_enabled_on(s, p->core->node) &&
-                            p->query->may_see(p->query->userdata, s->id))
+                        bool is_served =
+                                s->type && s->type->has_plugin && storage_config_is_enabled_on(s, p->core->node);
+
+                        if (w && is_served && p->query->may_see(p->query->userdata, s->id))
                                 add_storage(p, metric, s, w);
                 }
         }
 }
 
-/* --- the rest */
+/* --- the other metrics */
 
 static void add_luns(Page *p)
 {

@@ -12,7 +12,7 @@
 
 static const StorageFacts storage_facts = { problems_of_storage, storage_watch_get_luns };
 
-/* One block of memory, which begins with the Monitor. */
+/* Allocates the Monitor and its parts in one block, which begins with the Monitor. */
 static Monitor *monitor_new(void)
 {
         struct {
@@ -108,10 +108,13 @@ static void on_file(Monitor *m, const char *name)
         if (!name || str_eq(name, "user.cfg"))
                 events_check_rights(m);
         /* A failover raises its alarm at once. */
-        if (name && ha_is_used(m->core) &&
-            (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/")))
+        const bool is_ha_file = name && (str_eq(name, "ha/resources.cfg") || str_skip(name, "priv/storaged/ha/nodes/"));
+        if (is_ha_file && ha_is_used(m->core))
                 rounds_request(m);
-        /* pmxcfs names no files. A monitored node reads the file in its next round anyway. */
+        /*
+         * pmxcfs does not say which file has changed. A monitored node reads notifications.cfg in its next round
+         * anyway.
+         */
         if (name ? str_eq(name, NOTIFY_FILE) : !rounds_are_wanted(m))
                 rounds_request(m);
 }

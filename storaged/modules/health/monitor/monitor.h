@@ -13,12 +13,15 @@
 #include "modules/health/monitor/state.h"
 #include "modules/health/monitor/storage-watch.h"
 
-/* Sets Core.monitor. storaged-notify is expected beside the worker. */
+/* Starts monitoring. storaged-notify is expected beside the worker. */
 int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests);
-/* After the jobs and the links to other nodes have ended; before tasks and locks are freed. */
+/*
+ * Ends monitoring. Call this after the jobs and the links to other nodes have ended, and before tasks and locks are
+ * freed.
+ */
 void monitor_close(Core *c);
 
-/* -EOPNOTSUPP without Core.monitor. */
+/* Fails with -EOPNOTSUPP if this process does no monitoring. */
 int monitor_check(const Core *c, struct storaged_error *err);
 
 /* Passes the daemon's events on to the parts of monitoring. */

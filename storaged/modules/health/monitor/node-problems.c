@@ -33,7 +33,7 @@ static bool is_quorate(const Core *c)
         return membership_is_settled(c->members) && membership_is_quorate(c->members);
 }
 
-/* The first node of a partition raises the alarm for it. */
+/* Reports the lack of quorum. Only the first node of a partition raises the alarm. */
 static void check_quorum(Problems *list, const Member *members, size_t n)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -48,8 +48,9 @@ static void check_quorum(Problems *list, const Member *members, size_t n)
                 if (members[i].is_online)
                         first = &members[i];
         problem_format_alarm_id(&p, c->node, id);
-        if (first && !first->is_local &&
-            !(health_module_state(c)->monitor && ledger_is_open(health_module_state(c)->monitor->alarms->local, id)))
+        const Monitor *m = health_module_state(c)->monitor;
+        const bool is_raised_here = m && ledger_is_open(m->alarms->local, id);
+        if (first && !first->is_local && !is_raised_here)
                 p.alarm.name = NULL;
         p.alarm.text = problem_text(list, "node '%s' has no quorum: shared storages can't be changed there", c->node);
         problem_add(list, &p, "%s", membership_check_quorum(c->members, &why) < 0 ? why.text : p.alarm.text);
@@ -64,7 +65,10 @@ void problems_of_members(Problems *list)
         if (!has_quorum)
                 check_quorum(list, members, n);
         for (size_t i = 0; i < n; i++) {
-                /* A node that is removed can't be told to stop, and may still write to its volumes. */
+                /*
+                 * The remedy says to fence first: a removed node can't be told to stop, and may still write to its
+                 * volumes.
+                 */
                 Problem p = { "NODE_OFFLINE", .member = members[i].name,
                               .alarm = { has_quorum ? "node-offline" : NULL, .is_error = true, .is_shared = true } };
 
@@ -94,7 +98,7 @@ void problems_of_releases(Problems *list)
         }
 }
 
-/* Each round reads and writes the cluster's ledger. */
+/* Reports a failure to read or write the cluster's ledger of alarms, which each round tries. */
 void problems_of_cluster_directory(Problems *list)
 {
         const Monitor *m = health_module_state(list->core)->monitor;

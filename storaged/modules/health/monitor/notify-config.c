@@ -159,7 +159,8 @@ int notify_check_property(const char *type, const char *key, const char *value, 
                 return error_set_param(err, -EINVAL, key, "invalid %s: expected one line of 1 to %u bytes", key,
                                        VALUE_MAX);
         (void) str_show(value, strlen(value), shown, sizeof(shown));
-        if (p->max && (parse_u64(value, &n) < 0 || n < p->min || n > p->max))
+        const bool is_bad_number = p->max && (parse_u64(value, &n) < 0 || n < p->min || n > p->max);
+        if (is_bad_number)
                 return error_set_param(err, -EINVAL, key,
                                        "invalid %s '%s': expected a number from %" PRIu64 " to %" PRIu64, key, shown,
                                        p->min, p->max);
@@ -235,7 +236,7 @@ static int read_pair(NotifyConfig *c, const char *type, const SectionPair *pair,
         const char *earlier = json_get_string(to, pair->key);
         AUTO(freep) char *joined = NULL;
 
-        if (!p) /* its name is not shown: it may be a password on a line of its own */
+        if (!p) /* the key is not shown: it may be a password on a line of its own */
                 return warn(c, pair->line, "unknown property; it is ignored");
         if (notify_check_property(type, pair->key, strlen(pair->value) == pair->value_len ? pair->value : "", &err) < 0)
                 return json_add_string(to, "error", err.text) < 0 ? -ENOMEM : warn(c, pair->line, err.text);
@@ -267,9 +268,10 @@ static int read_target(NotifyConfig *c, const Section *s)
         JSON_SET(target, J_STRING("name", s->id), J_STRING("type", s->type));
         if (read_pairs(c, s, target) < 0)
                 return -ENOMEM;
-        if (!json_get(target, "error") && notify_check_target(target, &err) < 0 &&
-            (json_add_string(target, "error", err.text) < 0 || warn(c, s->line, err.text) < 0))
-                return -ENOMEM;
+        if (!json_get(target, "error") && notify_check_target(target, &err) < 0) {
+                JSON_SET(target, J_STRING("error", err.text));
+                TRY(warn(c, s->line, err.text));
+        }
         c->n_usable += notify_target_is_usable(target);
         return json_push(c->targets, TAKE(target));
 }
@@ -309,7 +311,7 @@ int notify_config_parse(const char *text, size_t len, NotifyConfig *ret)
 
         if (r >= 0)
                 r = section_file_parse(&lines, &file);
-        /* The parser's own words quote the line, which may hold a password. */
+        /* The parser's own warnings are not shown, since they quote the line, which may hold a password. */
         for (size_t i = 0; i < file.n_warnings && r >= 0; i++)
                 r = warn(&c, file.warnings[i].line,
                          "expected 'type: name' after an empty line, or an indented property");

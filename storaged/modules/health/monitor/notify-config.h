@@ -28,7 +28,7 @@ int notify_config_parse(const char *text, size_t len, NotifyConfig *ret);
 void notify_config_deinit(NotifyConfig *c);
 /* Adds a script target that the file does not have. A target of that name in the file takes its place. 0 or -ENOMEM. */
 int notify_config_add_builtin(NotifyConfig *c, const char *name, const char *script);
-/* Borrowed, or NULL. */
+/* Returns the target with this name, borrowed, or NULL. */
 json_object *notify_config_find(const NotifyConfig *c, const char *name);
 bool notify_target_is_usable(json_object *target);
 /* For the API: with numbers, and without secrets. New reference; NULL: out of memory. */
@@ -39,7 +39,7 @@ bool notify_config_allows(const NotifyConfig *c, const char *address);
 /* --- for notify-edit.c */
 
 bool notify_name_is_valid(const char *name);
-/* `value` NULL: checks only that the type has this property. */
+/* Checks a property's value. If `value` is NULL, checks only that the type has this property. */
 int notify_check_property(const char *type, const char *key, const char *value, struct storaged_error *err);
 /* Whether all properties that are needed are there. */
 int notify_check_target(json_object *target, struct storaged_error *err);

@@ -71,7 +71,7 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
         AUTO(section_edit_deinit) SectionEdit e = { 0 };
         bool is_settings = edit->op == NOTIFY_SETTINGS;
         const Section *s;
-        const char *type;
+        const char *type = is_settings ? NOTIFY_SETTINGS_TYPE : edit->type;
         int r;
 
         r = section_edit_begin(&e, text, len, SECTION_EDIT_KEEP_CR | SECTION_EDIT_TIGHT);
@@ -80,7 +80,8 @@ int notify_edit_apply(const NotifyEdit *edit, const char *text, size_t len, StrB
         if (e.text.nul_line || !str_eq(e.text.encoding, "UTF-8"))
                 return error_set(err, -EINVAL, "can't change notifications.cfg: save it as UTF-8 text first");
         s = find_section(&e.file, edit);
-        type = s ? s->type : is_settings ? NOTIFY_SETTINGS_TYPE : edit->type;
+        if (s)
+                type = s->type;
         TRY(check_edit(edit, s, type, err));
         if (edit->op == NOTIFY_REMOVE)
                 section_edit_remove(&e, s);

@@ -5,8 +5,8 @@
 
 typedef struct NotifyEdit {
         enum { NOTIFY_ADD, NOTIFY_SET, NOTIFY_REMOVE, NOTIFY_SETTINGS } op;
-        const char *name;   /* of the target */
-        const char *type;   /* for NOTIFY_ADD */
+        const char *name;   /* the target's name */
+        const char *type;   /* the target's type, for NOTIFY_ADD */
         json_object *pairs; /* {property: text, or null to delete it} */
         bool is_root;       /* scripts run as root, so nobody else may change them */
 } NotifyEdit;

@@ -4,10 +4,12 @@
 #include "core/job/job.h"
 #include "modules/health/monitor/notify-edit.h"
 
-/* Not Proxmox VE's file of this name, which one unknown section or property would make unreadable for it. */
+/*
+ * storaged has its own file, since one unknown section or property would make Proxmox VE reject its notifications.cfg.
+ */
 #define NOTIFY_FILE "priv/storaged/notifications.cfg"
 
 /* Puts the file in force as Monitor.config. */
 int job_notify_file_read(Job *j, struct storaged_error *err);
-/* Changes it under its lock, and tells all nodes. */
+/* Changes the file under its lock, and has all nodes read it. */
 int job_notify_file_edit(Job *j, const NotifyEdit *edit, struct storaged_error *err);

@@ -9,23 +9,23 @@ void problems_of_members(Problems *list);
 void problems_of_releases(Problems *list);
 /* The cluster file system, and the alarms' ledger in it. */
 void problems_of_cluster_directory(Problems *list);
-/* Those of this node that expire soon. */
+/* Reports this node's certificates that expire soon. */
 void problems_of_certificates(Problems *list);
 /* Workers that hang, and their limits. */
 void problems_of_workers(Problems *list);
 /* lun-problems.c */
 void problems_of_luns(Problems *list);
-/* Those of its LUNs. Returns what is wrong with one that can't be used, or NULL. */
+/* Reports the problems of the storage's LUNs. Returns what is wrong with a LUN that can't be used, or NULL. */
 const char *problems_of_luns_below(Problems *list, const StorageConfig *s);
 /* drain-problems.c */
 void problems_of_drains(Problems *list);
 
 /* storage-problems.c */
 void problems_of_storages(Problems *list);
-/* The same for one storage. */
+/* Reports the problems of one storage. */
 void problems_of_storage(Problems *list, const StorageConfig *s);
-/* Whether its usage has reached the limit of the alarm. */
+/* Whether the storage's usage has reached the limit of the alarm. */
 bool storage_is_nearly_full(Core *c, const StorageConfig *s);
 
-/* "2026-12-31", in UTC. */
+/* Formats a time as a day in UTC, such as "2026-12-31". */
 const char *problems_format_day(Problems *list, int64_t when);

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 
+#include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
-/* With these, I/O stops or data is damaged. */
+/* Whether the health check means that I/O stops or data is damaged. */
 static bool is_error(const char *code)
 {
         static const char *const codes[] = { "OSD_FULL",   "POOL_FULL",           "PG_AVAILABILITY",
@@ -41,7 +43,7 @@ static const char *find_remedy(const char *code)
         return NULL;
 }
 
-/* 0 if no check begins here. */
+/* Returns the length of the check's code at the beginning of the text, or 0 if there is none. */
 static size_t code_length(const char *text)
 {
         size_t n = strspn(text, "_ABCDEFGHIJKLMNOPQRSTUVWXYZ");
@@ -65,7 +67,6 @@ int reason_add_checks(const char *reason, json_object *findings)
 
         for (const char *end; *reason; reason = *end ? end + 2 : end) {
                 AUTO(freep) char *code = NULL;
-                AUTO_JSON *check = NULL;
                 size_t len = code_length(reason);
 
                 end = find_end(reason);
@@ -75,11 +76,9 @@ int reason_add_checks(const char *reason, json_object *findings)
                 if (!code)
                         return -ENOMEM;
                 code[len] = '\0';
-                check = json_object_new_object();
-                if (json_add_string(check, "code", code) < 0 || json_add_string(check, "summary", code + len + 2) < 0 ||
-                    json_add_string(check, "severity", is_error(code) ? "error" : "warning") < 0 ||
-                    json_add_string(check, "action", find_remedy(code)) < 0 || json_push(findings, TAKE(check)) < 0)
-                        return -ENOMEM;
+                TRY(json_push(findings, JSON_OBJECT(J_STRING("code", code), J_STRING("summary", code + len + 2),
+                                                    J_STRING("severity", is_error(code) ? "error" : "warning"),
+                                                    J_STRING("action", find_remedy(code)))));
                 n_errors += is_error(code);
         }
         return n_errors;

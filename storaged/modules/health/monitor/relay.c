@@ -33,13 +33,13 @@ typedef struct RelayPeer {
         char node[LINKS_NODE_MAX];
         uint64_t retry_usec; /* the pause after the last request, if that failed */
 
-        /* its events for us */
+        /* The peer's events for this node: */
         bool is_subscribing, is_lost;
         uint64_t subscribe_usec;
 
-        /* our events for it */
+        /* This node's events for the peer: */
         bool is_sending, has_gap;
-        uint64_t lease_usec; /* 0: it has not subscribed */
+        uint64_t lease_usec; /* when the peer's subscription ends; 0 if it has none */
         uint64_t send_usec, position;
 } RelayPeer;
 
@@ -71,7 +71,7 @@ static void advance_after(Monitor *m, uint64_t usec)
         timer_arm(m->core->event, &m->relay->timer, usec, on_timer, m);
 }
 
-/* If that time has not come yet, relay_advance() runs again then. */
+/* Whether the time has come. If not, schedules relay_advance() for that time. */
 static bool is_due(Monitor *m, uint64_t at_usec)
 {
         uint64_t now = now_usec();
@@ -81,7 +81,7 @@ static bool is_due(Monitor *m, uint64_t at_usec)
         return at_usec <= now;
 }
 
-/* `fn` is called in any case. */
+/* Posts a form to the peer. `fn` is called after a failure, too. */
 static void peer_post(RelayPeer *p, const char *path, StrBuf *form, link_fn fn)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -177,7 +177,7 @@ int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap
                 json_object *item = json_object_array_get_idx(batch, i);
                 int type = event_type_from_name(json_get_string(item, "type"));
 
-                if (type >= 0) /* we don't know who may see the types of later releases */
+                if (type >= 0) /* drop the types of later releases, since we don't know who may see them */
                         events_add(m, (EventType) type, json_get(item, "data"), false);
         }
         return 0;
@@ -193,7 +193,7 @@ static char *subscribers_dir(const Monitor *m)
         return dir;
 }
 
-/* For the next daemon. Without the note, events continue at the subscriber's next renewal. */
+/* Records the subscription for the next daemon. If that fails, events continue at the subscriber's next renewal. */
 static void note_subscription(const RelayPeer *p)
 {
         AUTO(freep) char *dir = subscribers_dir(p->monitor), *path = NULL;
@@ -260,7 +260,7 @@ static void on_sent(void *userdata, int status, const char *body, size_t len, co
         advance_after(p->monitor, 0);
 }
 
-/* Returns the number of events. */
+/* Writes the peer's next events into `batch`, and returns their number. */
 static size_t take_batch(RelayPeer *p, StrBuf *batch)
 {
         const EventLog *log = p->monitor->events->log;
@@ -296,7 +296,9 @@ static void peer_feed(RelayPeer *p)
                 note_subscription(p);
                 return;
         }
-        if (p->is_sending || !is_due(p->monitor, p->send_usec) || (take_batch(p, &batch) == 0 && !p->has_gap))
+        if (p->is_sending || !is_due(p->monitor, p->send_usec))
+                return;
+        if (take_batch(p, &batch) == 0 && !p->has_gap)
                 return;
         everywhere_add_param(&form, "events", batch.error ? "[]" : batch.data);
         everywhere_add_param(&form, "gap", p->has_gap || batch.error ? "1" : "0");

@@ -12,14 +12,14 @@ typedef struct Relay {
 
 /* Takes over the subscriptions that the last daemon served. */
 void relay_resume(Monitor *m);
-/* After the links to other nodes have ended. */
+/* Frees the peers. Call this after the links to other nodes have ended. */
 void relay_deinit(Relay *r);
 /* Sends what is due: there are new events, listeners or members. */
 void relay_advance(Monitor *m);
 /* Whether another node wants this node's events. */
 bool relay_is_feeding(const Monitor *m);
 
-/* Requests of another node. -EINVAL: it is not a member. */
+/* Subscribes another node to this node's events. Fails with -EINVAL if that node is not a member. */
 int relay_subscribe(Monitor *m, const char *node, struct storaged_error *err);
 /* `events` is a JSON array of {type, data}. has_gap: earlier events are missing. */
 int relay_receive(Monitor *m, const char *node, const char *events, bool has_gap, struct storaged_error *err);

@@ -69,7 +69,7 @@ static bool is_asking(const Monitor *m)
         return m->rounds->n_refreshing > 0 || background_task_is_running(m->core, &inspection_background_task);
 }
 
-/* A refresh or an inspection has ended. */
+/* Called when a refresh or an inspection has ended. Wakes the round after the last one. */
 static void note_answer(Core *c)
 {
         Monitor *m = health_module_state(c)->monitor;
@@ -123,7 +123,9 @@ static void format_checks(WatchedStorage *w, json_object *findings, StrBuf *to)
                 bool is_error = str_eq(severity, "error");
                 char shown[400];
 
-                if (!code || !summary || (!is_error && !str_eq(severity, "warning")))
+                const bool is_raised = is_error || str_eq(severity, "warning");
+
+                if (!code || !summary || !is_raised)
                         continue;
                 if ((is_error ? ++w->n_errors : ++w->n_warnings) > CHECKS_MAX)
                         continue;
@@ -207,8 +209,8 @@ static const char *find_value(const char *from, const char *end, const char *key
 }
 
 /*
- * A tree of ten thousand volumes would double the daemon's memory, so the text of host/worker/rows.c is scanned. A key
- * can't occur inside a string, where quotes are escaped.
+ * Counts the listed volumes by scanning the JSON text of host/worker/rows.c, since parsing ten thousand volumes would
+ * double the daemon's memory. A key can't occur inside a string, where quotes are escaped.
  */
 static void on_listed(void *call, const char *body, size_t len, const struct storaged_error *err)
 {
@@ -259,8 +261,9 @@ static void inspect_volumes(Job *j, Monitor *m, const char *id)
 }
 
 /*
- * The probes of these types, which need no guest's rights, also serve as the timer. An inspection of files reads every
- * image while starts wait, and on Proxmox VE it can find nothing that locks QEMU out.
+ * The periodic probes of these types trigger the inspection, and can't show by themselves whether guests have access.
+ * File storages are skipped on Proxmox VE, where nothing can lock QEMU out: their inspection reads every image while
+ * starts wait.
  */
 bool rounds_always_inspect(const Core *c, const StorageConfig *s)
 {
@@ -310,7 +313,9 @@ void rounds_request_inspection(Monitor *m, const char *id)
 {
         const WatchedStorage *w = storage_watch_find(m, id);
 
-        if (rounds_are_wanted(m) || (w && !m->core->is_stopping && is_due(m, w)))
+        const bool is_storage_due = w && !m->core->is_stopping && is_due(m, w);
+
+        if (rounds_are_wanted(m) || is_storage_due)
                 background_task_schedule(m->core, &inspection_background_task, DELAY_USEC);
 }
 
@@ -330,13 +335,13 @@ static void on_refreshed(void *userdata)
 {
         Core *c = userdata;
 
-        if (!health_module_state(c)->monitor) /* the storages outlive it */
+        if (!health_module_state(c)->monitor) /* the storages outlive the monitor */
                 return;
         health_module_state(c)->monitor->rounds->n_refreshing--;
         note_answer(c);
 }
 
-/* An unresponsive storage is asked by its own timer. */
+/* Refreshes each storage's status. An unresponsive storage is left to its own timer. */
 static void refresh_storages(Monitor *m)
 {
         Core *c = m->core;
@@ -354,7 +359,7 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         Monitor *m = health_module_state(job_get_core(j))->monitor;
 
         (void) data;
-        (void) job_notify_file_read(j, err); /* the last configuration stays in force */
+        (void) job_notify_file_read(j, err); /* after a failure, the last configuration stays in force */
         job_alarms_read(j);
         if (!rounds_are_wanted(m)) {
                 alarms_forget_suspects(m);
@@ -368,7 +373,7 @@ static int round_run(Job *j, void *data, struct storaged_error *err)
         return job_alarms_update(j, err);
 }
 
-/* On a fixed grid, so that the history misses no minute. */
+/* Schedules the next round on a fixed grid, so that the history misses no minute. */
 static void plan_next_round(Core *c)
 {
         uint64_t interval = health_module_state(c)->monitor->config.interval_s * USEC_PER_SEC;

@@ -15,7 +15,7 @@
 const char *const timeframe_names[N_TIMEFRAMES + 1] = { "hour", "day", "week", "month", "year" };
 static const int64_t steps[N_TIMEFRAMES] = { 60, 1800, 10800, 43200, 604800 };
 
-/* False for NaN, too. */
+/* Whether the value is between 0 and `max`. NaN is not. */
 static bool is_within(double value, double max)
 {
         return value >= 0 && value <= max;
@@ -111,7 +111,7 @@ void series_format(const Series *s, Timeframe timeframe, bool is_max, int64_t no
         jsonw_array_end(to);
 }
 
-/* Oldest first. */
+/* Collects the points of a timeframe, oldest first, and returns their number. */
 static size_t collect(const Series *s, Timeframe t, int64_t now, const SeriesPoint *ret[static SERIES_POINTS])
 {
         size_t n = 0;
@@ -125,7 +125,7 @@ static size_t collect(const Series *s, Timeframe t, int64_t now, const SeriesPoi
         return n;
 }
 
-/* Least squares, in bytes a second. */
+/* Returns the growth in bytes a second, by least squares. */
 static double slope_of(const SeriesPoint *const *points, size_t n)
 {
         double mean_time = 0, covariance = 0, variance = 0;

@@ -6,7 +6,7 @@
 
 #include "base/str.h"
 
-#define SERIES_POINTS 70 /* of each timeframe, as in Proxmox VE 8 */
+#define SERIES_POINTS 70 /* the points of each timeframe, as in Proxmox VE 8 */
 
 typedef enum Timeframe {
         TIMEFRAME_HOUR,
@@ -20,8 +20,8 @@ typedef enum Timeframe {
 extern const char *const timeframe_names[N_TIMEFRAMES + 1];
 
 typedef struct SeriesPoint {
-        uint64_t n;  /* samples; 0: unused */
-        double time; /* their mean, in Unix time */
+        uint64_t n;  /* the number of samples; 0 if the point is unused */
+        double time; /* the mean Unix time of the samples */
         double total, used, used_max;
         float latency, latency_max; /* seconds */
 } SeriesPoint;
@@ -34,14 +34,14 @@ typedef struct Series {
 } Series;
 
 typedef struct Forecast {
-        int64_t span;   /* seconds of history that it rests on; 0: too little for a forecast */
+        int64_t span;   /* the seconds of history behind the forecast; 0 if there are too few */
         int64_t growth; /* bytes a day */
-        int64_t full;   /* Unix time; 0: not within a hundred years */
+        int64_t full;   /* the Unix time at which the storage is full; 0 if not within a hundred years */
 } Forecast;
 
 /* Accepts any bytes: drops damaged points, and everything if the format or the location is another one. */
 void series_validate(Series *s, uint64_t location);
-/* `sample` counts as one, whatever its own n is. */
+/* Merges `sample` into the point as one sample, whatever its own `n` is. */
 void series_point_merge(SeriesPoint *p, const SeriesPoint *sample);
 /* Merges a sample into its point of each timeframe. */
 void series_add(Series *s, const SeriesPoint *sample);
@@ -49,5 +49,5 @@ void series_add(Series *s, const SeriesPoint *sample);
 void series_format(const Series *s, Timeframe timeframe, bool is_max, int64_t now, StrBuf *to);
 /* How fast the usage grows, and when the storage will be full. */
 Forecast series_forecast(const Series *s, int64_t now);
-/* When it would be full with that much more room; 0 as for `full`. */
+/* Returns when the storage would be full with `bytes` more space, or 0 if not within a hundred years. */
 int64_t forecast_postpone(const Forecast *f, uint64_t bytes);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What the parts of monitoring share. This includes none of them, so the includes of each part show which others it
- * uses. Other rooms include monitor.h.
+ * The state that the parts of monitoring share. This header includes none of the parts, so the includes of each part
+ * show which others it uses. Code outside monitoring includes monitor.h.
  */
 #include "core/problem/problem.h"
 #include "modules/health/monitor/notify-config.h"
@@ -18,7 +18,7 @@ typedef struct Monitor {
         const ProblemCheck *checks;
         tell_guests_fn tell_guests;
 
-        /* None of them is NULL. */
+        /* The parts of monitoring; none is NULL. */
         struct StorageWatch *storages; /* storage-watch.h */
         struct LunWatch *luns;         /* lun-watch.h */
         struct DeadHolders *holders;   /* holders.h */

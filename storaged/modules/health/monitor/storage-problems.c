@@ -14,7 +14,7 @@
 #include "wire/json-rows.h"
 
 #define FULL_ERROR_PERCENT 95
-#define THIN_WARNING_PERCENT 75u /* earlier, because running guests stop when it is full */
+#define THIN_WARNING_PERCENT 75u /* thin storages warn earlier, because running guests stop when one is full */
 #define THIN_ERROR_PERCENT 90
 #define FULL_DEGRADED_PERCENT 99
 #define FULL_MARGIN_PERCENT 2 /* the alarm ends this far below its limit, so that it does not flap */
@@ -25,8 +25,8 @@ static const char *const alarms[] = { "storage-full", "health-check", "storage-u
 #define N_ALARMS (sizeof(alarms) / sizeof(alarms[0]))
 
 /*
- * A quota or a file system's reserve can leave nothing available, although much is unused. A storage whose volumes are
- * made elsewhere, such as LUNs, never has free space.
+ * Returns the storage's usage in percent. A quota or a file system's reserve can leave nothing available, which counts
+ * as 100. A storage whose volumes are made elsewhere, such as LUNs, never has free space, and counts as 0.
  */
 static double percent_used(Core *c, const StorageConfig *s)
 {
@@ -110,7 +110,10 @@ static void add_check(Problems *list, const StorageConfig *s, json_object *check
         problem_add(list, &p, "%s", summary);
 }
 
-/* A storage that locks guests out is only degraded: those with another user, or with disks of their own, may start. */
+/*
+ * Adds the findings of the last inspection. A storage that locks guests out is only degraded: guests with another user,
+ * or with disks of their own, may start.
+ */
 static void add_inspected(Problems *list, const StorageConfig *s, const WatchedStorage *w, json_object *current)
 {
         bool is_monitored = rounds_are_wanted(health_module_state(list->core)->monitor);
@@ -180,7 +183,7 @@ static void check_holders(Problems *list, const StorageConfig *s)
 static void check_failure(Problems *list, const StorageConfig *s, const char *cause)
 {
         const StorageStatus *status = storage_get_status(list->core, s);
-        const char *node = list->core->node, *reason = s->broken ?: cause ?: status->reason;
+        const char *node = list->core->node, *failure = cause ?: status->reason, *reason = s->broken ?: failure;
         Problem p = { "INACTIVE",
                       SEVERITY_ERROR,
                       s->id,
@@ -188,7 +191,7 @@ static void check_failure(Problems *list, const StorageConfig *s, const char *ca
                       .remedy = "remove the cause; pvesm status shows when it works again",
                       .alarm = { "storage-unusable", .is_shared = s->is_shared } };
 
-        /* Nothing ends until it is active again, not even when one kind of failure turns into the other. */
+        /* No alarm ends until the storage is active again, not even when one kind of failure turns into another. */
         for (size_t i = 0; i < N_ALARMS; i++)
                 problem_undecided(list, alarms[i], s->id);
         if (!s->broken && status->state == STORAGE_UNKNOWN)

@@ -16,6 +16,7 @@
 #include "modules/health/monitor/state.h"
 #include "modules/san/lun-storages.h"
 #include "modules/san/lun.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TOUCH_DELAY_USEC (100 * USEC_PER_MSEC)
@@ -98,14 +99,16 @@ static json_object *describe_lun(const Monitor *m, json_object *lun)
         if (json_copy_members(row, lun, keys) < 0)
                 return NULL;
         /* The inventory lacks the paths that the kernel has deleted. */
-        if (w && w->n_expected > w->n_paths &&
-            (json_add_uint(row, "n_paths", w->n_expected) < 0 ||
-             (str_eq(json_get_string(lun, "state"), "ok") && json_add_string(row, "state", "degraded") < 0)))
-                return NULL;
+        if (w && w->n_expected > w->n_paths)
+                JSON_SET(row, J_UINT("n_paths", w->n_expected),
+                         J_IF(str_eq(json_get_string(lun, "state"), "ok"), J_STRING("state", "degraded")));
         return TAKE(row);
 }
 
-/* Nothing can be read from a LUN without paths, so only the last inventory tells whose it is. */
+/*
+ * Keeps a LUN without paths with its storage. Nothing can be read from such a LUN, so only the last inventory shows its
+ * owner.
+ */
 static void keep_lost_luns(const Monitor *m, const WatchedStorage *w, json_object *by_storage)
 {
         const StorageConfig *s = config_find(m->core->config, w->id);
@@ -133,7 +136,10 @@ static bool offers_luns(const Core *c, const StorageConfig *s)
         return storage_has_trait(s, STORAGED_TRAIT_LUNS) && storage_config_is_enabled_on(s, c->node);
 }
 
-/* Such a storage has every map as a volume, and may have thousands, so it names only those in trouble. */
+/*
+ * Adds the multipath maps that are in trouble. A storage of whole LUNs may have thousands, so its status names only
+ * these.
+ */
 static void add_troubled_maps(const Monitor *m, json_object *to)
 {
         json_object *lun;
@@ -146,7 +152,7 @@ static void add_troubled_maps(const Monitor *m, json_object *to)
         }
 }
 
-/* True if there are any. */
+/* Assigns the LUNs that resemble a volume group to its storage. Returns whether there are any. */
 static bool take_lookalikes(Monitor *m, json_object *luns)
 {
         AUTO_JSON *by_storage = json_object_new_object();
@@ -220,7 +226,10 @@ static uint64_t definition_of(const StorageConfig *s)
         return hash;
 }
 
-/* A storage that reuses an id for another place must not inherit its history. Stored in the history's file. */
+/*
+ * Returns a fingerprint of where the storage is. The history's file has it, so that a storage that reuses an id does
+ * not inherit the old history.
+ */
 static uint64_t location_of(const StorageConfig *s)
 {
         static const char *const keys[] = { "path", "export", "vgname", "thinpool", "pool", "fs-name" };

@@ -10,12 +10,13 @@ typedef struct Monitor Monitor;
 typedef struct WatchedStorage {
         LIST_ENTRY(WatchedStorage) entry;
         StrMapEntry by_id;
-        uint64_t definition, location, state; /* fingerprints */
+        uint64_t definition, location, state; /* fingerprints, by which changes are noticed */
         uint64_t published_used, published_total, published_usec;
-        bool is_touched;         /* a volume has changed, so the status is to be refreshed */
-        json_object *luns;       /* that it is on, as its status shows them; or NULL */
-        json_object *lookalikes; /* [{wwid, kind}]: LUNs with a copy or a namesake of its volume group; or NULL */
-        json_object *open_twice; /* [{volume, node}]: open here and on that node; or NULL */
+        bool is_touched;   /* a volume has changed, so the status is to be refreshed */
+        json_object *luns; /* the LUNs that the storage is on, as its status shows them; or NULL */
+        /* [{wwid, kind}]: LUNs with a copy of the volume group, or another group of its name; or NULL */
+        json_object *lookalikes;
+        json_object *open_twice; /* [{volume, node}]: volumes that are open both here and on that node; or NULL */
         bool are_openers_known;
 
         SeriesPoint minute; /* samples that are not in the history yet */
@@ -24,7 +25,7 @@ typedef struct WatchedStorage {
         uint64_t inspected_usec; /* 0: an inspection is due */
         char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
         uint64_t asked_usec;     /* the last inspection, even if volumes have changed since; 0: one is due */
-        bool locks_guests_out;   /* according to one of those checks */
+        bool locks_guests_out;   /* a health check says that guests can't write their disks */
         unsigned n_warnings, n_errors;
         bool are_volumes_known;
         uint64_t n_volumes, volume_bytes;
@@ -39,17 +40,17 @@ typedef struct StorageWatch {
 
 /* Forgets all storages. */
 void storage_watch_deinit(StorageWatch *w);
-/* Valid until storage.cfg is read again. NULL if there is none. */
+/* Returns the storage's entry or NULL. The entry is valid until storage.cfg is read again. */
 WatchedStorage *storage_watch_find(const Monitor *m, const char *id);
-/* storage.cfg has changed. */
+/* Updates the entries after storage.cfg has changed. */
 void storage_watch_sync(Monitor *m);
-/* The storage's status was refreshed. */
+/* Records and publishes the storage's status after a refresh. */
 void storage_watch_take_status(Monitor *m, const char *id);
-/* One of its volumes has changed. */
+/* Schedules a refresh, because one of the storage's volumes has changed. */
 void storage_watch_touch(Monitor *m, const char *id);
-/* There is a new inventory of LUNs. */
+/* Assigns the LUNs of a new inventory to their storages. */
 void storage_watch_take_luns(Monitor *m);
-/* Borrowed, or NULL. */
+/* Returns the storage's LUNs, borrowed, or NULL. */
 json_object *storage_watch_get_luns(const Core *c, const char *id);
-/* Its problems have changed, though its plugin's status has not. */
+/* Publishes the storage's status because its problems have changed, although the plugin's status has not. */
 void storage_watch_announce(Monitor *m, const char *id);
