@@ -548,8 +548,8 @@ struct storaged_plugin {
         /*
          * Identifies the storage that this node reaches, so that nodes can compare. Called on all nodes before a shared
          * storage is added, when a node joins, and by `pvesm doctor`; after `start`, maybe without activate_storage.
-         * MOVE_PHASE_NONE and MARK_LOOK must change and mount nothing. MARK_WRITE and MARK_REMOVE are only used where
-         * the storage is activated; a type with a unique `id` ignores them. Returns an error if the storage can't be
+         * MARK_NONE and MARK_LOOK must change and mount nothing. MARK_WRITE and MARK_REMOVE are only used where the
+         * storage is activated; a type with a unique `id` ignores them. Returns an error if the storage can't be
          * reached.
          */
         int (*identify)(void *self, const struct storaged_identify_spec *spec, struct storaged_identity *ret,
@@ -594,10 +594,9 @@ struct storaged_plugin {
 
         /*
          * Tries a storage that is not defined yet, after `start` and without activate_storage. It must leave nothing
-         * behind and clean nothing up: the storage may be in use elsewhere. With MOVE_PHASE_NONE it shows that this
-         * node can use the storage, if possible by creating and removing something named after spec->name, which is
-         * always set. The other marks and `ret_identity` are as for `identify`. Without this operation a dry run only
-         * identifies.
+         * behind and clean nothing up: the storage may be in use elsewhere. With MARK_NONE it shows that this node can
+         * use the storage, if possible by creating and removing something named after spec->name, which is always set.
+         * The other marks and `ret_identity` are as for `identify`. Without this operation a dry run only identifies.
          */
         int (*try_storage)(void *self, const struct storaged_identify_spec *spec, struct storaged_trial *ret,
                            struct storaged_identity *ret_identity, STORAGED_ERR);

@@ -144,17 +144,17 @@ enum storaged_mark {
 
 struct storaged_identify_spec {
         uint32_t size;
-        uint32_t move_state; /* enum storaged_mark */
-        const char *name;    /* of the mark: 32 hexadecimal digits, unique for each check; NULL with MOVE_PHASE_NONE */
+        uint32_t mark;    /* enum storaged_mark */
+        const char *name; /* of the mark: 32 hexadecimal digits, unique for each check; NULL with MARK_NONE */
 };
 
 /* What a storage is, as seen from this node. Nodes that reach the same storage return the same `kind` and `id`. */
 struct storaged_identity {
         uint32_t size;
-        uint32_t move_state; /* enum storaged_mark */
-        char kind[32];       /* what `id` is: "vg-uuid", "ceph-pool", "nfs-export", "directory" */
-        char id[256];        /* unique id that the storage itself provides; "": it has none, only a mark is proof */
-        char detail[256];    /* for people: where it was found; may differ between nodes */
+        uint32_t mark;    /* enum storaged_mark */
+        char kind[32];    /* what `id` is: "vg-uuid", "ceph-pool", "nfs-export", "directory" */
+        char id[256];     /* unique id that the storage itself provides; "": it has none, only a mark is proof */
+        char detail[256]; /* for people: where it was found; may differ between nodes */
 };
 
 /* A finding of a health check. */
