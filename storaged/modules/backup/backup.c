@@ -25,9 +25,8 @@ typedef struct Reading {
 static int read_file(Core *c, void *data, struct storaged_error *err)
 {
         const Reading *x = data;
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/%s", c->paths.cluster, x->file)
-                        ?: fs_read_file(path, BACKUP_FILE_MAX, x->ret, x->ret_len);
+        AUTO(freep) char *path = xasprintf("%s/%s", c->paths.cluster, x->file);
+        int r = fs_read_file(path, BACKUP_FILE_MAX, x->ret, x->ret_len);
 
         return r < 0 && r != -ENOENT
                        ? error_set(err, r, "can't read %s/%s: %s", c->paths.cluster, x->file, fs_strerror(r))
@@ -41,7 +40,7 @@ int job_backup_read(Job *j, const char *file, char **ret, size_t *ret_len, struc
         return job_in_io_thread(j, read_file, &(Reading) { file, ret, ret_len }, err);
 }
 
-/* find would take the empty mount point for the directory. */
+/* Fails if the cluster file system is not mounted, since find(1) would list the empty mount point without an error. */
 static int check_mounted(Core *c, void *unused, struct storaged_error *err)
 {
         int r = fs_exists(c->paths.config);
@@ -71,7 +70,7 @@ int job_backup_list(Job *j, StrList *ret, struct storaged_error *err)
 
 typedef struct Packing {
         StrBuf plain, *packed;
-        json_object *guests; /* those that it has: {"/100.conf": 1} */
+        json_object *guests; /* the guests that are in the archive so far: {"/100.conf": 1} */
 } Packing;
 
 static void packing_deinit(Packing *p)
@@ -88,7 +87,7 @@ static int compress_all(void *data, atomic_bool *is_ending, struct storaged_erro
         return tar_finish(&p->plain, p->packed) < 0 ? error_oom(err) : 0;
 }
 
-/* What a restore would refuse is no backup. */
+/* Refuses to make a backup that is too large for a restore to accept. */
 static int refuse_size(Job *j, struct storaged_error *err)
 {
         return error_set(err, -EFBIG, "%s has more than %u MiB, or %u MiB when compressed: move large files elsewhere",
@@ -142,7 +141,10 @@ int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err)
         AUTO(packing_deinit) Packing p = { .packed = ret, .guests = json_object_new_object() };
         int r = 1;
 
-        /* The file of a guest that migrates meanwhile is no longer where it was listed. */
+        /*
+         * List the files again until no guest is missing: the file of a guest that migrates meanwhile is no longer
+         * where it was listed.
+         */
         for (unsigned round = 0; r > 0 && round < ROUNDS_MAX; round++)
                 r = add_files(j, &p, round == 0, err);
         if (r >= 0)

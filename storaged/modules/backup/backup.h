@@ -7,11 +7,11 @@
 #define BACKUP_PLAIN_MAX (256u << 20) /* twice what pmxcfs holds */
 #define BACKUP_FILE_MAX (16u << 20)
 
-/* Reply: `raw` is a tar.gz file. It has secrets. */
+/* Makes a backup. The reply's `raw` is a tar.gz file, which contains secrets. */
 void backup_create(Core *c, reply_fn fn, void *userdata);
 
 typedef struct RestoreSpec {
-        const char *archive; /* all three stay the caller's, until the reply */
+        const char *archive; /* the caller keeps `archive` and `only` alive until the reply */
         size_t len;
         const char *only; /* files and directories, separated by commas; NULL: all */
         bool is_dry_run;
@@ -20,11 +20,11 @@ typedef struct RestoreSpec {
 /* Reply: {"files": [{"path", "action", "reason"?}], "unchanged", "previous"?, "warning"?}. */
 void backup_restore(Core *c, const RestoreSpec *spec, reply_fn fn, void *userdata);
 
-/* --- within this room */
+/* --- within this module */
 
 /* The regular files of the cluster directory, sorted, without the locks. */
 int job_backup_list(Job *j, StrList *ret, struct storaged_error *err);
-/* The caller frees *ret, which is NULL if there is no such file. */
+/* Reads a file of the cluster directory. The caller frees *ret, which is NULL if there is no such file. */
 int job_backup_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err);
 /* Appends a tar.gz file of all that a backup holds. */
 int job_backup_pack(Job *j, StrBuf *ret, struct storaged_error *err);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The evidence is what runs, what other guests have, and the marks of moves, both present and in the backup. */
+/* The evidence is what runs, what other guests have, and the move states of volumes, both present and in the backup. */
 #include "modules/backup/guests.h"
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "core/record-kinds.h"
@@ -12,7 +13,7 @@ void present_guests_deinit(PresentGuests *now)
 {
         inventory_deinit(&now->inventory);
         places_deinit(&now->places);
-        answers_deinit(&now->marks);
+        answers_deinit(&now->move_states);
         *now = (PresentGuests) { 0 };
 }
 
@@ -31,8 +32,9 @@ static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct st
 
         if (!storages)
                 return 0;
-        r = config_parse(c->schema, storages->data, storages->len, &config)
-                    ?: places_collect_all(c, config, &now->places);
+        r = config_parse(c->schema, storages->data, storages->len, &config);
+        if (r == 0)
+                r = places_collect_all(c, config, &now->places);
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g)
                         if (r >= 0 && !n->volid && n->path)
@@ -51,12 +53,12 @@ static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct st
         return r;
 }
 
-/* A node that does not answer must not hide what the others know. */
+/* Reads the present guests and moves. A node that does not answer must not hide what the others know. */
 static int read_present(Job *j, const Tar *backup, PresentGuests *now, struct storaged_error *err)
 {
         const InventoryQuery all = { INVENTORY_VISIBLE }, some = { INVENTORY_VISIBLE, .trusts_configs = true };
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/moves" }, &now->marks, &why);
+        int r = job_ask(j, &(EverywhereCall) { .method = "GET", .path = "/moves" }, &now->move_states, &why);
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
 
@@ -92,7 +94,7 @@ static int has_record(const Core *c, const Tar *backup, const RecordKind *kind, 
         return backup_find(backup, path + strlen(c->paths.cluster) + 1) ? 1 : record_exists(&c->paths, kind, volid);
 }
 
-/* That another guest has a shared disk proves nothing. */
+/* Flags the guest's shared disks, since it proves nothing that another guest has one of them. */
 static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
 {
         const Search *s = data;
@@ -103,23 +105,26 @@ static int flag_shared_disks(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* The id of a local volume means another volume on each node. */
-static int has_local_mark(const Core *c, const Search *s, const char *volid)
+/*
+ * Returns 1 if the volume has a move state on the guest's node. The id of a local volume means another volume on each
+ * node.
+ */
+static int has_local_move_state(const Core *c, const Search *s, const char *volid)
 {
         if (str_eq(s->guest->node, c->node))
                 return record_exists(&c->paths, &local_volume_move_state_record_kind, volid);
-        for (size_t i = 0; i < s->now->marks.n; i++) {
-                const NodeAnswer *answer = &s->now->marks.items[i];
+        for (size_t i = 0; i < s->now->move_states.n; i++) {
+                const NodeAnswer *answer = &s->now->move_states.items[i];
 
-                JSON_EACH (mark, answer->data)
+                JSON_EACH (move_state, answer->data)
                         if (str_eq(answer->node, s->guest->node) &&
-                            volid_is_same(json_get_string(mark, "volume"), volid))
+                            volid_is_same(json_get_string(move_state, "volume"), volid))
                                 return 1;
         }
         return 0;
 }
 
-static int find_mark(Core *c, void *data, struct storaged_error *err)
+static int find_move_state(Core *c, void *data, struct storaged_error *err)
 {
         const Search *s = data;
 
@@ -128,8 +133,9 @@ static int find_mark(Core *c, void *data, struct storaged_error *err)
 
                 if (!n->volid || n->role == DISK_REF_BACKING) /* a template never changes, so it is never outdated */
                         continue;
-                r = has_record(c, s->backup, &volume_move_state_record_kind, n->volid)
-                            ?: has_local_mark(c, s, n->volid);
+                r = has_record(c, s->backup, &volume_move_state_record_kind, n->volid);
+                if (r == 0)
+                        r = has_local_move_state(c, s, n->volid);
                 if (r < 0)
                         return error_set(err, r, "can't read the mark of volume '%s': %s", n->volid, fs_strerror(r));
                 if (r > 0) {
@@ -146,11 +152,12 @@ int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMe
         const char *node = strchr(m->name, '/') + 1;
         AUTO(guest_deinit) Guest then = { 0 };
         Search search = { backup, now, &then, &ret->evidence };
-        int r = now->is_read ? 0 : read_present(j, backup, now, err);
+        int r;
 
-        if (r < 0)
-                return r;
-        r = guestconf_read(m->data, m->len, &then) ?: str_printf(&then.node, "%.*s", (int) strcspn(node, "/"), node);
+        if (!now->is_read)
+                TRY(read_present(j, backup, now, err));
+        r = guestconf_read(m->data, m->len, &then);
+        then.node = xstrndup(node, strcspn(node, "/"));
         then.vmid = strtoull(strrchr(m->name, '/') + 1, NULL, 10);
         if (r == -ENOMEM)
                 return error_oom(err);
@@ -164,5 +171,5 @@ int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMe
         r = job_in_io_thread(j, flag_shared_disks, &search, err);
         if (r < 0 || restore_find_conflict(&then, &now->inventory, &now->places, ret))
                 return r;
-        return job_in_io_thread(j, find_mark, &search, err);
+        return job_in_io_thread(j, find_move_state, &search, err);
 }

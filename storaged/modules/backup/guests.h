@@ -4,13 +4,13 @@
 #include "core/nodes/everywhere.h"
 #include "modules/backup/rules.h"
 
-/* The guests as they are now. Zeroed: they are read when they are first needed. */
+/* The guests as they are now. A zeroed struct is filled when it is first needed. */
 typedef struct PresentGuests {
         Inventory inventory;
-        Places places; /* of the backup's storages */
-        Answers marks; /* of each node */
+        Places places;       /* the places of the backup's storages */
+        Answers move_states; /* the move states that each node has reported */
         bool is_read;
-        char unknown[STORAGED_ERROR_TEXT]; /* why some may be missing; or "" */
+        char unknown[STORAGED_ERROR_TEXT]; /* why some guests may be missing; or "" */
 } PresentGuests;
 
 void present_guests_deinit(PresentGuests *now);

@@ -23,6 +23,7 @@
 #include "modules/backup/rules.h"
 #include "modules/guest/ha-volumes.h"
 #include "modules/guest/inventory.h"
+#include "wire/json-literal.h"
 
 #define FILE_WAIT_USEC UINT64_C(20000000)
 #define GUESTS_WARNING                                                                                            \
@@ -43,12 +44,12 @@ typedef struct Restore {
         bool has_storages;   /* storage.cfg exists */
         PresentGuests present;
         char separating[NODE_NAME_MAX]; /* a node that is being separated; or "" */
-        char separated[NODE_NAME_MAX];  /* one that was separated since the backup; or "" */
+        char separated[NODE_NAME_MAX];  /* a node that was separated since the backup; or "" */
         json_object *rows;
         bool adds_guests;
         StrList redefined;            /* storages that come back, or get another definition */
-        StrList pruned;               /* others that get another rule for deleting backups */
-        unsigned n[RESTORE_SKIP + 1]; /* files by their action */
+        StrList pruned;               /* other storages, whose rule for deleting backups changes */
+        unsigned n[RESTORE_SKIP + 1]; /* the number of files for each action */
 } Restore;
 
 static void restore_free(void *data)
@@ -92,7 +93,7 @@ static bool is_of_removed_node(const Core *c, const Restore *x, const char *file
         return removed_find(&x->removed, node) && !membership_find(c->members, node) && !str_eq(node, c->node);
 }
 
-/* Such a record is named after its storage, or after a volume of it. */
+/* Whether the storage of a record is defined now. The record is named after its storage, or after a volume of it. */
 static bool has_storage(const Core *c, const Restore *x, const BackupRule *rule, const char *file)
 {
         char id[STORAGE_ID_MAX];
@@ -116,7 +117,7 @@ static bool is_damaged(const BackupRule *rule, const TarMember *m)
                                             record_parse(rule->kind, NULL, m->data, m->len, &record) < 0);
 }
 
-/* The id of a removed node may be a member's by now, and the record would shut that one out. */
+/* Copies the list of removed nodes without the ids that belong to members now, which the list would shut out. */
 static void drop_members(const Core *c, const TarMember *m, StrBuf *ret)
 {
         size_t n = 0;
@@ -153,14 +154,16 @@ static int load_removed(Core *c, void *removed, struct storaged_error *err)
         return removed_load(&c->paths, removed, err);
 }
 
-/* Once the node has left, it has only its own journal. A backup is at least as new as its newest file. */
+/*
+ * Finds separations that are under way, or have ended since the backup's newest file. A node that has left has only its
+ * own copy of the journal.
+ */
 static int find_separations(Job *j, Restore *x, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
         uint64_t made = 0;
-        int r = job_record_list(j, &separation_record_kind, &journals, err)
-                        ?: job_record_list(j, &separation_copy_record_kind, &journals, err);
-
+        TRY(job_record_list(j, &separation_record_kind, &journals, err));
+        TRY(job_record_list(j, &separation_copy_record_kind, &journals, err));
         x->separating[0] = x->separated[0] = '\0';
         VEC_EACH (m, &x->tar.members)
                 made = m->mtime > made ? m->mtime : made;
@@ -173,14 +176,16 @@ static int find_separations(Job *j, Restore *x, struct storaged_error *err)
                 else if (made < json_get_uint(leave, "time", json_get_uint(journal->data, "time", UINT64_MAX)))
                         (void) snprintf(x->separated, sizeof(x->separated), "%s", node);
         }
-        return r;
+        return 0;
 }
 
-static int survey(Job *j, Restore *x, struct storaged_error *err)
+static int scan_present_files(Job *j, Restore *x, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        int r = job_backup_list(j, &files, err) ?: job_read_config(j, err);
+        int r = job_backup_list(j, &files, err);
 
+        if (r == 0)
+                r = job_read_config(j, err);
         present_guests_deinit(&x->present);
         json_object_put(x->guests);
         json_object_put(x->rows);
@@ -207,7 +212,7 @@ static int survey(Job *j, Restore *x, struct storaged_error *err)
 typedef struct Loss {
         char id[STORAGE_ID_MAX];
         char what[128];    /* continues "the backup ..." */
-        uint32_t contents; /* whose users it harms */
+        uint32_t contents; /* the content types whose users are harmed */
 } Loss;
 
 typedef VEC(Loss) Losses;
@@ -273,8 +278,9 @@ static int check_unused(Core *c, void *data, struct storaged_error *err)
 
                 if (!(loss->contents & STORAGED_CONTENT_IMAGES))
                         continue;
-                r = held_each_on(&c->paths, loss->id, false, stop_at_lease, NULL, err)
-                            ?: held_each_on(&c->paths, loss->id, true, stop_at_lease, NULL, err);
+                r = held_each_on(&c->paths, loss->id, false, stop_at_lease, NULL, err);
+                if (r == 0)
+                        r = held_each_on(&c->paths, loss->id, true, stop_at_lease, NULL, err);
                 if (r < 0 && r != -EEXIST && r != -EBADMSG)
                         return r;
                 if (r < 0 || record_exists(&c->paths, &drain_record_kind, loss->id) != 0)
@@ -283,7 +289,10 @@ static int check_unused(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* A guest has no lease while it is stopped, or on a storage that Proxmox VE activates by itself. */
+/*
+ * Refuses a loss that harms a guest. Leases don't suffice: a guest has none while it is stopped, or on a storage that
+ * Proxmox VE activates by itself.
+ */
 static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *err)
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .trusts_configs = true };
@@ -301,7 +310,7 @@ static int check_no_guests(Job *j, const Losses *lost, struct storaged_error *er
         return 0;
 }
 
-/* The inventory lacks a stopped unit, and a domain whose node is down. */
+/* Refuses a loss that harms an HA resource. The inventory lacks a stopped unit, and a domain whose node is down. */
 static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error *err)
 {
         VEC_EACH (loss, lost) {
@@ -316,7 +325,10 @@ static int check_no_ha_guests(Job *j, const Losses *lost, struct storaged_error 
         return 0;
 }
 
-/* The old definitions would give each side the storages of the other. */
+/*
+ * Refuses to restore storage.cfg across a separation: the old definitions would give each side the storages of the
+ * other.
+ */
 static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
 {
         TRY(find_separations(j, x, err));
@@ -332,13 +344,17 @@ static int check_no_separation(Job *j, Restore *x, struct storaged_error *err)
         return 0;
 }
 
-/* A definition that is gone or damaged can't be compared, so only the user knows whether the old one is right. */
+/*
+ * Lists the storages to warn of. If a definition is gone or damaged, only the user knows whether the old one is right.
+ */
 static int note_storages(Restore *x, const Config *present, const Config *old)
 {
         for (size_t i = 0; i < old->n_storages; i++) {
                 const StorageConfig *then = old->storages[i], *now = config_find(present, then->id);
 
-                if (!now || (now->broken && !then->broken) || restore_find_difference(now, then))
+                bool is_lost = !now || (now->broken && !then->broken);
+
+                if (is_lost || restore_find_difference(now, then))
                         strlist_append(&x->redefined, then->id);
                 else if (restore_changes_retention(now, then))
                         strlist_append(&x->pruned, then->id);
@@ -346,7 +362,10 @@ static int note_storages(Restore *x, const Config *present, const Config *old)
         return 0;
 }
 
-/* Guests count only before the restore has added its own. */
+/*
+ * Checks the backup's storage.cfg. `with_guests` is set only in the first pass, before the restore has added guests
+ * itself.
+ */
 static int check_storages(Job *j, Restore *x, const StrBuf *text, bool with_guests, struct storaged_error *err)
 {
         AUTO(losses_deinit) Losses lost = { 0 };
@@ -386,13 +405,12 @@ typedef struct FileWrite {
 static int write_file(Core *c, void *data, struct storaged_error *err)
 {
         const FileWrite *w = data;
-        AUTO(freep) char *path = NULL, *dir = NULL;
-        mode_t mode = backup_get_mode(w->file);
-        int r = str_printf(&path, "%s/%s", c->paths.cluster, w->file)
-                        ?: str_printf(&dir, "%.*s", (int) (strrchr(path, '/') - path), path)
-                        ?: fs_mkdir_p(dir, str_skip(w->file, "priv/") ? 0700 : 0755)
-                        ?: fs_write_fenced(path, w->content->data, w->content->len, mode, &w->fence);
+        AUTO(freep) char *path = xasprintf("%s/%s", c->paths.cluster, w->file);
+        AUTO(freep) char *dir = xstrndup(path, (size_t) (strrchr(path, '/') - path));
+        int r = fs_mkdir_p(dir, str_skip(w->file, "priv/") ? 0700 : 0755);
 
+        if (r == 0)
+                r = fs_write_fenced(path, w->content->data, w->content->len, backup_get_mode(w->file), &w->fence);
         return r < 0 ? error_set(err, r, "can't write %s/%s: %s", c->paths.cluster, w->file, fs_strerror(r)) : 0;
 }
 
@@ -400,41 +418,37 @@ static int job_write(Job *j, const char *file, const StrBuf *content, const Clus
                      struct storaged_error *err)
 {
         FileWrite w = { file, content };
-        int r = cluster_lock_prove(lock, &w.fence, err) ?: job_in_io_thread(j, write_file, &w, err);
+        int r = cluster_lock_prove(lock, &w.fence, err);
 
+        if (r == 0)
+                r = job_in_io_thread(j, write_file, &w, err);
         fence_deinit(&w.fence);
         return r;
 }
 
-static int note(Restore *x, const char *file, enum restore_action action, const char *reason,
-                struct storaged_error *err)
+/* Counts and lists what happens to a file. Returns 0. */
+static int note(Restore *x, const char *file, enum restore_action action, const char *reason)
 {
-        json_object *row = action == RESTORE_SAME ? NULL : json_push_object(x->rows);
-
         x->n[action]++;
-        if (action != RESTORE_SAME &&
-            (json_add_string(row, "path", file) < 0 || json_add_string(row, "action", actions[action]) < 0 ||
-             json_add_string(row, "reason", reason) < 0))
-                return error_oom(err);
+        if (action != RESTORE_SAME)
+                json_array_append(x->rows, JSON_OBJECT(J_STRING("path", file), J_STRING("action", actions[action]),
+                                                       J_STRING("reason", reason)));
         return 0;
 }
 
 /*
- * Appends why a guest is left out after all. Against evidence the user has to name the very file; where there is none
- * to be had, its directory will do.
+ * Appends why a guest is left out, if it is. To override evidence that its file is outdated, the user has to name that
+ * very file. If nothing could be checked, naming its directory is enough.
  */
-static int doubt_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
+static int explain_skipped_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
 {
         AUTO(guest_doubts_deinit) GuestDoubts doubts = { STRBUF_INIT, STRBUF_INIT };
-        int r;
 
         if (strlist_has(&x->only, m->name))
                 return 0;
-        r = x->present.is_read ? 0 : find_separations(j, x, err);
-        if (r >= 0)
-                r = job_find_outdated(j, &x->present, &x->tar, m, &doubts, err);
-        if (r < 0)
-                return r;
+        if (!x->present.is_read)
+                TRY(find_separations(j, x, err));
+        TRY(job_find_outdated(j, &x->present, &x->tar, m, &doubts, err));
         if (doubts.evidence.len > 0)
                 strbuf_adds(ret, doubts.evidence.data);
         else if (*x->separated || *x->separating)
@@ -444,24 +458,23 @@ static int doubt_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, stru
                 strbuf_adds(ret, ": name this file with --only, then correct it");
         else if (doubts.unknown.len > 0 && !is_named(x, m->name))
                 strbuf_adds(ret, doubts.unknown.data);
-        r = strbuf_error(ret) ?: strbuf_error(&doubts.evidence) ?: strbuf_error(&doubts.unknown);
-        return r < 0 ? error_oom(err) : 0;
+        if (strbuf_error(ret) < 0 || strbuf_error(&doubts.evidence) < 0 || strbuf_error(&doubts.unknown) < 0)
+                return error_oom(err);
+        return 0;
 }
 
-/* Writes only with a lock. */
+/* Decides about one file, and writes it unless `lock` is NULL. */
 static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLock *lock, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         const BackupRule rule = backup_get_rule(m->name);
-        AUTO(strbuf_deinit) StrBuf content = STRBUF_INIT, doubt = STRBUF_INIT;
+        AUTO(strbuf_deinit) StrBuf content = STRBUF_INIT, objection = STRBUF_INIT;
         AUTO(freep) char *now = NULL;
         const char *reason, *base = strrchr(m->name, '/');
         enum restore_action action;
         size_t len = 0;
-        int r = rule.restore == RESTORE_NEVER ? 0 : job_backup_read(j, m->name, &now, &len, err);
-
-        if (r < 0)
-                return r;
+        if (rule.restore != RESTORE_NEVER)
+                TRY(job_backup_read(j, m->name, &now, &len, err));
         if (get_content(c, &rule, m, &content) < 0)
                 return error_oom(err);
         action = restore_decide(&rule,
@@ -474,48 +487,53 @@ static int restore_file(Job *j, Restore *x, const TarMember *m, const ClusterLoc
                                                   .is_node_removed = is_of_removed_node(c, x, m->name) },
                                 &reason);
         if (action != RESTORE_ADD && action != RESTORE_REPLACE)
-                return note(x, m->name, action, reason, err);
-        if (rule.is_guest && (r = doubt_guest(j, x, m, &doubt, err)) < 0)
-                return r;
-        if (doubt.len > 0)
-                return note(x, m->name, RESTORE_SKIP, doubt.data, err);
+                return note(x, m->name, action, reason);
+        if (rule.is_guest)
+                TRY(explain_skipped_guest(j, x, m, &objection, err));
+        if (objection.len > 0)
+                return note(x, m->name, RESTORE_SKIP, objection.data);
         if (rule.is_guest && json_add_int(x->guests, base, 1) < 0)
                 return error_oom(err);
         x->adds_guests |= rule.is_guest;
         if (str_eq(m->name, BACKUP_STORAGES))
-                r = check_storages(j, x, &content, !lock, err);
-        if (r >= 0 && lock)
-                r = job_write(j, m->name, &content, lock, err);
-        if (r >= 0 && lock)
+                TRY(check_storages(j, x, &content, !lock, err));
+        if (lock) {
+                TRY(job_write(j, m->name, &content, lock, err));
                 job_log(j, "restored %s", m->name);
-        if (r < 0)
-                return r;
-        return note(x, m->name, action, NULL, err);
+        }
+        return note(x, m->name, action, NULL);
+}
+
+static bool is_selected(const Restore *x, const char *file)
+{
+        return x->only.n == 0 || is_named(x, file) ||
+               (is_named(x, BACKUP_STORAGES) && backup_get_rule(file).is_of_storage);
+}
+
+static int restore_member(Job *j, Restore *x, const TarMember *m, bool is_real, struct storaged_error *err)
+{
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
+        char name[BACKUP_LOCK_MAX];
+
+        if (!m->is_regular)
+                return note(x, m->name, RESTORE_SKIP, "it is a link or a special file");
+        if (!is_real)
+                return restore_file(j, x, m, NULL, err);
+        if (backup_get_lock(m->name, name))
+                TRY(job_lock(j, name, false, FILE_WAIT_USEC, &lock, err));
+        return restore_file(j, x, m, lock ?: job_get_lock(j), err);
 }
 
 static int restore_all(Job *j, Restore *x, bool is_real, struct storaged_error *err)
 {
-        int r = survey(j, x, err);
-
-        for (size_t i = 0; r >= 0 && i < x->tar.members.n; i++) {
-                const TarMember *m = &x->tar.members.items[i];
-                char name[BACKUP_LOCK_MAX];
-                ClusterLock *lock = NULL;
-
-                if (x->only.n > 0 && !is_named(x, m->name) &&
-                    !(is_named(x, BACKUP_STORAGES) && backup_get_rule(m->name).is_of_storage))
-                        continue;
-                if (is_real && m->is_regular && backup_get_lock(m->name, name))
-                        r = job_lock(j, name, false, FILE_WAIT_USEC, &lock, err);
-                if (r >= 0)
-                        r = m->is_regular ? restore_file(j, x, m, is_real ? lock ?: job_get_lock(j) : NULL, err)
-                                          : note(x, m->name, RESTORE_SKIP, "it is a link or a special file", err);
-                (void) cluster_lock_release(lock);
-        }
-        return r;
+        TRY(scan_present_files(j, x, err));
+        VEC_EACH (m, &x->tar.members)
+                if (is_selected(x, m->name))
+                        TRY(restore_member(j, x, m, is_real, err));
+        return 0;
 }
 
-/* --- the whole */
+/* --- the whole restore */
 
 static int unpack(void *data, atomic_bool *is_ending, struct storaged_error *err)
 {
@@ -546,7 +564,7 @@ static int check_only(Restore *x, struct storaged_error *err)
         return 0;
 }
 
-/* So that a restore of the wrong file can be undone. */
+/* Saves the present configuration, so that a restore of the wrong backup can be undone. */
 static int save_previous(Job *j, json_object *result, struct storaged_error *err)
 {
         const Paths *p = &job_get_core(j)->paths;
@@ -564,7 +582,9 @@ static int save_previous(Job *j, json_object *result, struct storaged_error *err
         if (record_directory(p, &archive_record_kind, &dir) < 0 ||
             record_path(p, &archive_record_kind, name, &path) < 0 || json_add_string(result, "previous", path) < 0)
                 return error_oom(err);
-        r = fs_mkdir_p(dir, 0700) ?: fs_write_atomic(path, packed.data, packed.len, 0600);
+        r = fs_mkdir_p(dir, 0700);
+        if (r == 0)
+                r = fs_write_atomic(path, packed.data, packed.len, 0600);
         if (r < 0)
                 return error_set(err, r, "can't save the present configuration in %s: %s. Nothing was restored", path,
                                  fs_strerror(r));
@@ -618,12 +638,11 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 {
         AUTO_JSON *result = json_object_new_object();
         Restore *x = data;
-        int r = job_thread(j, "unpacking the backup", unpack, x, err) ?: check_only(x, err) ?: restore_all(j, x, false, err);
-
-        if (r >= 0 && !x->spec.is_dry_run)
-                r = apply(j, x, result, err);
-        if (r < 0)
-                return r;
+        TRY(job_thread(j, "unpacking the backup", unpack, x, err));
+        TRY(check_only(x, err));
+        TRY(restore_all(j, x, false, err));
+        if (!x->spec.is_dry_run)
+                TRY(apply(j, x, result, err));
         if (json_add_new(result, "files", TAKE(x->rows)) < 0 || add_warning(x, result) < 0 ||
             json_add_uint(result, "unchanged", x->n[RESTORE_SAME]) < 0)
                 return error_oom(err);

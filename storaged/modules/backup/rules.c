@@ -62,7 +62,8 @@ BackupRule backup_get_rule(const char *file)
         if (kind) {
                 rule.restore = kind->restore;
                 rule.is_saved =
-                        rule.restore != RESTORE_NEVER || kind == &volume_move_state_record_kind; /* as evidence */
+                        /* move states are saved as evidence */
+                        rule.restore != RESTORE_NEVER || kind == &volume_move_state_record_kind;
                 rule.is_of_storage = rule.restore == RESTORE_WITH_STORAGE;
                 rule.reason = TRANSIENT;
         }
@@ -91,7 +92,7 @@ bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX])
         if (!str_ends_with(file, ".cfg") || file[strspn(file, "abcdefghijklmnopqrstuvwxyz-_./")] ||
             snprintf(ret, BACKUP_LOCK_MAX, "file-%s", file) >= BACKUP_LOCK_MAX)
                 return false;
-        for (char *p = ret; (p = strpbrk(p, "./"));) /* as Proxmox VE names them */
+        for (char *p = ret; (p = strpbrk(p, "./"));) /* Proxmox VE has underscores in the names of its locks */
                 *p = '_';
         return true;
 }
@@ -102,7 +103,9 @@ static int compare_members(const void *a, const void *b)
 {
         const char *x = ((const TarMember *) a)->name, *y = ((const TarMember *) b)->name;
 
-        return str_eq(x, BACKUP_STORAGES) - str_eq(y, BACKUP_STORAGES) ?: strcmp(x, y);
+        if (str_eq(x, BACKUP_STORAGES) != str_eq(y, BACKUP_STORAGES))
+                return str_eq(x, BACKUP_STORAGES) ? 1 : -1;
+        return strcmp(x, y);
 }
 
 bool backup_is_valid_path(const char *file)
@@ -113,7 +116,9 @@ bool backup_is_valid_path(const char *file)
 /* NULL unless the name begins with the cluster directory, as it does in an archive that was made from the root. */
 static const char *skip_cluster_directory(const char *name)
 {
-        return str_skip(str_skip(name, "./") ?: str_skip(name, "/") ?: name, "etc/pve/");
+        const char *relative = str_skip(name, name[0] == '/' ? "/" : "./") ?: name;
+
+        return str_skip(relative, "etc/pve/");
 }
 
 const TarMember *backup_find(const Tar *t, const char *file)
@@ -130,7 +135,8 @@ static int make_relative(Tar *t, struct storaged_error *err)
         VEC_EACH (m, &t->members)
                 is_from_root |= skip_cluster_directory(m->name) != NULL;
         VEC_EACH (m, &t->members) {
-                const char *inner = is_from_root ? skip_cluster_directory(m->name) : str_skip(m->name, "./") ?: m->name;
+                const char *relative = str_skip(m->name, "./") ?: m->name;
+                const char *inner = is_from_root ? skip_cluster_directory(m->name) : relative;
 
                 if (!inner || !backup_is_valid_path(inner))
                         return error_set(err, -EBADMSG,
@@ -142,7 +148,7 @@ static int make_relative(Tar *t, struct storaged_error *err)
         return 0;
 }
 
-/* Whether it is there twice, or one of its directories is a file. */
+/* Whether the archive has member `i` twice, or has a file in place of one of its directories. */
 static bool collides(const Tar *t, size_t i)
 {
         char *name = t->members.items[i].name;
@@ -191,7 +197,9 @@ int backup_check_archive(Tar *t, struct storaged_error *err)
 
 static const char *find_obstacle(const BackupRule *rule, const RestoreFacts *f)
 {
-        if (rule->restore == RESTORE_NEVER || (rule->restore == RESTORE_NAMED && !f->is_named && !f->is_same))
+        const bool must_be_named = rule->restore == RESTORE_NAMED && !f->is_named && !f->is_same;
+
+        if (rule->restore == RESTORE_NEVER || must_be_named)
                 return rule->reason;
         if (f->is_same)
                 return NULL;
@@ -220,7 +228,7 @@ enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *f
         return RESTORE_KEEP;
 }
 
-/* Ignored lines count too: Proxmox VE or another release may know them. */
+/* Returns a property's value or default. Ignored lines count, too: Proxmox VE or another release may know them. */
 static const char *get_value(const StorageConfig *s, const char *key)
 {
         const Property *p = s->type ? type_find_property(s->type, key) : NULL;
@@ -275,7 +283,7 @@ void guest_doubts_deinit(GuestDoubts *d)
         strbuf_deinit(&d->unknown);
 }
 
-/* What is deleted with its guest. */
+/* Whether the volume belongs to this guest alone, and would be deleted with it. */
 static bool is_private(const DiskRef *n)
 {
         return n->volid && disk_ref_is_own(n) && !n->is_cdrom && !n->is_shareable;
@@ -309,7 +317,10 @@ static const Guest *find_other_owner(const Inventory *now, const char *volid)
         return NULL;
 }
 
-/* On a storage without a place, such as a ZFS pool, a path does not tell which volume it is. */
+/*
+ * Whether the process may have the volume open under an unrecognized path. On a storage without a place, such as a ZFS
+ * pool, a path does not show which volume it is.
+ */
 static bool may_have(const Guest *process, const Places *places, const char *volid)
 {
         VEC_EACH (place, &places->all)

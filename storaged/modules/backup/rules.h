@@ -15,47 +15,47 @@
 
 typedef struct BackupRule {
         enum record_restore restore;
-        const RecordKind *kind; /* NULL: it is no record */
-        bool is_saved;          /* a backup holds it */
-        bool is_of_storage;     /* whoever asks for storage.cfg needs it, too */
+        const RecordKind *kind; /* NULL if the file is not one of storaged's records */
+        bool is_saved;          /* a backup includes the file */
+        bool is_of_storage;     /* a restore of storage.cfg needs this file, too */
         bool is_guest;          /* nodes/NODE/TYPE/VMID.conf */
-        const char *reason;     /* why it is left out */
+        const char *reason;     /* why the file is left out */
 } BackupRule;
 
-/* `file` is relative to the cluster directory. */
+/* Returns the rule for a file, whose path is relative to the cluster directory. */
 BackupRule backup_get_rule(const char *file);
 /* 0600 for secrets, else 0640, as on pmxcfs. */
 unsigned backup_get_mode(const char *file);
 /* The cluster lock under which others change the file; false if there is none. */
 bool backup_get_lock(const char *file, char ret[static BACKUP_LOCK_MAX]);
 
-/* False if it leads out of the cluster directory, or has a control character. */
+/* Returns false if the path leads out of the cluster directory, or has a control character. */
 bool backup_is_valid_path(const char *file);
 /*
  * Makes the names relative to the cluster directory and sorts them, storage.cfg last. -EBADMSG: one leads out of that
  * directory, two collide, or it is an archive of something else.
  */
 int backup_check_archive(Tar *t, struct storaged_error *err);
-/* In an archive that has passed that check. Borrowed, or NULL. */
+/* Finds a file in an archive that has passed backup_check_archive(). Returns NULL if it is missing. */
 const TarMember *backup_find(const Tar *t, const char *file);
 
 enum restore_action { RESTORE_SAME, RESTORE_ADD, RESTORE_REPLACE, RESTORE_KEEP, RESTORE_SKIP };
 
 typedef struct RestoreFacts {
-        bool is_named;        /* the user has asked for it, or for its directory */
+        bool is_named;        /* the user has asked for the file, or for its directory */
         bool is_present;      /* there is such a file now */
-        bool is_same;         /* with the same content */
-        bool is_damaged;      /* in the backup */
+        bool is_same;         /* the present file has the same content */
+        bool is_damaged;      /* the file is damaged in the backup */
         bool has_storage;     /* its storage is defined now */
         bool has_guest;       /* its guest has a configuration now, on any node */
-        bool is_node_removed; /* it is below nodes/NODE of a former member */
+        bool is_node_removed; /* the file is below nodes/NODE of a former member */
 } RestoreFacts;
 
 /* *ret_reason is set for RESTORE_KEEP and RESTORE_SKIP. */
 enum restore_action restore_decide(const BackupRule *rule, const RestoreFacts *facts, const char **ret_reason);
 /*
- * "type", or a property that differs and is not known to be harmless for a storage in use; else NULL. `content` is left
- * to the caller. A definition that is broken may get those that it lacks. The text is borrowed.
+ * Returns "type", or the name of a property that differs and may harm a storage in use, or NULL. `content` is left to
+ * the caller. A broken definition may get the properties that it lacks.
  */
 const char *restore_find_difference(const StorageConfig *now, const StorageConfig *then);
 /* Whether the backup's definition has another rule for deleting backups, other than to keep all. */
@@ -64,7 +64,7 @@ bool restore_changes_retention(const StorageConfig *now, const StorageConfig *th
 uint32_t restore_get_needed_content(const Guest *g, const DiskRef *n);
 
 typedef struct GuestDoubts {
-        StrBuf evidence; /* that its file is outdated */
+        StrBuf evidence; /* what shows that the guest's file is outdated */
         StrBuf unknown;  /* what could not be checked, and what to do */
 } GuestDoubts;
 

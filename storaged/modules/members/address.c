@@ -25,7 +25,7 @@ static bool format_address(const struct sockaddr *a, char ret[static INET6_ADDRS
                            INET6_ADDRSTRLEN, NULL, 0, NI_NUMERICHOST) == 0;
 }
 
-/* Those that another node could reach. */
+/* Lists this node's addresses that another node could reach. */
 static int list_own(StrList *ret)
 {
         struct ifaddrs *all;
@@ -36,8 +36,9 @@ static int list_own(StrList *ret)
         for (const struct ifaddrs *a = all; a && r >= 0; a = a->ifa_next) {
                 char text[INET6_ADDRSTRLEN];
 
-                if (format_address(a->ifa_addr, text) && !str_skip(text, "127.") && !str_eq(text, "::1") &&
-                    !strchr(text, '%'))
+                if (!format_address(a->ifa_addr, text))
+                        continue;
+                if (!str_skip(text, "127.") && !str_eq(text, "::1") && !strchr(text, '%'))
                         r = strlist_adds(ret, text);
         }
         freeifaddrs(all);
@@ -135,9 +136,10 @@ int link_set_add_node(const LinkSet *links, json_object *conf, const char *name,
 
 int link_set_priority(json_object *conf, unsigned link, uint64_t priority)
 {
-        json_object *section =
-                coroconf_find_interface(conf, link) ?: coroconf_append(json_get(conf, "totem"), "interface");
+        json_object *section = coroconf_find_interface(conf, link);
 
+        if (!section)
+                section = coroconf_append(json_get(conf, "totem"), "interface");
         if (coroconf_set_number(section, "linknumber", link) < 0)
                 return -ENOMEM;
         return priority > 0 || json_get(section, "knet_link_priority")

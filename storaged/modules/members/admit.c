@@ -46,7 +46,8 @@ static int check_params(json_object *args, struct storaged_error *err)
 /* Without links, the node's default address serves for the cluster's only link. */
 static int match_links(Admission *a, json_object *conf, struct storaged_error *err)
 {
-        const char *spare = a->links.n > 0 ? NULL : json_get_string(a->args, "new_node_ip") ?: a->name;
+        const char *default_address = json_get_string(a->args, "new_node_ip") ?: a->name;
+        const char *spare = a->links.n > 0 ? NULL : default_address;
 
         for (unsigned i = 0; i < COROCONF_LINKS; i++) {
                 CoroLink *link = &a->links.items[i];
@@ -91,7 +92,7 @@ static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_er
         return 0;
 }
 
-/* The entry is that of a failed join, or of a node that was reinstalled. */
+/* Checks whether the node may replace an entry of its name, which a failed join or a reinstalled node has left. */
 static int take_over(const Core *c, Admission *a, json_object *old, struct storaged_error *err)
 {
         const Member *m = membership_find(c->members, a->name);
@@ -129,7 +130,7 @@ static int check_no_guests(Job *j, const char *name, struct storaged_error *err)
                      : r;
 }
 
-/* Not before Corosync has accepted the entry, so that a refused node can try again. */
+/* Spends the token only after Corosync has accepted the new entry, so that a refused node can try again. */
 static int spend_token(Job *j, json_object *conf, const char *secret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
@@ -164,19 +165,17 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                                  "corosync.conf names its own keyfile: joining needs the key in " FILE_AUTHKEY);
         if (!str_eq(coroconf_get_name(old), a->name))
                 old = NULL;
-        if (r >= 0)
-                r = match_links(a, conf, err);
-        if (r >= 0)
-                r = choose_id(j, a, conf, err);
-        if (r >= 0 && old)
-                r = take_over(job_get_core(j), a, old, err);
-        coroconf_remove(json_get(conf, "nodelist"), "node", old);
-        if (r >= 0 && !a->is_forced)
-                r = conf_check_online(job_get_core(j), conf, err);
-        if (r >= 0 && !a->is_forced)
-                r = check_no_guests(j, a->name, err);
         if (r < 0)
                 return r;
+        TRY(match_links(a, conf, err));
+        TRY(choose_id(j, a, conf, err));
+        if (old)
+                TRY(take_over(job_get_core(j), a, old, err));
+        coroconf_remove(json_get(conf, "nodelist"), "node", old);
+        if (!a->is_forced) {
+                TRY(conf_check_online(job_get_core(j), conf, err));
+                TRY(check_no_guests(j, a->name, err));
+        }
         if (link_set_add_node(&a->links, conf, a->name, a->id, a->votes) < 0)
                 return error_oom(err);
         r = coroconf_verify(conf, err);
@@ -197,23 +196,26 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
 static int hand_out(Job *j, const Admission *a, json_object **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf key = STRBUF_INIT;
-        AUTO_JSON *answer = json_object_new_object();
+        json_object *warnings;
         AUTO(freep) char *text = NULL;
 
         TRY(job_member_read(j, FILE_SHARED_CONF, &text, NULL, err));
         TRY(job_read_authkey(j, &key, err));
-        JSON_SET(answer, J_STRING("corosync_conf", text));
-        if (json_add_new(answer, "corosync_authkey", join_key_to_json(key.data, key.len)) < 0 ||
-            json_add_new(answer, "warnings", json_object_new_array()) < 0 ||
-            (a->had_device && json_push(json_get(answer, "warnings"), json_object_new_string(DEVICE_WARNING)) < 0) ||
-            (key.len == 0 &&
-             json_push(json_get(answer, "warnings"), json_object_new_string("the cluster has no authkey")) < 0))
-                return error_oom(err);
-        *ret = TAKE(answer);
+        warnings = json_array();
+        if (a->had_device)
+                json_array_append(warnings, json_string(DEVICE_WARNING));
+        if (key.len == 0)
+                json_array_append(warnings, json_string("the cluster has no authkey"));
+        *ret = JSON_OBJECT(J_STRING("corosync_conf", text),
+                           J_VALUE("corosync_authkey", json_checked(join_key_to_json(key.data, key.len))),
+                           J_VALUE("warnings", warnings));
         return 0;
 }
 
-/* `pvecm addnode` gives no version, because it does not run on the new node. */
+/*
+ * With HA, refuses a node whose release does not obey HA. `pvecm addnode` gives no version, because it does not run on
+ * the new node.
+ */
 static int check_release(const Core *c, const Admission *a, struct storaged_error *err)
 {
         if (!ha_is_used(c) || coroconf_get_number(a->args, "apiversion", JOIN_API_VERSION_HA) >= JOIN_API_VERSION_HA)
@@ -231,19 +233,15 @@ static int admit(Job *j, json_object *args, json_object **ret, struct storaged_e
                         .name = json_get_string(args, "member"),
                         .is_forced = member_get_flag(args, "force"),
                         .votes = member_get_flag(args, "staged") ? 0 : coroconf_get_number(args, "votes", 1) };
-        int r = secret ? job_token_check(j, secret, err) : 0; /* strangers must not take the lock */
-
-        if (r >= 0)
-                r = check_release(job_get_core(j), &a, err) ?: link_set_parse(args, &a.links, err);
-        if (r >= 0)
-                r = member_check_storages(job_get_core(j), a.name, json_get_string(args, "storages") ?: "", err);
-        if (r >= 0)
-                r = job_conf_change(j, edit, &a, err);
-        if (r < 0)
-                return r;
+        if (secret) /* checked first, so that a caller without a valid token can't take the lock */
+                TRY(job_token_check(j, secret, err));
+        TRY(check_release(job_get_core(j), &a, err));
+        TRY(link_set_parse(args, &a.links, err));
+        TRY(member_check_storages(job_get_core(j), a.name, json_get_string(args, "storages") ?: "", err));
+        TRY(job_conf_change(j, edit, &a, err));
         log_info("node '%s' was added to the cluster by %s", a.name, secret ? "a token" : "root@pam");
         return hand_out(j, &a, ret, err);
 }
 
-/* Not a task: its record would keep the key. */
+/* This command is not a task, because a task's record would keep Corosync's key. */
 const MemberCommand command_admit = { "addnode", "member", .is_change = true, .check = check_params, .run = admit };

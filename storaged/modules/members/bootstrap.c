@@ -87,13 +87,11 @@ static int turn_off(Job *j, const char *service, struct storaged_error *err)
 /* A plain /etc/pve becomes a tree of clusterfs in local mode. */
 static int adopt(Job *j, void *plan, struct storaged_error *err)
 {
-        int r = 0;
-
         if (!json_get_bool(plan, "was_plain", false))
                 return 0;
         if (!member_file_exists(job_get_core(j), BOOTSTRAP_STATE_DIR "/clusterfs.db"))
-                r = job_member_write(j, BOOTSTRAP_STATE_DIR "/import", "", 0, 0600, NULL, err);
-        return r < 0 ? r : job_service(j, "start", SERVICE_CLUSTERFS, err);
+                TRY(job_member_write(j, BOOTSTRAP_STATE_DIR "/import", "", 0, 0600, NULL, err));
+        return job_service(j, "start", SERVICE_CLUSTERFS, err);
 }
 
 static int stop(Job *j, void *plan, struct storaged_error *err)
@@ -112,7 +110,7 @@ static int back_up(Job *j, void *plan, struct storaged_error *err)
         return member_file_exists(c, backup) ? 0 : member_file_rename(c, BOOTSTRAP_STATE_DIR, backup, err);
 }
 
-/* Without content, the file is removed. */
+/* Writes the file, or removes it if `content` is NULL. */
 static int put_bytes(Job *j, const char *file, json_object *content, mode_t mode, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf bytes = STRBUF_INIT;
@@ -125,14 +123,9 @@ static int put_bytes(Job *j, const char *file, json_object *content, mode_t mode
 static int install(Job *j, void *plan, struct storaged_error *err)
 {
         const char *conf = json_get_string(plan, "corosync_conf");
-        int r = job_service(j, "stop", SERVICE_COROSYNC, err); /* after a reboot, dlm.service may have started it */
-
-        if (r >= 0)
-                r = job_ring_key_forget(j, err); /* or a former cluster's key would be passed on to this one */
-        if (r >= 0)
-                r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err);
-        if (r < 0)
-                return r;
+        TRY(job_service(j, "stop", SERVICE_COROSYNC, err)); /* after a reboot, dlm.service may have started Corosync */
+        TRY(job_ring_key_forget(j, err)); /* or a former cluster's key would be passed on to this one */
+        TRY(put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err));
         return job_member_write(j, FILE_OWN_CONF, conf, strlen(conf), 0644, NULL, err);
 }
 
@@ -183,30 +176,32 @@ static int announce_votes(Job *j, const char *votes, struct storaged_error *err)
         return r;
 }
 
-/* Only in the last step, because an undo could not bring them back. */
+/*
+ * Removes the records that a join makes obsolete. This is done in the last step, because an undo could not bring them
+ * back.
+ */
 static int drop_records(Job *j, struct storaged_error *err)
 {
-        int r = 0;
-
         RECORD_KIND_EACH (kind)
-                if (r >= 0)
-                        if (kind->join == JOIN_DROPPED)
-                                r = job_member_remove_records(j, kind, NULL, err);
-        return r;
+                if (kind->join == JOIN_DROPPED)
+                        TRY(job_member_remove_records(j, kind, NULL, err));
+        return 0;
 }
 
-/* A node that is offline would miss the change, and Corosync would refuse it when it returns. */
+/*
+ * Gives this node its vote, once all nodes are online. An offline node would miss the change, and Corosync would refuse
+ * that node when it returns.
+ */
 static int vote(Job *j, void *plan, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         const Core *c = job_get_core(j);
-        int r = drop_records(j, err) ?: job_conf_read(j, &conf, err);
-
-        if (r >= 0 && (!member_get_flag(plan, "force") || count_online(c) < 2))
-                r = conf_check_online(c, conf, err);
-        if (r >= 0)
-                r = announce_votes(j, json_get_string(plan, "votes") ?: "1", err);
-        return r < 0 ? r : job_conf_set_votes(j, c->node, (unsigned) coroconf_get_number(plan, "votes", 1), err);
+        TRY(drop_records(j, err));
+        TRY(job_conf_read(j, &conf, err));
+        if (!member_get_flag(plan, "force") || count_online(c) < 2)
+                TRY(conf_check_online(c, conf, err));
+        TRY(announce_votes(j, json_get_string(plan, "votes") ?: "1", err));
+        return job_conf_set_votes(j, c->node, (unsigned) coroconf_get_number(plan, "votes", 1), err);
 }
 
 static int restore_tree(Job *j, const char *backup, struct storaged_error *err)
@@ -227,7 +222,7 @@ static int undo_adopt(Job *j, void *plan, struct storaged_error *err)
 {
         if (!str_eq(json_get_string(plan, "step"), "adopt") || !json_get_bool(plan, "was_plain", false))
                 return 0;
-        (void) job_service(j, "stop", SERVICE_CLUSTERFS, err); /* it may not even be installed */
+        (void) job_service(j, "stop", SERVICE_CLUSTERFS, err); /* the service may not even be installed */
         return job_member_remove_dir(j, BOOTSTRAP_STATE_DIR, err);
 }
 
@@ -250,7 +245,7 @@ static int restore(Job *j, void *plan, struct storaged_error *err)
 
 /* --- the two procedures */
 
-enum { RETRIED = 1 }; /* until the plan's timeout */
+enum { RETRIED = 1 }; /* a step with this flag is retried until the plan's timeout */
 
 static const Step create_steps[] = {
         { "adopt", "preparing the cluster file system", adopt, undo_adopt },
@@ -335,7 +330,7 @@ static int fail(Job *j, StepRun *run, struct storaged_error *err)
         if (job_get_core(j)->is_stopping)
                 return -ECANCELED;
         if (!steps_can_undo(run)) {
-                (void) forget(j, err); /* if it stays, the next start tries again */
+                (void) forget(j, err); /* if the journal stays, the next start tries again */
                 return error_set(err, -EIO, "this node is a member, but %s failed: %s. To finish, %s", run->step->title,
                                  why.text, (const char *) run->step->detail);
         }

@@ -11,12 +11,14 @@
 
 #define BOOTSTRAP_STATE_DIR "/var/lib/storaged/clusterfs"
 
-/* What create and join both refuse. Changes nothing. */
+/* Makes the checks that create and join have in common. Changes nothing. */
 int job_bootstrap_check(Job *j, struct storaged_error *err);
-/* If it fails before the node has the cluster's tree, the node is put back. */
+/* Runs the plan. After a failure before the node has the cluster's tree, the node gets its previous state back. */
 int job_bootstrap_run(Job *j, json_object *plan, struct storaged_error *err);
 /* At the start of storaged: continues what a crash has interrupted. */
 extern const BackgroundTask bootstrap_background_task;
 
-/* Their `data` is the plan. The `detail` of a final step tells the user how to finish it. */
+/*
+ * The steps of create and join, whose `data` is the plan. The `detail` of a final step tells the user how to finish it.
+ */
 extern const Procedure create_procedure, join_procedure;

@@ -10,14 +10,15 @@
 #define JOIN_API_VERSION_HA 2 /* sent by a node that obeys HA. Members of every release accept it */
 
 typedef struct MemberCommand {
-        const char *name; /* of its job or task */
+        const char *name; /* the name of the command's job or task */
         const char *id;   /* the parameter that names its object, or NULL */
-        const char *lock; /* JobSpec */
+        const char *lock; /* as in JobSpec: the cluster lock to hold, or NULL */
         bool has_task;
-        bool is_sync;      /* JobSpec */
-        bool is_change;    /* only where storaged manages the cluster's services */
-        bool is_exclusive; /* one at a time on this node */
-        int (*check)(json_object *args, struct storaged_error *err); /* before the job begins; or NULL */
+        bool is_sync;      /* as in JobSpec: the reply waits for the task's end */
+        bool is_change;    /* the command is allowed only where storaged manages the cluster's services */
+        bool is_exclusive; /* only one such command runs at a time on this node */
+        /* checks the parameters before the job begins; or NULL */
+        int (*check)(json_object *args, struct storaged_error *err);
         int (*run)(Job *j, json_object *args, json_object **ret, struct storaged_error *err);
 } MemberCommand;
 
@@ -39,6 +40,6 @@ extern const MemberCommand command_set_votes, command_reload, command_expected;
 extern const MemberCommand command_nodes, command_totem, command_join_info, command_quorum;
 extern const MemberCommand command_link_list, command_link_check, command_link_add, command_link_set,
         command_link_remove;
-extern const Procedure link_procedure; /* of the last three */
+extern const Procedure link_procedure; /* the steps of adding, changing and removing a link */
 extern const MemberCommand command_qdevice_status, command_qdevice_service, command_qdevice_remove;
 extern const MemberCommand command_qdevice_request, command_qdevice_store, command_qdevice_setup;

@@ -32,7 +32,7 @@ int job_conf_read(Job *j, json_object **ret, struct storaged_error *err)
         AUTO(freep) char *text = NULL;
         int r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
 
-        /* Scripts look for the question, which is Proxmox VE's. */
+        /* Scripts search for the question at the end of this message, which Proxmox VE prints, too. */
         if (r == -ENOENT || (r >= 0 && coroconf_is_alone(text)))
                 return error_set(err, -ENOENT,
                                  "node '%s' is not in a cluster: use pvecm create or pvecm add. Corosync's "
@@ -65,7 +65,7 @@ static int write_candidate(Job *j, const char *text, struct storaged_error *err)
                        : error_oom(err);
 }
 
-/* Without the time and the subsystem. */
+/* Returns Corosync's reason for rejecting the file, without the time and the subsystem. */
 static const char *get_reason(const ProcResult *result)
 {
         const char *line = strstr(result->last_error, "exiting with status") && result->previous_error[0]

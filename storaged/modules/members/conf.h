@@ -6,12 +6,12 @@
 
 #define CONF_E_UNCHANGED 1
 
-/* 0, CONF_E_UNCHANGED or an error. It runs under the file's lock, and may wait. */
+/* Edits the configuration under the file's lock, and may wait. Returns 0, CONF_E_UNCHANGED or a negative errno. */
 typedef int (*conf_edit_fn)(Job *j, json_object *conf, void *data, struct storaged_error *err);
 
 /* The file in the cluster directory; new reference. -ENOENT: this node is not in a cluster. */
 int job_conf_read(Job *j, json_object **ret, struct storaged_error *err);
-/* The same, but without a cluster *ret is untouched. */
+/* Like job_conf_read(), but succeeds without a cluster, and then leaves *ret alone. */
 int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err);
 /*
  * Locks, reads and edits the file, raises config_version, verifies and writes it. Then waits until Corosync runs with
@@ -22,7 +22,10 @@ int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error
 /* Both are idempotent, and refuse if there is a quorum device or if the online nodes would lose their quorum. */
 int job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err);
 int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err);
-/* Instead of refusing, this also removes the device, and if necessary takes the votes of the other offline nodes. */
+/*
+ * Like job_conf_remove_node(), but instead of refusing, removes the quorum device, and if necessary takes the votes of
+ * the other offline nodes.
+ */
 int job_conf_remove_lost_node(Job *j, const char *node, struct storaged_error *err);
 
 /* After a change of members or votes. -EBUSY if there is a quorum device, or the online nodes lose their quorum. */

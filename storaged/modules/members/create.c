@@ -14,7 +14,7 @@
 #define KEY_SIZE 256
 #define TOKEN_COEFFICIENT_MS 125
 
-/* Those of Proxmox VE. */
+/* The defaults with which Proxmox VE creates a cluster. */
 static const char defaults[] = "{\"logging\": {\"debug\": \"off\", \"to_syslog\": \"yes\"}, \"nodelist\": {},"
                                "\"quorum\": {\"provider\": \"corosync_votequorum\"},"
                                "\"totem\": {\"config_version\": \"1\", \"ip_version\": \"ipv4-6\","

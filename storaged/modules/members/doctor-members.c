@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks of this node's membership, and of what former members have left behind. */
+#include "base/alloc.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/nodes/fenced.h"
@@ -68,7 +69,9 @@ void check_links(Doctor *d)
                 return;
         for (unsigned link = 0; link < COROCONF_LINKS; link++)
                 n_links += coroconf_has_link(conf, link);
-        if ((n_links > 1 && report_links(d, &why) < 0) || (coroconf_get_device(conf) && report_device(d, &why) < 0))
+        const bool has_failed =
+                (n_links > 1 && report_links(d, &why) < 0) || (coroconf_get_device(conf) && report_device(d, &why) < 0);
+        if (has_failed)
                 doctor_row(d, "warning", "CHECK_FAILED", NULL, NULL, "%s", why.text);
 }
 
@@ -102,10 +105,9 @@ void check_reservations(Doctor *d)
                 AUTO(freep) char *action = NULL;
 
                 if (!entry || membership_find(d->core->members, node) ||
-                    cutoff_list_reserved(d->core, fenced, node, &storages) < 0 ||
-                    str_printf(&action, "unmap them from that node on the array, then run pvesm separate release %s",
-                               node) < 0)
+                    cutoff_list_reserved(d->core, fenced, node, &storages) < 0)
                         continue;
+                action = xasprintf("unmap them from that node on the array, then run pvesm separate release %s", node);
                 for (size_t i = 0; i < storages.n; i++)
                         doctor_row(
                                 d, "warning", "LUNS_RESERVED", storages.items[i], action,

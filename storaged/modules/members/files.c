@@ -144,7 +144,7 @@ int job_member_find(Job *j, const char *const *tests, char **ret, struct storage
                 argv[n++] = *tests++;
         argv[n++] = "-print0";
         argv[n] = "-quit";
-        /* A lock that is released while find enters it is still an error, so look again. */
+        /* find fails if a lock's directory vanishes while find enters it, so try again. */
         for (int tries = 0; tries < 3; tries++) {
                 proc_result_deinit(&result);
                 r = job_run(j, argv, TIMEOUT_S, &result, err);

@@ -49,7 +49,7 @@ static int check_params(json_object *args, struct storaged_error *err)
         return link_set_parse(args, &links, err);
 }
 
-/* Reports all reasons together. */
+/* Checks that the node has nothing that a join would replace, and reports all reasons together. */
 static int check_fresh(Job *j, bool is_forced, struct storaged_error *err)
 {
         static const char *const guests[] = { "-type", "f", "-regex",
@@ -132,13 +132,17 @@ static int log_in(Job *j, const PinnedCall *member, const char *password, char *
                                  member->host);
         ticket = json_get_string(login, "ticket");
         csrf = json_get_string(login, "CSRFPreventionToken");
-        if (!ticket || !csrf || str_has_control(ticket) || str_has_control(csrf))
+        const bool is_valid = ticket && csrf && !str_has_control(ticket) && !str_has_control(csrf);
+        if (!is_valid)
                 return error_set(err, -EPROTO, "%s sent no valid login ticket", member->host);
         *ret_headers = xasprintf("Cookie: PVEAuthCookie=%s\r\nCSRFPreventionToken: %s\r\n", ticket, csrf);
         return 0;
 }
 
-/* Proxmox VE refuses `staged`, as it must: its cluster file system does not work with ours. */
+/*
+ * Builds the request for admission. A member with Proxmox VE refuses the parameter `staged`, which is intended: pmxcfs
+ * does not work with clusterfs.
+ */
 static int describe_node(Job *j, json_object *args, StrBuf *form, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf storages = STRBUF_INIT;
@@ -159,20 +163,31 @@ static int describe_node(Job *j, json_object *args, StrBuf *form, struct storage
         return r;
 }
 
+/* Returns the command's parameter, or else the token's member. */
+static const char *get_contact(json_object *args, const char *param, json_object *token, const char *key)
+{
+        const char *given = json_get_string(args, param);
+
+        return given ?: json_get_string(token, key);
+}
+
 static int ask_member(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf form = STRBUF_INIT;
         AUTO(freep) char *headers = NULL, *path = NULL;
         AUTO_JSON *token = NULL;
-        int r = json_get(args, "token") ? join_parse_token(json_get_string(args, "token"), &token, err) : 0;
-        const PinnedCall member = { .host = json_get_string(args, "hostname") ?: json_get_string(token, "address"), .port = json_get_string(args, "port") ?: json_get_string(token, "port") ?: DEFAULT_PORT, .fingerprint = json_get_string(args, "fingerprint") ?: json_get_string(token, "fingerprint") };
+        PinnedCall member;
 
-        if (r >= 0)
-                r = describe_node(j, args, &form, err);
-        if (r >= 0 && !token)
-                r = log_in(j, &member, json_get_string(args, "password"), &headers, err);
-        if (r < 0)
-                return r;
+        if (json_get(args, "token"))
+                TRY(join_parse_token(json_get_string(args, "token"), &token, err));
+        member = (PinnedCall) {
+                .host = get_contact(args, "hostname", token, "address"),
+                .port = get_contact(args, "port", token, "port") ?: DEFAULT_PORT,
+                .fingerprint = get_contact(args, "fingerprint", token, "fingerprint"),
+        };
+        TRY(describe_node(j, args, &form, err));
+        if (!token)
+                TRY(log_in(j, &member, json_get_string(args, "password"), &headers, err));
         if (token)
                 everywhere_add_param(&form, "secret", json_get_string(token, "secret"));
         path = xasprintf("/cluster/config/%s/%s", token ? "admit" : "nodes", job_get_core(j)->node);
@@ -203,8 +218,9 @@ static int join(Job *j, json_object *args, json_object **ret, struct storaged_er
                 job_log(j, "warning: %s", json_object_get_string(json_object_array_get_idx(warnings, i)) ?: "");
         backup = xasprintf(BOOTSTRAP_STATE_DIR ".before-join-%" PRIu64, clock_usec(CLOCK_REALTIME));
         JSON_SET(plan, J_STRING("backup", backup));
-        if (copy(plan, answer, "corosync_conf") < 0 || copy(plan, answer, "corosync_authkey") < 0 ||
-            copy(plan, args, "votes") < 0 || copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
+        if (copy(plan, answer, "corosync_conf") < 0 || copy(plan, answer, "corosync_authkey") < 0)
+                return error_oom(err);
+        if (copy(plan, args, "votes") < 0 || copy(plan, args, "timeout") < 0 || copy(plan, args, "force") < 0)
                 return error_oom(err);
         return job_bootstrap_run(j, plan, err);
 }

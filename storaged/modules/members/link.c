@@ -49,9 +49,9 @@ static int edit(Job *j, json_object *conf, void *data, struct storaged_error *er
                             coroconf_get_address(coroconf_find_node(c->wanted, coroconf_get_name(node)), c->link)) < 0)
                         return error_oom(err);
         coroconf_remove(totem, "interface", coroconf_find_interface(conf, c->link));
-        if (section &&
-            ((!json_get(totem, "interface") && json_add_new(totem, "interface", json_object_new_array()) < 0) ||
-             json_push(json_get(totem, "interface"), json_object_get(section)) < 0))
+        if (section && !json_get(totem, "interface"))
+                JSON_SET(totem, J_VALUE("interface", json_array()));
+        if (section && json_push(json_get(totem, "interface"), json_object_get(section)) < 0)
                 return error_oom(err);
         return conf_check_online(job_get_core(j), conf, err);
 }
@@ -83,7 +83,7 @@ static int drop(Job *j, void *data, struct storaged_error *err)
                 return error_set(err, -EBUSY, "link %u is still needed: %s", c->link, why.text);
         if (take_out(j, data, err) < 0)
                 return err->code;
-        /* storaged's own requests may be moving to another address. */
+        /* Retry, since storaged's own connections between nodes may be moving to another address. */
         return job_retry(j, CONNECT_TIMEOUT_S, check_connected, others.data, err);
 }
 
@@ -136,7 +136,7 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
 
 /* --- the commands */
 
-/* "n1=10.0.0.1,n2=10.0.0.2" */
+/* Sets and checks the link's addresses from a list such as "n1=10.0.0.1,n2=10.0.0.2". */
 static int set_addresses(Job *j, json_object *conf, unsigned link, const char *list, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
@@ -175,7 +175,7 @@ static int prepare(Job *j, json_object *args, unsigned link, json_object *before
         return 0;
 }
 
-/* Whether it is, or would become, the link with the lowest number. */
+/* Whether `link` is, or would become, the link with the lowest number. */
 static bool is_first(json_object *conf, unsigned link)
 {
         for (unsigned i = 0; i < link; i++)
@@ -228,7 +228,7 @@ static int remove_link(Job *j, json_object *args, json_object **ret, struct stor
         return change(j, args, LINK_REMOVE, err);
 }
 
-/* Two removals on different nodes must not each rely on the other's link. */
+/* The commands share a cluster lock, so that two removals on different nodes can't each rely on the other's link. */
 #define LINK_COMMAND(name, fn) \
         { name, "link", .lock = "storaged-links", .has_task = true, .is_change = true, .run = fn }
 

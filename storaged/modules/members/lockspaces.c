@@ -16,15 +16,16 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
 {
         AUTO(strlist_deinit) StrList spaces = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = job_member_list(j, DIR_SPACES, &spaces, err);
-        const Member *m = membership_find(c->members, node);
+        const Member *m;
 
-        if (r >= 0 && spaces.n > 0 && !m && !str_eq(node, c->node))
+        TRY(job_member_list(j, DIR_SPACES, &spaces, err));
+        m = membership_find(c->members, node);
+        if (spaces.n > 0 && !m && !str_eq(node, c->node))
                 return error_set(err, -EBUSY,
                                  "can't tell whether node '%s' is in a DLM lockspace, because Corosync has no member "
                                  "of that name: run pvecm reload",
                                  node);
-        for (size_t i = 0; r >= 0 && i < spaces.n; i++) {
+        for (size_t i = 0; i < spaces.n; i++) {
                 AUTO(freep) char *entry = NULL;
 
                 entry = xasprintf(DIR_SPACES "/%s/nodes/%u", spaces.items[i], m ? m->id : 0);
@@ -34,7 +35,7 @@ int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *e
                                          "there first (for LVM: vgchange --lock-stop)",
                                          node, spaces.items[i]);
         }
-        return r;
+        return 0;
 }
 
 int job_lockspaces_check_stopped(Job *j, struct storaged_error *err)

@@ -20,7 +20,8 @@
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
 
-#define OVERLAP_USEC (USEC_PER_SEC / 2) /* for other nodes' caches, and for handshakes in progress */
+#define OVERLAP_USEC (USEC_PER_SEC / 2) /* both keys stay valid this long, for caches and for handshakes in progress \
+                                         */
 #define IN_USE_S 90
 
 typedef int (*certs_fn)(const CertsPlace *p, const Fence *fence, struct storaged_error *err);
@@ -43,8 +44,7 @@ static int change_locked(Job *j, certs_fn fn, const ClusterLock *lock, struct st
 {
         const Core *c = job_get_core(j);
         AUTO(freep)
-        char *dir = member_path(c, "/etc/pve/priv/storaged"),
-             *key = member_path(c, "/var/lib/storaged/node.key");
+        char *dir = member_path(c, "/etc/pve/priv/storaged"), *key = member_path(c, "/var/lib/storaged/node.key");
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(fence_deinit) Fence fence = { 0 };
         CertsCall call = { fn, { dir, key, c->node, membership_is_settled(c->members) ? &names : NULL }, &fence };
@@ -122,7 +122,7 @@ int job_node_key_renew(Job *j, struct storaged_error *err)
         return r;
 }
 
-/* The daily rotation (access/login/state.c) would keep the previous key valid. */
+/* Removes the keys outright, since the daily rotation (access/login/state.c) would keep the previous key valid. */
 int job_ticket_key_revoke(Job *j, struct storaged_error *err)
 {
         ClusterLock *lock = NULL;

@@ -3,9 +3,11 @@
 /* Replaces the cluster's certificate authority, this node's key, and the key of login tickets. */
 #include "core/job/job.h"
 
-/* -EBUSY while a member runs the first release, which would be cut off. */
+/*
+ * Replaces the certificate authority. Fails with -EBUSY while a member runs the first release, which would be cut off.
+ */
 int job_authority_renew(Job *j, struct storaged_error *err);
-/* A new key and certificate. Requests between nodes continue meanwhile. */
+/* Gives this node a new key and certificate. Requests between nodes continue meanwhile. */
 int job_node_key_renew(Job *j, struct storaged_error *err);
 /* All tickets become invalid. The next login creates the new key. */
 int job_ticket_key_revoke(Job *j, struct storaged_error *err);

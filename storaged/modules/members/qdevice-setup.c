@@ -42,7 +42,7 @@ static int get_base64(Job *j, json_object *to, const char *key, const char *file
         return !text || json_add_string(to, key, text) < 0 ? error_oom(err) : 0;
 }
 
-/* `words` has 7 items at most. Its files are relative to WORK. */
+/* Runs certutil in the directory WORK. `words` has at most 7 items. */
 static int certutil(Job *j, const char *const *words, struct storaged_error *err)
 {
         AUTO(freep) char *dir = member_path(job_get_core(j), WORK);
@@ -89,18 +89,13 @@ static int request(Job *j, json_object *args, json_object **ret, struct storaged
                 return error_set(err, -EIO, "can't make a key: %m");
         subject = xasprintf("CN=%s", name);
         JSON_SET(answer, J_STRING("cluster", name));
-        r = job_member_remove_dir(j, WORK, err);
-        if (r >= 0)
-                r = job_member_write(j, INPUT, noise, sizeof(noise), 0600, NULL, err);
-        if (r >= 0)
-                r = certutil(j, (const char *[]) { "-N", "--empty-password", NULL }, err);
-        if (r >= 0)
-                r = certutil(j, (const char *[]) { "-R", "-s", subject, "-z", "input", "-o", "request", NULL }, err);
-        if (r >= 0)
-                r = get_base64(j, answer, "request", WORK "/request", err);
-        if (r >= 0)
-                *ret = TAKE(answer);
-        return r;
+        TRY(job_member_remove_dir(j, WORK, err));
+        TRY(job_member_write(j, INPUT, noise, sizeof(noise), 0600, NULL, err));
+        TRY(certutil(j, (const char *[]) { "-N", "--empty-password", NULL }, err));
+        TRY(certutil(j, (const char *[]) { "-R", "-s", subject, "-z", "input", "-o", "request", NULL }, err));
+        TRY(get_base64(j, answer, "request", WORK "/request", err));
+        *ret = TAKE(answer);
+        return 0;
 }
 
 const MemberCommand command_qdevice_request = { "qdevice", .is_change = true, .is_exclusive = true, .run = request };
@@ -128,14 +123,10 @@ static int complete_store(Job *j, json_object *args, json_object *files, struct 
 
 static json_object *make_section(const char *host, bool is_even)
 {
-        AUTO_JSON *device = json_object_new_object(), *net = json_object_new_object();
+        json_object *net = JSON_OBJECT(J_STRING("algorithm", is_even ? "ffsplit" : "lms"), J_STRING("host", host),
+                                       J_STRING("tls", "on"));
 
-        if (json_add_string(net, "algorithm", is_even ? "ffsplit" : "lms") < 0 ||
-            json_add_string(net, "host", host) < 0 || json_add_string(net, "tls", "on") < 0 ||
-            json_add_string(device, "model", "net") < 0 || json_add_string(device, "votes", is_even ? "1" : NULL) < 0 ||
-            json_add(device, "net", TAKE(net)) < 0)
-                return NULL;
-        return TAKE(device);
+        return JSON_OBJECT(J_STRING("model", "net"), J_IF(is_even, J_STRING("votes", "1")), J_VALUE("net", net));
 }
 
 static int check_connected(Job *j, void *unused, struct storaged_error *err)
@@ -144,7 +135,9 @@ static int check_connected(Job *j, void *unused, struct storaged_error *err)
         return job_qdevice_control(j, "connected", err);
 }
 
-/* A device that does not vote would only raise the quorum. */
+/*
+ * Enables the device, and removes it again unless it connects: a device that does not vote would only raise the quorum.
+ */
 static int enable(Job *j, json_object *device, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

@@ -15,7 +15,7 @@
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
 
-/* The daemon reports only in this form: "KEY:<tabs>VALUE". */
+/* Parses the status of corosync-qdevice, which has lines of the form "KEY:<tabs>VALUE". */
 static int read_status(Job *j, json_object *status, struct storaged_error *err)
 {
         static const char *const keys[] = { "Algorithm",  "Echo reply", "Last poll call", "Model",

@@ -38,7 +38,10 @@ int ready_check_tree(Job *j, void *unused, struct storaged_error *err)
         return job_in_io_thread(j, make_directories, job_get_core(j)->node, err);
 }
 
-/* Until then its fingerprint is about to change, which would spoil a token. */
+/*
+ * Checks that the cluster has signed the HTTPS certificate. Until then the fingerprint is about to change, which would
+ * invalidate a join token.
+ */
 static int check_https(Job *j, struct storaged_error *err)
 {
         AUTO(freep) char *shared = NULL, *own = NULL;
@@ -78,17 +81,16 @@ int ready_check_certificates(Job *j, void *unused, struct storaged_error *err)
 
 static int update(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        int r;
 
         (void) ret;
         if (!membership_is_cluster(job_get_core(j)->members)) {
                 job_log(j, "this node is not in a cluster, so it needs no certificate of one");
                 return 0;
         }
-        r = job_retry(j, UPDATE_TIMEOUT_S, ready_check_tree, NULL, err);
-        if (r >= 0 && member_get_flag(args, "force"))
-                r = job_node_key_renew(j, err);
-        return r < 0 ? r : job_retry(j, UPDATE_TIMEOUT_S, ready_check_certificates, NULL, err);
+        TRY(job_retry(j, UPDATE_TIMEOUT_S, ready_check_tree, NULL, err));
+        if (member_get_flag(args, "force"))
+                TRY(job_node_key_renew(j, err));
+        return job_retry(j, UPDATE_TIMEOUT_S, ready_check_certificates, NULL, err);
 }
 
 const MemberCommand command_update_certificates = { "updatecerts", .has_task = true, .is_exclusive = true,

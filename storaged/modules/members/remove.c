@@ -24,7 +24,7 @@
 
 #define LEAVE_TIMEOUT_S 60
 
-/* By its id: the running Corosync may know it under another name than the file. */
+/* Finds the member by its id, since the running Corosync may know it under another name than the file. */
 static const Member *find_member(const Core *c, json_object *node)
 {
         size_t n = 0;
@@ -54,7 +54,7 @@ static int expel(Job *j, json_object *node, struct storaged_error *err)
         TRY(job_conf_set_votes(j, coroconf_get_name(node), 0, err));
         job_log(j, "stopping Corosync on %s. It can still reach the shared storages: switch it off",
                 coroconf_get_name(node));
-        (void) job_run(j, argv, RUNTIME_TIMEOUT_S, NULL, err); /* it may have left meanwhile */
+        (void) job_run(j, argv, RUNTIME_TIMEOUT_S, NULL, err); /* the node may have left meanwhile */
         return job_retry(j, LEAVE_TIMEOUT_S, check_offline, node, err);
 }
 
@@ -63,7 +63,10 @@ static int load_removed(Core *c, void *ret, struct storaged_error *err)
         return removed_load(&c->paths, ret, err);
 }
 
-/* A member that may use another name may hold every volume that is not another member's, or a former member's. */
+/*
+ * Lists the volumes that the node holds. If its storaged may run under another name, that is every volume that no other
+ * present or former member holds.
+ */
 static int list_held(Job *j, const char *name, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList others = STRLIST_INIT;
@@ -90,7 +93,10 @@ static int load_fenced(Core *c, void *ret, struct storaged_error *err)
         return fenced_load(&c->paths, ret, err);
 }
 
-/* Its guests would go on writing: a node that is offline may only be cut off. */
+/*
+ * Refuses to remove an unfenced node with active volumes, whose guests would go on writing. An offline node may only be
+ * cut off from the network.
+ */
 static int check_idle(Job *j, const char *name, bool is_online, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList held = STRLIST_INIT;
@@ -113,7 +119,10 @@ static int check_idle(Job *j, const char *name, bool is_online, struct storaged_
                          name, held.items[0], name);
 }
 
-/* Not even with --force: the proofs that let a guest start elsewhere are kept in the record of a member. */
+/*
+ * Refuses to remove a node with HA resources, even with --force: the proofs that let a guest start elsewhere are kept
+ * in the record of a member.
+ */
 static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
@@ -128,7 +137,10 @@ static int check_no_ha_guests(Job *j, const char *name, struct storaged_error *e
                          name, owned.items[0], name, name);
 }
 
-/* *ret_is_clean: it leaves without volumes and lockspaces, so DLM need not wait for a fence. */
+/*
+ * Makes the node leave Corosync. *ret_is_clean says that it leaves without volumes and lockspaces, so that DLM need not
+ * wait for a fence.
+ */
 static int take_out(Job *j, json_object *node, bool is_online, bool is_forced, bool *ret_is_clean,
                     struct storaged_error *err)
 {
@@ -142,7 +154,10 @@ static int take_out(Job *j, json_object *node, bool is_online, bool is_forced, b
         return is_online ? expel(j, node, err) : 0;
 }
 
-/* corosync.conf has changed already, so a node that can't be reached must not keep the keys from being renewed. */
+/*
+ * Stops the quorum device's clients. A failure is only logged: corosync.conf has changed already, and the keys must
+ * still be renewed.
+ */
 static void stop_device(Job *j)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -174,24 +189,22 @@ static int remove_node(Job *j, json_object *args, json_object **ret, struct stor
                                  json_get_string(args, "member"));
         if (m && m->is_local)
                 return error_set(err, -EBUSY, "node '%s' can't remove itself: run this on a node that stays", name);
-        r = membership_check_quorum(c->members, err);
-        if (r >= 0 && !is_lost)
-                r = conf_check_no_device(conf, err);
-        if (r >= 0 && !membership_is_settled(c->members))
-                r = error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
-        if (r >= 0)
-                r = check_no_ha_guests(j, name, err);
-        if (r >= 0)
-                r = take_out(j, node, is_online, is_forced, &is_clean, err);
-        if (r >= 0)
-                r = job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), is_clean, err);
-        if (r >= 0)
-                r = (is_lost ? job_conf_remove_lost_node : job_conf_remove_node)(j, name, err);
-        if (r >= 0 && coroconf_get_device(conf))
+        TRY(membership_check_quorum(c->members, err));
+        if (!is_lost)
+                TRY(conf_check_no_device(conf, err));
+        if (!membership_is_settled(c->members))
+                return error_set(err, -EBUSY, "Corosync does not know the members yet: try again");
+        TRY(check_no_ha_guests(j, name, err));
+        TRY(take_out(j, node, is_online, is_forced, &is_clean, err));
+        TRY(job_renewal_announce(j, name, (uint32_t) coroconf_get_number(node, "nodeid", 0), is_clean, err));
+        if (is_lost)
+                TRY(job_conf_remove_lost_node(j, name, err));
+        else
+                TRY(job_conf_remove_node(j, name, err));
+        if (coroconf_get_device(conf))
                 stop_device(j);
-        if (r >= 0)
-                r = job_renewal_run(j, err);
-        return r < 0 ? r : 0;
+        TRY(job_renewal_run(j, err));
+        return 0;
 }
 
 const MemberCommand command_remove = { "clusterdelnode",  "member",          .has_task = true,

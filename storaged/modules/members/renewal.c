@@ -38,7 +38,7 @@
 
 typedef struct Rotation {
         const ClusterLock *lock;
-        const Step *first; /* of this run: the file names it already */
+        const Step *first; /* the step at which this run began, which the record names already */
 } Rotation;
 
 static int renew_ticket_key(Job *j, void *rotation, struct storaged_error *err)
@@ -107,7 +107,7 @@ static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *e
 
 const Procedure renewal_procedure = { steps, .fault_after = "rotate.*", .save = save_step, .call = call_step };
 
-/* A name that this release does not know begins anew. */
+/* Runs the steps from the named one on. If this release does not know the name, begins with the first step. */
 static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct storaged_error *err)
 {
         Rotation rotation = { lock, steps_find(&renewal_procedure, name) ?: steps };
@@ -206,13 +206,13 @@ int job_renewal_run(Job *j, struct storaged_error *err)
         return r < 0 ? RENEWAL_E_PENDING : 0;
 }
 
-/* What job_record_list() leaves out is no work, because renew() would never remove it. */
+/* Whether job_record_list() would list the file. Any other file is no work, because renew() would never remove it. */
 static bool is_record(const char *file)
 {
         return file[0] != '.' && !strstr(file, ".tmp.");
 }
 
-/* 1, 0, or the error of the cluster directory. */
+/* Returns 1 if a renewal is unfinished, 0 if not, or the error of the cluster directory. */
 static int has_work(const Core *c, bool is_patient)
 {
         AUTO(freep) char *dir = NULL, *next = NULL;
@@ -226,8 +226,9 @@ static int has_work(const Core *c, bool is_patient)
                 return 1;
         if (!membership_is_quorate(c->members))
                 return 0;
-        r = record_directory(&c->paths, &leaving_record_kind, &dir)
-                    ?: record_path(&c->paths, &renewal_record_kind, NULL, &next);
+        r = record_directory(&c->paths, &leaving_record_kind, &dir);
+        if (r >= 0)
+                r = record_path(&c->paths, &renewal_record_kind, NULL, &next);
         if (r >= 0)
                 r = (is_patient ? fs_list_dir : file_cache_glance_dir)(dir, &leaving);
         for (size_t i = 0; r >= 0 && i < leaving.n; i++)
@@ -237,7 +238,7 @@ static int has_work(const Core *c, bool is_patient)
                 r = is_patient ? fs_look(next, &seen) : file_cache_glance(next, &seen);
         if (r >= 0)
                 return seen.inode != 0;
-        /* On a busy node a moment is too short for an answer. */
+        /* A busy node may not answer the brief read, so the last attempt's result decides. */
         return members_module_state(c)->has_renewal_failed ? 1 : r;
 }
 
@@ -250,11 +251,11 @@ int renewal_check_done(const Core *c, struct storaged_error *err)
 
 /* --- in the background */
 
-/* After each attempt it looks once more, so that it only rests when nothing is left. */
-static int look(Job *j, void *data, struct storaged_error *err)
+/* Continues an unfinished renewal. Runs again after each attempt, until nothing is left. */
+static int continue_renewal(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        /* After two looks without an answer, unless the file system hangs. */
+        /* Wait longer after two checks without an answer, unless the file system hangs. */
         bool is_patient = background_task_get_pause(c, &renewal_background_task) >= 4 * PAUSE_USEC &&
                           guard_get_silence_usec() == 0;
         int r = has_work(c, is_patient);
@@ -295,7 +296,7 @@ const BackgroundTask renewal_background_task = {
         .wake_on = WAKE_ON_MEMBERS,
         .files = WATCHED_FILES("priv/storaged/renewal"),
         .on_event = on_event,
-        .run = look,
+        .run = continue_renewal,
         .retry_first_usec = 2 * PAUSE_USEC,
         .retry_max_usec = PAUSE_USEC_MAX,
 };

@@ -11,7 +11,10 @@ extern const Procedure renewal_procedure;
 
 /* Call this before the node is removed from corosync.conf. It has no effect while the node is a member. */
 int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err);
-/* And this afterwards. RENEWAL_E_PENDING: the rest follows by itself; the task's log says what it waits for. */
+/*
+ * Renews the keys after the node was removed. Returns RENEWAL_E_PENDING if the rest follows in the background; the
+ * task's log then says what it waits for.
+ */
 int job_renewal_run(Job *j, struct storaged_error *err);
 /* -EBUSY while a renewal is incomplete. Waits only for a moment. */
 int renewal_check_done(const Core *c, struct storaged_error *err);

@@ -26,7 +26,7 @@
 #include "modules/members/runtime.h"
 #include "modules/members/services.h"
 
-#define LOCK_NAME "corosync-key" /* local: held while this node passes a key on */
+#define LOCK_NAME "corosync-key" /* a local lock, held while this node passes a key on */
 
 const char *ring_key_get_file(const Core *c, json_object *conf)
 {
@@ -74,16 +74,14 @@ int job_ring_key_install(Job *j, const char *key, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         Core *c = job_get_core(j);
-        int r = services_check_not_pve(c, err);
+        int r = 0;
 
-        if (r >= 0)
-                r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err);
-        if (r >= 0 && !ring_key_get_file(c, conf))
-                r = error_set(err, -EINVAL, "Corosync uses no key file on node '%s': check its corosync.conf", c->node);
-        if (r >= 0)
-                r = check_pending(j, key, err);
-        if (r < 0)
-                return r;
+        TRY(services_check_not_pve(c, err));
+        TRY(job_member_read_conf(j, FILE_OWN_CONF, &conf, err));
+        if (!ring_key_get_file(c, conf))
+                return error_set(err, -EINVAL, "Corosync uses no key file on node '%s': check its corosync.conf",
+                                 c->node);
+        TRY(check_pending(j, key, err));
         (void) fault_point("rotate.corosync-key.received");
         if (!ring_key_is_pending(c)) {
                 r = job_record_write_text(j, &ring_key_record_kind, NULL, key, NULL, err);
@@ -106,7 +104,7 @@ int job_ring_key_forget(Job *j, struct storaged_error *err)
         return job_record_remove(j, &ring_key_record_kind, NULL, NULL, err);
 }
 
-/* --- passing it on */
+/* --- passing the key on */
 
 static bool is_installed_in_ring(const Core *c, const Answers *answers)
 {
@@ -124,10 +122,9 @@ static int spread(Job *j, const char *key, struct storaged_error *err)
         AUTO(answers_deinit) Answers answers = { 0 };
         AUTO_JSON *conf = NULL;
         const Core *c = job_get_core(j);
-        int r = job_member_read_conf(j, FILE_OWN_CONF, &conf, err), missing;
+        int missing;
 
-        if (r < 0)
-                return r;
+        TRY(job_member_read_conf(j, FILE_OWN_CONF, &conf, err));
         if (!membership_is_settled(c->members))
                 return error_set(err, -EAGAIN, "Corosync does not answer on node '%s'", c->node);
         missing = job_key_action(j, "install", key, &answers, err);
@@ -135,17 +132,12 @@ static int spread(Job *j, const char *key, struct storaged_error *err)
                 return missing;
         if (missing >= 0)
                 missing = conf_check_online(c, conf, err);
-        r = job_run(j, (const char *[]) { "corosync-cfgtool", "-R", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
-        if (r < 0 || missing < 0) {
-                if (r < 0)
-                        return r;
+        TRY(job_run(j, (const char *[]) { "corosync-cfgtool", "-R", NULL }, RUNTIME_TIMEOUT_S, NULL, err));
+        if (missing < 0)
                 return missing;
-        }
         (void) fault_point("rotate.corosync-key.reloaded");
         /* A node that dropped out just now has missed the reload. */
-        r = conf_check_online(c, conf, err);
-        if (r < 0)
-                return r;
+        TRY(conf_check_online(c, conf, err));
         return job_key_action(j, "finish", key, NULL, err);
 }
 

@@ -10,11 +10,13 @@
 /* The key's file, relative to --root; borrowed from `conf`. NULL: Corosync uses none. */
 const char *ring_key_get_file(const Core *c, json_object *conf);
 
-/* Needs a cluster lock, and all members. RING_KEY_E_NONE: there is no key file to replace. */
+/*
+ * Replaces the key. Needs a cluster lock, and all members. Returns RING_KEY_E_NONE if there is no key file to replace.
+ */
 int job_ring_key_renew(Job *j, struct storaged_error *err);
 /* True while this node has a new key that others may lack. */
 bool ring_key_is_pending(const Core *c);
-/* Completes that. Needs no quorum. */
+/* Passes a pending key on to the other nodes. Needs no quorum. */
 int job_ring_key_resume(Job *j, struct storaged_error *err);
 
 /* --- each node's part */

@@ -74,8 +74,10 @@ int runtime_check_writable(Job *j, void *unused, struct storaged_error *err)
         membership_refresh(c->members);
         TRY(membership_check_quorum(c->members, err));
         TRY(job_member_read(j, "/etc/pve/.members", &text, &len, err));
-        if (!membership_is_cluster(c->members) || !membership_is_settled(c->members) ||
-            json_parse(text, len, &members) < 0 || json_get_int(json_get(members, "cluster"), "quorate", 0) != 1)
+        const bool is_in_sync = membership_is_cluster(c->members) && membership_is_settled(c->members) &&
+                                json_parse(text, len, &members) >= 0 &&
+                                json_get_int(json_get(members, "cluster"), "quorate", 0) == 1;
+        if (!is_in_sync)
                 return error_set(err, -EAGAIN, "clusterfs on node '%s' is not in sync with the cluster: see its log",
                                  c->node);
         return 0;

@@ -10,7 +10,7 @@
 
 /* The keys of a map ("icmap" or "stats") that begin with `prefix`, as {KEY: TEXT}. New reference. */
 int job_runtime_read(Job *j, const char *map, const char *prefix, json_object **ret, struct storaged_error *err);
-/* Borrowed; NULL: no such key. */
+/* Returns the value of the key with the formatted name, borrowed, or NULL. */
 const char *runtime_get(json_object *keys, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /* Repeats `check` until it succeeds. After `timeout_s` its last error is returned. */

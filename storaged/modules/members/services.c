@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <systemd/sd-daemon.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"
 #include "cluster/watch.h"
@@ -47,16 +48,15 @@ static int systemctl(Job *j, const char *verb, const char *unit, struct storaged
 static int start_unit(Job *j, const char *unit, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r;
 
         /* Several starts in a row would hit the unit's rate limit. This fails if the unit is not loaded. */
         (void) systemctl(j, "reset-failed", unit, &why);
-        r = systemctl(j, "start", unit, err);
+        TRY(systemctl(j, "start", unit, err));
         /* dlm.service requires Corosync: systemd stops it with Corosync, but does not start it again. */
-        if (r >= 0 && str_eq(unit, SERVICE_COROSYNC) && systemctl(j, "is-enabled", "dlm", &why) >= 0 &&
+        if (str_eq(unit, SERVICE_COROSYNC) && systemctl(j, "is-enabled", "dlm", &why) >= 0 &&
             systemctl(j, "start", "dlm", &why) < 0)
                 job_log(j, "warning: can't start dlm.service: %s", why.text);
-        return r;
+        return 0;
 }
 
 static int control(Job *j, const char *verb, const char *service, struct storaged_error *err)
@@ -96,7 +96,10 @@ static const char *get_option(const char *verb)
                        "ExecStartPre,TimeoutStopUSec";
         if (str_eq(verb, "kill"))
                 return "--signal=KILL";
-        /* At a shutdown, the unit's own stop waits for ours. */
+        /*
+         * Ignore dependencies: during a shutdown, systemd orders the unit's stop after storaged's, which would wait for
+         * it.
+         */
         return str_eq(verb, "stop") ? "--job-mode=ignore-dependencies" : "--no-ask-password";
 }
 
@@ -116,7 +119,7 @@ int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, cha
                 return error_set(err, -EOPNOTSUPP, "can't %s %s on node '%s' %s: provide %s", verb, unit, c->node,
                                  c->paths.root[0] ? "with --root" : "without systemd", own);
         } else {
-                if (str_eq(verb, "start")) /* as in start_unit() */
+                if (str_eq(verb, "start")) /* avoids the unit's rate limit, as in start_unit() */
                         (void) systemctl(j, "reset-failed", unit, err);
                 TRY(job_run(j, argv, timeout_s, &result, err));
         }
@@ -124,6 +127,6 @@ int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, cha
                 return error_set(err, -EIO, "can't %s %s on node '%s': %s%s%s", verb, unit, c->node,
                                  result.previous_error, result.previous_error[0] ? " " : "", result.last_error);
         if (ret_output)
-                *ret_output = TAKE(result.out) ?: strdup("");
-        return ret_output && !*ret_output ? error_oom(err) : 0;
+                *ret_output = result.out ? TAKE(result.out) : xstrdup("");
+        return 0;
 }

@@ -22,7 +22,7 @@ bool services_belong_to_pve(const Core *c);
  */
 int job_service(Job *j, const char *verb, const char *service, struct storaged_error *err);
 /*
- * The same for the unit of an HA guest. verb: start, stop, kill or show; or reboot, with the unit "system". The caller
+ * Controls the unit of an HA guest. `verb` is start, stop, kill or show; or reboot, with the unit "system". The caller
  * frees *ret_output, unless that is NULL; for show it has lines KEY=VALUE.
  */
 int job_unit(Job *j, const char *verb, const char *unit, unsigned timeout_s, char **ret_output,

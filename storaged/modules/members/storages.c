@@ -9,7 +9,7 @@
 #include "modules/guest/domain/definitions.h"
 #include "wire/json-rows.h"
 
-/* Guests name their disks by path, so that must stay, too. */
+/* Describes where a storage is. That includes its path, by which guests name their disks. */
 static int describe(const StorageConfig *s, char **ret)
 {
         return str_printf(ret, "%s %s %s %s", s->id, s->type_name, storage_get_source(s),
@@ -33,8 +33,9 @@ static bool may_have_disks(Job *j, const char *id)
         const StorageConfig *s = config_find(c->config, id);
         AUTO_JSON *rows = NULL;
 
-        if (!s || (s->is_shared && s->nodes.n != 1) || !(s->contents & STORAGED_CONTENT_IMAGES) ||
-            !storage_config_is_usable_on(s, c->node))
+        if (!s || (s->is_shared && s->nodes.n != 1))
+                return false;
+        if (!(s->contents & STORAGED_CONTENT_IMAGES) || !storage_config_is_usable_on(s, c->node))
                 return false;
         return job_volume(j, &(VolumeCall) { .op = VOLUME_LIST, .storage = id }, &rows, &why) < 0 ||
                json_find_row(rows, "content", "images");

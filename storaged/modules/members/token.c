@@ -21,6 +21,7 @@
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
 #include "modules/members/record-kinds.h"
+#include "wire/json-literal.h"
 #include "wire/protocol/join.h"
 
 #define NAME_SIZE (2 * SHA256_DIGEST_SIZE + 1)
@@ -65,8 +66,11 @@ static int find(Job *j, const char *secret, char name[static NAME_SIZE], struct 
 {
         AUTO(freep) char *expiry = NULL;
 
-        if (make_name(j, secret, name, err) < 0 ||
-            job_record_read_text(j, &join_token_record_kind, name, &expiry, err) < 0 || !expiry || !is_current(expiry))
+        const bool is_valid = make_name(j, secret, name, err) >= 0 &&
+                              job_record_read_text(j, &join_token_record_kind, name, &expiry, err) >= 0 && expiry &&
+                              is_current(expiry);
+
+        if (!is_valid)
                 return error_set(err, -EACCES,
                                  "the token is unknown, used or expired: make a new one with pvecm token");
         return 0;
@@ -87,7 +91,7 @@ int job_token_spend(Job *j, const char *secret, struct storaged_error *err)
         return job_record_remove(j, &join_token_record_kind, name, NULL, err);
 }
 
-/* What can't be removed now is removed with the next token. */
+/* Removes the expired tokens. After a failure, making the next token tries again. */
 static int remove_expired(Core *c, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -119,11 +123,9 @@ static int add_contact(Job *j, json_object *token, struct storaged_error *err)
                         "node '%s' has no HTTPS port for the new node to call: see --https-listen in storaged(8)",
                         c->node);
         self = membership_find(c->members, c->node);
-        if (json_add_string(token, "address", self && !address[strspn(address, "0.:")] ? self->ip : address) < 0 ||
-            json_add_string(token, "port", port) < 0 ||
-            json_add_string(token, "fingerprint", https_cert_get_fingerprint(c->https_cert)) < 0 ||
-            json_add_string(token, "cluster", membership_get_name(c->members)) < 0)
-                return error_oom(err);
+        JSON_SET(token, J_STRING("address", self && !address[strspn(address, "0.:")] ? self->ip : address),
+                 J_STRING("port", port), J_STRING("fingerprint", https_cert_get_fingerprint(c->https_cert)),
+                 J_STRING("cluster", membership_get_name(c->members)));
         return 0;
 }
 

@@ -5,7 +5,7 @@
 
 /* -EACCES unless the secret is that of a valid token. */
 int job_token_check(Job *j, const char *secret, struct storaged_error *err);
-/* The same, and uses it up. The caller holds the lock of corosync.conf. */
+/* Checks the token, and uses it up. The caller holds the lock of corosync.conf. */
 int job_token_spend(Job *j, const char *secret, struct storaged_error *err);
 /* Corosync's key; empty if the cluster has none. */
 int job_read_authkey(Job *j, StrBuf *ret, struct storaged_error *err);

@@ -11,25 +11,29 @@
 #include "modules/members/conf.h"
 #include "modules/members/files.h"
 #include "modules/members/runtime.h"
+#include "wire/json-literal.h"
 
 static int list_nodes(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        json_object *node;
-        int r = job_conf_read_if_any(j, &conf, err);
+        json_object *node, *nodes;
 
         (void) args;
+        TRY(job_conf_read_if_any(j, &conf, err));
         for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
                 if (json_add_string(node, "node", coroconf_get_name(node)) < 0)
                         return error_oom(err);
-        if (r >= 0)
-                *ret = json_object_get(json_get(json_get(conf, "nodelist"), "node")) ?: json_object_new_array();
-        return r;
+        nodes = json_get(json_get(conf, "nodelist"), "node");
+        *ret = nodes ? json_object_get(nodes) : json_array();
+        return 0;
 }
 
 const MemberCommand command_nodes = { "nodes", .run = list_nodes };
 
-/* Interfaces by their number; without an inline key, which is a secret. Changes `conf`. */
+/*
+ * Returns the totem section, with its interfaces by number, and without an inline key, which is a secret. Changes
+ * `conf`.
+ */
 static json_object *totem_to_json(json_object *conf)
 {
         AUTO_JSON *interfaces = json_object_new_object();
@@ -77,20 +81,17 @@ static int show_join(Job *j, json_object *args, json_object **ret, struct storag
         const char *preferred = json_get_string(args, "node") ?: c->node;
         char digest[DIGEST_SHA1_HEX];
         json_object *node;
-        int r = job_conf_read(j, &conf, err);
-
-        if (r >= 0)
-                r = job_member_read(j, FILE_SHARED_CONF, &text, NULL, err);
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, &conf, err));
+        TRY(job_member_read(j, FILE_SHARED_CONF, &text, NULL, err));
         if (!coroconf_find_node(conf, preferred))
                 return error_set_param(err, -EINVAL, "node", "no such node '%s' in the cluster", preferred);
-        for (size_t i = 0; r >= 0 && (node = coroconf_get_node(conf, i)); i++)
-                r = add_contact(c, node);
+        for (size_t i = 0; (node = coroconf_get_node(conf, i)); i++)
+                if (add_contact(c, node) < 0)
+                        return error_oom(err);
         digest_sha1_hex(text, strlen(text), digest);
-        if (r < 0 || json_add(info, "nodelist", json_object_get(json_get(json_get(conf, "nodelist"), "node"))) < 0 ||
-            json_add_string(info, "preferred_node", preferred) < 0 ||
-            json_add_string(info, "config_digest", digest) < 0 || json_add_new(info, "totem", totem_to_json(conf)) < 0)
+        JSON_SET(info, J_VALUE("nodelist", json_object_get(json_get(json_get(conf, "nodelist"), "node"))),
+                 J_STRING("preferred_node", preferred), J_STRING("config_digest", digest));
+        if (json_add_new(info, "totem", totem_to_json(conf)) < 0)
                 return error_oom(err);
         *ret = TAKE(info);
         return 0;
@@ -132,7 +133,7 @@ static int show_quorum(Job *j, json_object *args, json_object **ret, struct stor
 {
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT, advice = STRBUF_INIT;
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
-        AUTO_JSON *conf = NULL, *answer = json_object_new_object();
+        AUTO_JSON *conf = NULL;
         bool is_status = str_eq(json_get_string(args, "view"), "status");
 
         TRY(job_conf_read(j, &conf, err));
@@ -149,10 +150,10 @@ static int show_quorum(Job *j, json_object *args, json_object **ret, struct stor
                             "If the cluster changed while this node was off, copy " FILE_OWN_CONF
                             "\nfrom a member, then start Corosync.\n",
                             result.last_error);
-        if (strbuf_error(&text) < 0 || json_add_string(answer, "text", text.data) < 0 ||
-            json_add_int(answer, "exitcode", result.status) < 0 || json_add_string(answer, "advice", advice.data) < 0)
+        if (strbuf_error(&text) < 0)
                 return error_oom(err);
-        *ret = TAKE(answer);
+        *ret = JSON_OBJECT(J_STRING("text", text.data), J_INT("exitcode", result.status),
+                           J_STRING("advice", advice.data));
         return 0;
 }
 

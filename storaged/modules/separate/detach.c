@@ -30,7 +30,7 @@ static int each_storage(Job *j, Separation *s, storage_fn fn, struct storaged_er
         return r;
 }
 
-/* The storage's own worker is unmounting it, too, and may still have it open. */
+/* Deactivates a storage, with retries: the storage's own worker is also unmounting it, and may still have it open. */
 int deactivate_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         const StorageCall call = { .op = "deactivate", .fd = -1, .timeout_usec = TIMEOUT_USEC };
@@ -90,7 +90,10 @@ static int attach(Job *j, Separation *s, SeparateStorage *row, struct storaged_e
         return r >= 0 && row->is_listed && row->vg ? luns_switch_locks(j, s->node, row, true, err) : r;
 }
 
-/* Sessions end last and begin first, because volume groups may be on their LUNs. */
+/*
+ * Releases a storage unless it has iSCSI or NVMe sessions. Those end last and begin first, because volume groups may be
+ * on their LUNs.
+ */
 static int release_early(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
 {
         return side_has_sessions(j, row) ? 0 : release(j, s, row, err);
@@ -146,8 +149,9 @@ static bool is_own_in_cluster(const StorageConfig *s, const char *node)
 }
 
 /*
- * A cut-off may hit a whole storage cluster, as Ceph's blocklist does, and would stop guests on a pool that the node
- * keeps there. The ids of such storages begin with that of their cluster; in doubt it is the same.
+ * Returns 1 if the node keeps a storage in the same storage cluster as `shared`, or may do so. A cut-off such as Ceph's
+ * blocklist hits the whole storage cluster, and would stop the guests on that storage. The identity of such a storage
+ * begins with its cluster's id.
  */
 static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage *shared, struct storaged_error *err)
 {
@@ -160,7 +164,8 @@ static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage
 
                 (void) probe_storage(j, s->node, own.items[i].id, "look", NULL, &a, err);
                 (void) probe_storage(j, job_get_core(j)->node, shared->id, "look", NULL, &b, err);
-                if (!a.id || !*a.id || !b.id || !*b.id || strncmp(a.id, b.id, id_length) == 0)
+                const bool are_known = a.id && *a.id && b.id && *b.id;
+                if (!are_known || strncmp(a.id, b.id, id_length) == 0)
                         return 1;
         }
         return r;

@@ -2,6 +2,7 @@
 /* What a plan can object to, and the remedy for each. */
 #include <assert.h>
 
+#include "base/alloc.h"
 #include "modules/separate/state.h"
 
 static const struct {
@@ -58,21 +59,15 @@ static const struct {
 void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ...)
 {
         char text[STORAGED_ERROR_TEXT];
-        SeparateFinding f = { 0 };
+        SeparateFinding f;
         va_list ap;
 
         assert(code < FINDING_CODE_MAX && findings[code].code);
         va_start(ap, fmt);
         (void) vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
-        if (str_set(&f.code, findings[code].code) >= 0 && str_set(&f.text, text) >= 0 &&
-            str_set(&f.remedy, findings[code].remedy) >= 0 &&
-            VEC_PUSH(findings[code].is_warning ? &plan->warnings : &plan->blockers, f) >= 0)
-                return;
-        free(f.code);
-        free(f.text);
-        free(f.remedy);
-        plan->is_incomplete = true;
+        f = (SeparateFinding) { xstrdup(findings[code].code), xstrdup(text), xstrdup(findings[code].remedy) };
+        VEC_APPEND(findings[code].is_warning ? &plan->warnings : &plan->blockers, f);
 }
 
 void finding_set_remedy(SeparatePlan *plan, const char *remedy)

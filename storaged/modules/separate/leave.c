@@ -58,8 +58,8 @@ int leave_order(Job *j, void *separation, struct storaged_error *err)
 /* --- on the node */
 
 /*
- * A node that was down when it was told to leave may be told by hand: it has got to the last step before the commit,
- * and the others are gone.
+ * Whether this node was down when it was told to leave, so that the administrator may tell it by hand. That is so if
+ * its journal is at the last step before the commit, and the other nodes are gone.
  */
 static bool has_missed_order(const Core *c, const Separation *s)
 {
@@ -76,7 +76,8 @@ static int leave_run(Job *j, void *data, json_object **ret, struct storaged_erro
         (void) data, (void) ret;
         TRY(job_lock(j, "separate-leave", true, LEAVE_WAIT_USEC, &lock, err));
         r = journal_load_copy(c, &s, err);
-        if (r == -ENOENT || (r >= 0 && !separation_is_committed(&s) && !has_missed_order(c, &s)))
+        const bool has_no_order = r >= 0 && !separation_is_committed(&s) && !has_missed_order(c, &s);
+        if (r == -ENOENT || has_no_order)
                 r = error_set(err, -EINVAL, "node '%s' can't isolate itself: run this command on a node that stays",
                               c->node);
         if (r >= 0) {
@@ -157,7 +158,7 @@ static int rejoin(Job *j, struct storaged_error *err)
         AUTO(separation_deinit) Separation s = { 0 };
 
         TRY(journal_load_copy(job_get_core(j), &s, err));
-        /* After a crash from here on, that step has to run again. */
+        /* After a crash from here on, the step that runs the node alone has to be repeated. */
         if (rejoin_is_possible(job_get_core(j))) {
                 s.steps[STEP_LOCAL].state = STEP_FAILED;
                 TRY(journal_store_copy(j, &s, err));

@@ -72,7 +72,7 @@ int luns_release(Job *j, const char *node, const SeparateStorage *row, struct st
 {
         int r = act_on_each(j, node, row, "lun-block", err);
 
-        /* udev and LVM open a map for a moment. */
+        /* Retry the flush, since udev and LVM open a map for a moment. */
         for (unsigned n = 1; r >= 0 && (r = act_on_each(j, node, row, "lun-flush", err)) < 0 && n < FLUSH_TRIES; n++)
                 r = job_sleep(j, USEC_PER_SEC, err);
         if (r < 0)
@@ -89,7 +89,7 @@ static int count(Job *j, const char *node, const SeparateStorage *row, bool is_u
                 &(JobAction) { LUN_PLUGIN, "inventory", node, .is_question = true, .args = { { "changed", "all" } } },
                 &inventory, err);
 
-        /* A count of 0 is the proof that they are unmapped. */
+        /* Require a valid list, because a count of 0 is taken as the proof that the LUNs are unmapped. */
         if (n >= 0 && !json_object_is_type(json_get(inventory, "luns"), json_type_array))
                 return error_set(err, -EPROTO, "node '%s' sent an invalid list of its LUNs", node);
         for (size_t i = 0; n >= 0 && i < row->wwids.n; i++) {

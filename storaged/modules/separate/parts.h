@@ -37,17 +37,19 @@ int ask_work(Job *j, const char *node, enum separate_work work, json_object *arg
 void separation_begin_job(Core *c, JobSpec spec, enum separate_phase phase, json_object *request, reply_fn fn,
                           void *userdata);
 
-/* --- journal.c: it is in the cluster directory. The node has a copy, because it loses that directory on the way. */
+/*
+ * --- journal.c. The journal is in the cluster directory. The leaving node has a copy, because it loses that directory.
+ */
 
 typedef VEC(Separation) Separations;
 
 /* Frees a list. */
 void separations_deinit(Separations *list);
-/* -ENOENT: there is none. */
+/* Loads the journal of the node's separation. Fails with -ENOENT if there is none. */
 int journal_load(Job *j, const char *node, Separation *ret, struct storaged_error *err);
 /* Appends all journals. One that is damaged is an error. */
 int journal_list(Job *j, Separations *ret, struct storaged_error *err);
-/* This node's copy; it does not wait. -ENOENT: there is none. */
+/* Loads this node's own copy of the journal, without waiting. Fails with -ENOENT if there is none. */
 int journal_load_copy(const Core *c, Separation *ret, struct storaged_error *err);
 /* Writes only this node's copy. */
 int journal_store_copy(Job *j, const Separation *s, struct storaged_error *err);
@@ -70,13 +72,13 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
 
 /* --- plan.c. The caller frees *ret, also after a failure. */
 
-/* The whole plan. */
+/* Makes the whole plan. */
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
-/* All of it but the trial of the target. `target` NULL: the disks have moved, and their copies are tried. */
+/* Makes the plan without trying the target. `target` is NULL once the disks have moved; their copies are tried then. */
 int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
 work_fn ready_work;
 
-/* --- survey.c: the node's guests, and what they need from shared storages */
+/* --- scan.c: the node's guests, and what they need from shared storages */
 
 /* Whether the volume goes along with the guest: one of its own, or a snippet. */
 bool survey_guest_has(const Guest *g, const char *volid);
@@ -89,16 +91,16 @@ int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct stor
 
 /* --- target.c: the dedicated storage */
 
-/* storage.cfg as it would be. The caller frees *ret, also after a failure. */
+/* Parses storage.cfg as it would be with the target. The caller frees *ret, also after a failure. */
 int target_preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err);
-/* Adds its type, its free space and what is wrong with it. */
+/* Adds the target's type, its free space and what is wrong with it to the plan. */
 int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err);
 step_fn target_define, target_undefine;
 
 /* --- volumes.c */
 
 step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
-/* On this node. The caller frees *ret. */
+/* Finds a volume's path on this node. The caller frees *ret. */
 int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_error *err);
 /* Adds a blocker for each of this node's guests that needs a moved volume and could not open it. */
 int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err);
@@ -108,13 +110,13 @@ work_fn attributes_work, media_work, delete_work, return_work;
 
 /* --- sides.c: which storage belongs to which side */
 
-/* Whether it is restricted to the node, and leaves with it. */
+/* Whether the storage is restricted to the node, and leaves with it. */
 bool side_is_node(const StorageConfig *s, const char *node);
-/* Whether it is shared, and stays with the cluster. */
+/* Whether the storage is shared, and stays with the cluster. */
 bool side_is_cluster(const StorageConfig *s, const char *node);
-/* Whether it is meant for the node. */
+/* Whether the storage's `nodes` allow the node. */
 bool side_lists(const StorageConfig *s, const char *node);
-/* Whether access to it can be tried. False for NULL. */
+/* Whether access to the storage can be tried. False for NULL. */
 bool side_is_provable(const StorageConfig *s);
 bool side_has_sessions(const Job *j, const SeparateStorage *row);
 int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err);
@@ -133,11 +135,11 @@ step_fn sides_split, sides_join, sides_clean;
 
 /* Sets row->wwids, if it has a group. is_own: the group is that of `node`; else that of the other nodes. */
 int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err);
-/* Removes their maps and devices. */
+/* Removes the multipath maps and devices of the storage's LUNs from the node. */
 int luns_release(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
-/* Scans the SAN; returns how many of them the node sees. */
+/* Scans the SAN, and returns how many of the storage's LUNs the node sees. */
 int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
-/* After a scan: assembles their maps, and waits for them. */
+/* Assembles the maps of the storage's LUNs after a scan, and waits for them. */
 int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
 /* Starts or stops the group's locks, if it has any. Returns whether the node sees the group. */
 int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool is_on, struct storaged_error *err);
@@ -152,7 +154,10 @@ work_fn deactivate_work;
 
 /* --- verify.c */
 
-/* mark: "none", "write", "look" or "remove"; `name` is the mark's, or NULL. A failure of the storage is an answer. */
+/*
+ * Has a node try a storage. `mark` is what to do with the probe file `name` (may be NULL): "none", "write", "look" or
+ * "remove". A failure of the storage is reported in *ret.
+ */
 int probe_storage(Job *j, const char *node, const char *storage, const char *mark, const char *name, SeparateProbe *ret,
                   struct storaged_error *err);
 step_fn verify_own, verify_all;

@@ -18,7 +18,7 @@
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
-#define REVISION 1 /* of the node's part. A node of 0.4.0 that runs the command insists on it */
+#define REVISION 1 /* the revision of the node's part, which a node of 0.4.0 that runs the command insists on */
 
 /* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
 
@@ -41,14 +41,15 @@ static bool names_guest(const Section *s, const SeparatePlan *plan)
         return false;
 }
 
-/* Lists have the form "n1:2,n2". */
+/* Whether the section names the node. Lists of nodes have the form "n1:2,n2". */
 static bool names_node(const Section *s, const char *node)
 {
         for (const SectionPair *p = s->pairs; p && p < s->pairs + s->n_pairs; p++) {
                 AUTO(strlist_deinit) StrList words = STRLIST_INIT;
 
-                if ((str_eq(p->key, "nodes") || str_eq(p->key, "source") || str_eq(p->key, "target")) &&
-                    (strlist_split(&words, p->value, ",;: ") < 0 || strlist_has(&words, node)))
+                bool lists_nodes = str_eq(p->key, "nodes") || str_eq(p->key, "source") || str_eq(p->key, "target");
+
+                if (lists_nodes && (strlist_split(&words, p->value, ",;: ") < 0 || strlist_has(&words, node)))
                         return true;
         }
         return false;
@@ -94,7 +95,10 @@ static int add_managers(Core *c, void *plan, struct storaged_error *err)
         return 0;
 }
 
-/* Proxmox VE's HA looks at no storage, and prefers the node that has the fewest of its guests. */
+/*
+ * Blocks the plan while Proxmox VE's HA could move guests to the node. That HA ignores storages, and prefers the node
+ * with the fewest guests.
+ */
 static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL, *remedy = NULL;
@@ -106,8 +110,9 @@ static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error 
         if (json_parse(text, len, &status) < 0)
                 return 0;
         services = json_get(status, "service_status");
-        if (!json_object_is_type(services, json_type_object) || json_object_object_length(services) == 0 ||
-            json_get(status, "disarm") ||
+        if (!json_object_is_type(services, json_type_object) || json_object_object_length(services) == 0)
+                return 0;
+        if (json_get(status, "disarm") ||
             !str_eq(json_get_string(json_get(status, "node_status"), plan->node), "online"))
                 return 0;
         remedy = xasprintf("run ha-manager crm-command node-maintenance enable %s", plan->node);
@@ -133,7 +138,7 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
         for (size_t i = 0; r >= 0 && i < owned.n; i++) {
                 finding_add(plan, FINDING_HA, "the node has the HA resource %s", owned.items[i]);
                 finding_set_remedy(plan, "move it to a node that stays, or take it out of HA if it is to leave");
-                finding_put_first(plan); /* after a failover, it is the cause of the other blockers */
+                finding_put_first(plan); /* after a failover, the resource is the cause of the other blockers */
                 r = strlist_adds(&plan->ha, owned.items[i]) < 0 ? error_oom(err) : 0;
         }
         return r;
@@ -210,6 +215,13 @@ static int add_votes(const Core *c, const char *node, SeparatePlan *plan)
         return status ? 0 : -ENOMEM;
 }
 
+static const char *explain_unprovable(const StorageConfig *s)
+{
+        if (s->is_disabled)
+                return "it is disabled";
+        return s->broken ? "its definition is invalid" : "its type has no plugin for that";
+}
+
 static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
@@ -225,22 +237,21 @@ static int add_storages(Job *j, const char *node, SeparatePlan *plan, struct sto
                         finding_add(plan,
                                     storage_config_is_enabled_on(s, node) ? FINDING_STORAGE_UNPROVABLE
                                                                           : FINDING_NOT_VERIFIED,
-                                    "access to storage '%s' can't be tried, because %s", s->id,
-                                    s->is_disabled ? "it is disabled"
-                                    : s->broken    ? "its definition is invalid"
-                                                   : "its type has no plugin for that");
+                                    "access to storage '%s' can't be tried, because %s", s->id, explain_unprovable(s));
         }
         return r;
 }
 
-/* Both sides keep such a storage. Only one with files takes a mark: cloned nodes have equal ids for other types. */
+/*
+ * Whether both sides keep this file storage. Other types take no probe file, and their ids are equal on cloned nodes.
+ */
 static bool is_kept_by_both(const StorageConfig *s, const char *node)
 {
         return !s->is_shared && side_is_provable(s) && side_lists(s, node) && !side_is_node(s, node) &&
                s->type->naming == STORAGED_NAMING_FILE;
 }
 
-/* Guests may write to disks where root can't leave or see a mark. */
+/* Whether the probe proves nothing. Guests may write to disks where root can't write or see a probe file. */
 static bool is_in_doubt(const Core *c, const char *id, const SeparateProbe *probe)
 {
         const StorageConfig *s = config_find(c->config, id);
@@ -259,8 +270,8 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
         int r;
 
         stream_make_token(mark);
-        r = side_get_others(c, config_find(c->config, id), plan->node, &others, err)
-                    ?: probe_storage(j, plan->node, id, "write", mark, &written, err);
+        TRY(side_get_others(c, config_find(c->config, id), plan->node, &others, err));
+        r = probe_storage(j, plan->node, id, "write", mark, &written, err);
         if (r >= 0 && is_in_doubt(c, id, &written) && written.code != EROFS)
                 finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
         if (written.mark != PROBE_FILE_WRITTEN)
@@ -314,7 +325,6 @@ int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparateP
         AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
         const enum finding_code fencing = target ? FINDING_FENCING_IS_ON : FINDING_AUTOMATIC_FENCING;
         const Core *c = job_get_core(j);
-        int r;
 
         if (!membership_find(c->members, node))
                 return error_set_param(err, -ENOENT, "member", "node '%s' is not a member of the cluster", node);
@@ -323,16 +333,15 @@ int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparateP
         TRY(check_members(j, ret, err));
         if (findings_check(ret, NULL) < 0)
                 return 0;
-        r = ask_survey(j, node, args, ret, err);
-        if (r >= 0)
-                r = add_votes(c, node, ret) < 0 ? error_oom(err) : check_others(j, node, fencing, ret, err);
-        if (r >= 0)
-                r = add_storages(j, node, ret, err) ?: check_unshared(j, ret, err);
-        if (r >= 0)
-                r = add_ha_resources(j, fencing, ret, err);
-        if (r >= 0)
-                r = job_in_io_thread(j, add_managers, ret, err);
-        return r < 0 || !services_belong_to_pve(c) ? r : check_pve_recovery(j, ret, err);
+        TRY(ask_survey(j, node, args, ret, err));
+        if (add_votes(c, node, ret) < 0)
+                return error_oom(err);
+        TRY(check_others(j, node, fencing, ret, err));
+        TRY(add_storages(j, node, ret, err));
+        TRY(check_unshared(j, ret, err));
+        TRY(add_ha_resources(j, fencing, ret, err));
+        TRY(job_in_io_thread(j, add_managers, ret, err));
+        return services_belong_to_pve(c) ? check_pve_recovery(j, ret, err) : 0;
 }
 
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err)

@@ -19,7 +19,7 @@ static const StorageConfig *get_storage(const Core *c, const char *volid)
         return NULL;
 }
 
-/* The cluster's storage that it names by its id, or NULL. */
+/* Returns the cluster's storage that the reference names by its id, or NULL. */
 static const StorageConfig *find_named(const Core *c, const DiskRef *n)
 {
         for (size_t i = 0; i < c->config->n_storages; i++)
@@ -34,7 +34,10 @@ static bool is_ceph(const StorageConfig *s)
         return storage_get_traits(s)->cluster_id_length > 0;
 }
 
-/* `own`: the storage that has the file, or NULL. The server of a URL may have any name, so its protocol decides. */
+/*
+ * Whether a cut-off from `shared` would hit the file. `own` is the storage that has the file, or NULL. The server in a
+ * URL may have any name, so the protocol decides.
+ */
 static bool is_hit(const StorageConfig *shared, const StorageConfig *own, const char *path)
 {
         if (is_ceph(shared) && !is_ceph(own) && ceph_has_path(path))
@@ -52,7 +55,8 @@ static const StorageConfig *find_hit(const Core *c, const DiskRef *n, const char
         AUTO_JSON *file = NULL;
 
         /* Two Ceph clusters may have the same pool, and storages of different nodes the same path. */
-        if (found && !is_ceph(own) && (!own || side_lists(found, c->node)))
+        const bool is_same_place = found && !is_ceph(own) && (!own || side_lists(found, c->node));
+        if (is_same_place)
                 return found;
         (void) qemu_file_parse(name, &file);
         for (size_t i = 0; i < c->config->n_storages; i++) {
@@ -65,13 +69,16 @@ static const StorageConfig *find_hit(const Core *c, const DiskRef *n, const char
         return NULL;
 }
 
-/* A storage that shows all LUNs also shows those that stay with the node. */
+/*
+ * Whether the node leaves all of the storage behind. A storage that shows all LUNs also shows those that stay with the
+ * node.
+ */
 static bool is_left(const Core *c, const StorageConfig *s)
 {
         return side_is_cluster(s, c->node) && (!storage_has_trait(s, STORAGED_TRAIT_LUNS) || storage_has_sessions(s));
 }
 
-/* Without the node's own places, which would be found first. */
+/* Collects the places of the cluster's storages, without the node's own, which would be found first. */
 static int collect_shared_places(const Core *c, Places *ret)
 {
         AUTO(places_deinit) Places all = { .with_watchers = true };
@@ -86,18 +93,21 @@ static int collect_shared_places(const Core *c, Places *ret)
         return r;
 }
 
-/* One name for each need; "" if it has no path, or is plainly on a storage of the cluster. */
+/* Appends one file name for each disk reference, or "" if it has no path or is plainly on a storage of the cluster. */
 static int list_names(Job *j, const Inventory *guests, StrList *ret, struct storaged_error *err)
 {
         INVENTORY_EACH (g, guests)
                 GUEST_EACH_DISK_REF (n, g) {
-                        const bool is_plain = find_named(job_get_core(j), n);
                         AUTO(freep) char *path = NULL;
 
-                        if (!is_plain && n->volid && !n->path &&
-                            volumes_find_path(j, n->volid, &path, err) == -ETIMEDOUT)
+                        if (find_named(job_get_core(j), n)) {
+                                strlist_append(ret, "");
+                                continue;
+                        }
+                        path = xstrdup(n->path);
+                        if (n->volid && !path && volumes_find_path(j, n->volid, &path, err) == -ETIMEDOUT)
                                 return err->code;
-                        strlist_append(ret, is_plain ? "" : n->path ?: path ?: "");
+                        strlist_append(ret, path ?: "");
                 }
         return job_check_stop(j, err);
 }
@@ -110,18 +120,20 @@ static bool is_taken_along(const SeparatePlan *plan, const DiskRef *n)
         return false;
 }
 
-/* A layer goes where its disk goes, and an open file may only repeat what is known in more detail. */
+/*
+ * Whether another reference covers this one. A layer moves with its disk, and an open file may only repeat a known
+ * disk.
+ */
 static bool follows_another(const SeparatePlan *plan, const Guest *g, const DiskRef *n)
 {
         if (n->role == DISK_REF_BACKING && n->is_configured && !n->path)
                 return true; /* the template in the id of a linked clone */
         GUEST_EACH_DISK_REF (other, g) {
-                if (other == n || !other->volid)
+                if (other->role == n->role || !other->volid)
                         continue;
-                if (n->role == DISK_REF_BACKING && other->role != DISK_REF_BACKING && str_eq(other->slot, n->slot) &&
-                    is_taken_along(plan, other))
+                if (n->role == DISK_REF_BACKING && str_eq(other->slot, n->slot) && is_taken_along(plan, other))
                         return true;
-                if (n->role == DISK_REF_FILE && other->role != DISK_REF_FILE &&
+                if (n->role == DISK_REF_FILE &&
                     (disk_ref_is_on(n, other->volid) || disk_ref_is_on_snapshot_of(n, other->volid)))
                         return true;
         }

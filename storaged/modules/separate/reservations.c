@@ -29,7 +29,7 @@ void reservations_release_unmapped(Job *j, Separation *s)
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
 
-        (void) reservations_list(j, s->node, &storages, &why); /* doctor shows those that stay */
+        (void) reservations_list(j, s->node, &storages, &why); /* the doctor reports reservations that stay */
         for (size_t i = 0; i < storages.n; i++) {
                 const char *id = storages.items[i];
 

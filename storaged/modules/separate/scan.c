@@ -18,18 +18,18 @@
 #include "modules/separate/parts.h"
 #include "wire/volname.h"
 
-typedef struct Survey {
+typedef struct Scan {
         Core *core;
         SeparatePlan plan;
         Inventory here;
         Config *preview;
-        const StorageConfig *target; /* in that; NULL: no move is planned */
-        MoveScan moves;              /* of `storage` */
-        const char *storage;         /* the one that is being looked at */
-        SeparateVolumes content;     /* its volumes, as it lists them */
-} Survey;
+        const StorageConfig *target; /* points into `preview`; NULL if no move is planned */
+        MoveScan moves;              /* what the moves from `storage` have to consider */
+        const char *storage;         /* the storage that is being scanned */
+        SeparateVolumes content;     /* the volumes that this storage lists */
+} Scan;
 
-static void survey_deinit(Survey *v)
+static void scan_deinit(Scan *v)
 {
         separate_plan_deinit(&v->plan);
         separate_volumes_deinit(&v->content);
@@ -43,7 +43,7 @@ static bool is_snippet(enum disk_ref_role role)
         return role == DISK_REF_HOOK || role == DISK_REF_SNIPPET;
 }
 
-/* The guest's first need that makes the volume its own, or NULL. */
+/* Returns the guest's first disk reference that makes the volume its own, or NULL. */
 static const DiskRef *find_own(const Guest *g, const char *volid)
 {
         GUEST_EACH_DISK_REF (n, g)
@@ -60,7 +60,7 @@ bool survey_guest_has(const Guest *g, const char *volid)
         return find_own(g, volid);
 }
 
-static const Guest *find_user(const Survey *v, const SeparateVolume *volume)
+static const Guest *find_user(const Scan *v, const SeparateVolume *volume)
 {
         INVENTORY_EACH (g, &v->here)
                 if (survey_guest_has(g, volume->volid))
@@ -91,7 +91,7 @@ static bool is_disk(const SeparateVolume *volume)
         return str_eq(volume->content, "images") || str_eq(volume->content, "rootdir");
 }
 
-static bool is_related(const Survey *v, const SeparateVolume *volume)
+static bool is_related(const Scan *v, const SeparateVolume *volume)
 {
         INVENTORY_EACH (g, &v->here)
                 if (g->vmid > 0 && g->vmid == volume->vmid)
@@ -103,16 +103,16 @@ static bool is_related(const Survey *v, const SeparateVolume *volume)
         return false;
 }
 
-/* A guest with only a clone of it does not count. */
-static bool stays_with(const Survey *v, const Guest *g, const char *volid)
+/* Whether a guest of another node uses the volume. A guest that only has a clone of it does not count. */
+static bool stays_with(const Scan *v, const Guest *g, const char *volid)
 {
         const DiskRef *n = str_eq(g->node, v->core->node) ? NULL : guest_find_disk_ref(g, volid);
 
         return n && n->role != DISK_REF_BACKING;
 }
 
-/* Its base, and the guests of other nodes that use it or a clone of it. */
-static int add_relatives(Survey *v, SeparateVolume *row)
+/* Adds the volume's base, and the guests of other nodes that use the volume or a clone of it. */
+static int add_relatives(Scan *v, SeparateVolume *row)
 {
         row->shared_with = json_object_new_array();
         if (!row->shared_with)
@@ -135,7 +135,7 @@ static int add_relatives(Survey *v, SeparateVolume *row)
         return 0;
 }
 
-static void add_obstacle(Survey *v, const char *volid, const MovePlan *move)
+static void add_obstacle(Scan *v, const char *volid, const MovePlan *move)
 {
         SeparatePlan *plan = &v->plan;
 
@@ -155,15 +155,17 @@ static void add_obstacle(Survey *v, const char *volid, const MovePlan *move)
         }
 }
 
-/* What the move itself would refuse, and the room that it would take. */
-static int check_move(Job *j, Survey *v, SeparateVolume *row, struct storaged_error *err)
+/* Adds what the move itself would refuse, and the space that it would take. */
+static int check_move(Job *j, Scan *v, SeparateVolume *row, struct storaged_error *err)
 {
         const StorageConfig *target = v->target;
         AUTO(source_deinit) Source source = { 0 };
         AUTO(plan_deinit) MovePlan move = { 0 };
         int r = source_read(j, &v->moves.guests, row->volid, &source, err);
 
-        if (r >= 0 && row->base && !source.base && find_user(v, find_volume(&v->content, row->base)))
+        bool does_base_move = row->base && !source.base && find_user(v, find_volume(&v->content, row->base));
+
+        if (r >= 0 && does_base_move)
                 source.base = xasprintf("%s%s", target->id, strchr(row->base, ':'));
         if (r < 0 || plan_preview(j, &source, target, &move, err) < 0)
                 finding_add(&v->plan, FINDING_STORAGE_UNAVAILABLE, "%s", err->text);
@@ -174,8 +176,8 @@ static int check_move(Job *j, Survey *v, SeparateVolume *row, struct storaged_er
         return job_check_stop(j, err);
 }
 
-/* Returns whether a running guest has it open. */
-static bool check_users(Survey *v, const SeparateVolume *volume)
+/* Reports a medium in a running guest's drive. Returns whether a running guest has the volume open. */
+static bool check_users(Scan *v, const SeparateVolume *volume)
 {
         bool is_live = false;
 
@@ -192,8 +194,8 @@ static bool check_users(Survey *v, const SeparateVolume *volume)
         return is_live;
 }
 
-/* g NULL: no guest of the node has it. */
-static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
+/* Adds a volume to the plan. `g` is NULL if no guest of the node has the volume. */
+static int add_volume(Job *j, Scan *v, const SeparateVolume *listed, const Guest *g, struct storaged_error *err)
 {
         AUTO(separate_volume_deinit) SeparateVolume row = { .size = listed->size };
 
@@ -206,7 +208,9 @@ static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Gue
         str_assign(&row.format, listed->format);
         row.vmid = g && g->vmid > 0 ? g->vmid : listed->vmid;
         row.has_vmid = listed->has_vmid || row.vmid > 0;
-        row.action = !g ? ACTION_STAY : is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
+        row.action = ACTION_STAY;
+        if (g)
+                row.action = is_disk(listed) ? ACTION_MOVE : ACTION_COPY;
         row.is_live = check_users(v, &row);
         if (add_relatives(v, &row) < 0 || VEC_PUSH(&v->plan.volumes, row) < 0)
                 return error_oom(err);
@@ -218,20 +222,22 @@ static int add_volume(Job *j, Survey *v, const SeparateVolume *listed, const Gue
                                                  : 0;
 }
 
-static void check_references(Survey *v)
+static void check_references(Scan *v)
 {
         INVENTORY_EACH (g, &v->here)
-                GUEST_EACH_DISK_REF (n, g)
-                        if (volid_is_on(n->volid, v->storage) && find_own(g, n->volid) == n &&
-                            !volid_is_overlay(n->volid) && !find_volume(&v->content, n->volid))
+                GUEST_EACH_DISK_REF (n, g) {
+                        if (!volid_is_on(n->volid, v->storage) || find_own(g, n->volid) != n)
+                                continue;
+                        if (!volid_is_overlay(n->volid) && !find_volume(&v->content, n->volid))
                                 finding_add(&v->plan, FINDING_VOLUME_MISSING,
                                             "guest %s refers to '%s', which node '%s' can't find", g->id, n->volid,
                                             v->core->node);
+                }
 }
 
-static int check_lease(void *survey, const char *node, const char *volid)
+static int check_lease(void *scan, const char *node, const char *volid)
 {
-        Survey *v = survey;
+        Scan *v = scan;
         const SeparateVolume *row = find_volume(&v->plan.volumes, volid);
 
         if (str_eq(node, v->core->node) && !(row && row->action == ACTION_MOVE))
@@ -242,12 +248,12 @@ static int check_lease(void *survey, const char *node, const char *volid)
 }
 
 /* The records are read directly, because this must also work after the node has left the storage. */
-static int check_leases(Core *c, void *survey, struct storaged_error *err)
+static int check_leases(Core *c, void *scan, struct storaged_error *err)
 {
-        return held_each_on(&c->paths, ((Survey *) survey)->storage, false, check_lease, survey, err);
+        return held_each_on(&c->paths, ((Scan *) scan)->storage, false, check_lease, scan, err);
 }
 
-static int list_content(Job *j, Survey *v, struct storaged_error *err)
+static int list_content(Job *j, Scan *v, struct storaged_error *err)
 {
         AUTO_JSON *rows = NULL;
 
@@ -259,7 +265,7 @@ static int list_content(Job *j, Survey *v, struct storaged_error *err)
         return 0;
 }
 
-static int add_storage(Job *j, Survey *v, struct storaged_error *err)
+static int add_storage(Job *j, Scan *v, struct storaged_error *err)
 {
         const StorageConfig *s = config_find(v->core->config, v->storage);
         size_t n_left = 0;
@@ -325,15 +331,21 @@ static int add_guest(SeparatePlan *plan, const Guest *g)
                 finding_add(plan, FINDING_GUEST_LOCKED, "guest %s is locked (%s)", g->id, g->lock);
         if (g->problem)
                 finding_add(plan, FINDING_GUEST_NOT_MOVABLE, "guest %s: %s", g->id, g->problem);
-        GUEST_EACH_DISK_REF (n, g)
-                if (disk_ref_is_drive(n) && !n->volid && n->path && !n->is_readonly)
+        GUEST_EACH_DISK_REF (n, g) {
+                bool is_foreign_file = !n->volid && n->path;
+
+                if (disk_ref_is_drive(n) && is_foreign_file && !n->is_readonly)
                         finding_add(plan, FINDING_FOREIGN_DISK,
                                     "guest %s uses %s, which is not on a storage and is not moved", g->id, n->path);
+        }
         return 0;
 }
 
-/* They would stay part of the old cluster's Ceph, and blocklisting the node would hit them. */
-static int check_ceph_daemons(Job *j, Survey *v, const SeparateStorages *storages, struct storaged_error *err)
+/*
+ * Reports Ceph daemons on the node. They would stay part of the old cluster's Ceph, and blocklisting the node would hit
+ * them.
+ */
+static int check_ceph_daemons(Job *j, Scan *v, const SeparateStorages *storages, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList daemons = STRLIST_INIT;
 
@@ -347,7 +359,7 @@ static int check_ceph_daemons(Job *j, Survey *v, const SeparateStorages *storage
         return job_check_stop(j, err);
 }
 
-static int add_node(Survey *v)
+static int add_node(Scan *v)
 {
         INVENTORY_EACH (g, &v->here) {
                 const StorageConfig *s = config_find(v->core->config, g->state_storage ?: "");
@@ -363,8 +375,10 @@ static int add_node(Survey *v)
         return str_set(&v->plan.node, v->core->node);
 }
 
-/* The trial of the target reports a type that this node lacks. */
-static int read_target(Survey *v, json_object *args, struct storaged_error *err)
+/*
+ * Parses the target's definition. A type that this node lacks is ignored here, and reported when the target is tried.
+ */
+static int read_target(Scan *v, json_object *args, struct storaged_error *err)
 {
         const char *text = json_get_string(args, "definition") ?: "";
 
@@ -377,29 +391,25 @@ static int read_target(Survey *v, json_object *args, struct storaged_error *err)
 
 int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
-        AUTO(survey_deinit) Survey v = { .core = job_get_core(j) };
+        AUTO(scan_deinit) Scan v = { .core = job_get_core(j) };
         AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };
-        int r = side_collect(j, side_is_cluster, v.core->node, &storages, err) ?: read_target(&v, args, err);
-
-        if (r >= 0)
-                r = job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err);
-        if (r >= 0 && add_node(&v) < 0)
-                r = error_oom(err);
-        if (r >= 0)
-                r = check_ceph_daemons(j, &v, &storages, err);
-        for (size_t i = 0; r >= 0 && i < storages.n; i++) {
-                v.storage = storages.items[i].id;
-                r = add_storage(j, &v, err);
+        TRY(side_collect(j, side_is_cluster, v.core->node, &storages, err));
+        TRY(read_target(&v, args, err));
+        TRY(job_inventory_here(j, &(InventoryQuery) { INVENTORY_ALL, .with_layers = true }, &v.here, err));
+        if (add_node(&v) < 0)
+                return error_oom(err);
+        TRY(check_ceph_daemons(j, &v, &storages, err));
+        VEC_EACH (storage, &storages) {
+                v.storage = storage->id;
+                TRY(add_storage(j, &v, err));
         }
-        if (r < 0)
-                return r;
         if (v.target && v.plan.has_domains && job_ceph_login_check(j, v.target->id, err) < 0)
                 finding_add(&v.plan, FINDING_TARGET_UNREACHABLE, "%s", err->text);
         if (!json_get(args, "storage"))
-                r = volumes_check_copies(j, &v.here, &v.plan, err);
-        if (r >= 0)
-                r = reach_check(j, &v.here, &v.plan, err) ?: job_in_io_thread(j, check_tickets, &v.plan, err);
-        if (r >= 0 && (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan))))
+                TRY(volumes_check_copies(j, &v.here, &v.plan, err));
+        TRY(reach_check(j, &v.here, &v.plan, err));
+        TRY(job_in_io_thread(j, check_tickets, &v.plan, err));
+        if (v.plan.is_incomplete || !(*ret = json_struct_new(separate_plan_fields, &v.plan)))
                 return error_oom(err);
-        return r;
+        return 0;
 }

@@ -59,7 +59,7 @@ static int decode(const Request *r, json_object *o, struct storaged_error *err)
         return add_properties(r, o, err);
 }
 
-/* The node that leaves does not run the commands about itself. */
+/* Forwards the request to another member, since the node that leaves does not run the commands about itself. */
 static int pass_on(Request *r, struct storaged_error *err)
 {
         AUTO(freep) char *target = strndup(r->target, strcspn(r->target, "?"));
@@ -165,7 +165,10 @@ static const ParamSpec work_params[] = {
         { 0 },
 };
 
-/* The node takes all secrets of the cluster along, and a new storage can name any path on it. */
+/*
+ * Only root may run these commands: the node takes all secrets of the cluster along, and a new storage can name any
+ * path on it.
+ */
 #define COMMAND(name, params, op_, text)                                                            \
         "POST", "/cluster/separate/{member}/" name, params, .op = (op_), .permission = PERMIT_ROOT, \
                 .description = (text), .handler = run_command

@@ -27,7 +27,7 @@ void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata);
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata);
 /* After the node has left, and its LUNs were unmapped: releases their reservations. Replies with a UPID. */
 void separate_release(Core *c, json_object *request, reply_fn fn, void *userdata);
-/* node NULL: an array of all separations. */
+/* Replies with the node's separation, or with an array of all separations if `node` is NULL. */
 void separate_status(Core *c, const char *node, reply_fn fn, void *userdata);
 /* Another member that is online, to run a command about this node; or NULL. */
 const char *separate_find_runner(const Core *c);
@@ -39,5 +39,8 @@ void separate_leave(Core *c, reply_fn fn, void *userdata);
 
 /* True if this node has begun to leave, and still has the cluster's keys. */
 bool rejoin_is_possible(const Core *c);
-/* The way back for such a node: `abort` on the node, then in the cluster. Replies with a UPID. */
+/*
+ * Brings a node back that has begun to leave. The user runs `abort` on the node, then in the cluster. Replies with a
+ * UPID.
+ */
 void rejoin_begin(Core *c, reply_fn fn, void *userdata);

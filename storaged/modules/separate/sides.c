@@ -13,7 +13,7 @@
 #include "modules/separate/parts.h"
 
 #define SPREAD_TIMEOUT_S 30
-#define LIBVIRT_TIMEOUT_S 120 /* after a boot, it may start later than we do */
+#define LIBVIRT_TIMEOUT_S 120 /* after a boot, libvirtd may start later than storaged */
 
 bool side_lists(const StorageConfig *s, const char *node)
 {
@@ -47,22 +47,25 @@ int side_get_others(const Core *c, const StorageConfig *s, const char *node, Str
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
 
+        (void) err;
         for (size_t i = 0; i < n; i++)
-                if (!str_eq(members[i].name, node) && (!s || side_lists(s, members[i].name)) &&
-                    strlist_adds(ret, members[i].name) < 0)
-                        return error_oom(err);
+                if (!str_eq(members[i].name, node) && (!s || side_lists(s, members[i].name)))
+                        strlist_append(ret, members[i].name);
         return 0;
 }
 
-static int add_row(const StorageConfig *s, const char *node, SeparateStorages *rows)
+static void add_row(const StorageConfig *s, const char *node, SeparateStorages *rows)
 {
-        SeparateStorage row = { .nodes = strlist_join(&s->nodes, ","), .is_listed = side_lists(s, node) };
+        SeparateStorage row = {
+                .id = xstrdup(s->id),
+                .type = xstrdup(s->type_name),
+                .vg = xstrdup(storage_get_volume_group(s)),
+                .nodes = strlist_join(&s->nodes, ","),
+                .is_listed = side_lists(s, node),
+        };
 
-        if (row.nodes && str_set(&row.id, s->id) >= 0 && str_set(&row.type, s->type_name) >= 0 &&
-            str_set(&row.vg, storage_get_volume_group(s)) >= 0 && VEC_PUSH(rows, row) >= 0)
-                return 0;
-        json_struct_deinit(separate_storage_fields, &row);
-        return -ENOMEM;
+        alloc_check(row.nodes);
+        VEC_APPEND(rows, row);
 }
 
 int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
@@ -74,9 +77,8 @@ int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *n
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if ((!is_wanted || is_wanted(s, node)) && !separate_storages_find(rows, s->id) &&
-                    add_row(s, node, rows) < 0)
-                        return error_oom(err);
+                if ((!is_wanted || is_wanted(s, node)) && !separate_storages_find(rows, s->id))
+                        add_row(s, node, rows);
         }
         return 0;
 }
@@ -127,7 +129,7 @@ static int list_nodes(const Core *c, const StorageConfig *s, const char *node, b
         return r < 0 || (is_with && strlist_adds(ret, node) < 0) ? error_oom(err) : 0;
 }
 
-/* It had no list before the separation, and nobody has left a member out since. */
+/* Whether the storage had no list of nodes before the separation, and nobody has left a member out since. */
 static bool is_for_all(const Core *c, const Separation *s, const StorageConfig *storage)
 {
         const SeparateStorage *before = separate_storages_find(&s->storages, storage->id);
@@ -145,13 +147,12 @@ int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed,
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
         const Core *c = job_get_core(j);
         const StorageConfig *storage = config_find(c->config, id);
-        int r = 0;
 
         if (!storage || side_lists(storage, s->node) == is_listed || side_is_node(storage, s->node))
                 return 0;
         if (!is_listed || !is_for_all(c, s, storage))
-                r = list_nodes(c, storage, s->node, is_listed, &nodes, err);
-        return r < 0 ? r : set_nodes(j, id, &nodes, err);
+                TRY(list_nodes(c, storage, s->node, is_listed, &nodes, err));
+        return set_nodes(j, id, &nodes, err);
 }
 
 typedef struct Listing {
@@ -197,7 +198,7 @@ int sides_split(Job *j, void *separation, struct storaged_error *err)
                 TRY(luns_note(j, s->node, false, &s->storages.items[i], err));
         TRY(separation_save(j, s, err));
         for (size_t i = 0; i < s->storages.n; i++)
-                if (!side_has_sessions(j, &s->storages.items[i])) /* detach_release() still needs their LUNs */
+                if (!side_has_sessions(j, &s->storages.items[i])) /* detach_release() still needs the sessions' LUNs */
                         TRY(side_set_listed(j, s, s->storages.items[i].id, false, err));
         return separation_found(s, "no shared storage lists node %s any more", s->node);
 }
@@ -220,7 +221,7 @@ static int forget_login(Job *j, void *id, struct storaged_error *err)
         return job_ceph_login_forget(j, id, err);
 }
 
-/* Returns 1 if it was removed. */
+/* Removes a storage of the other side, or corrects its list of nodes. Returns 1 if the storage was removed. */
 static int clean_one(Job *j, const Separation *s, char *id, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;
@@ -234,7 +235,9 @@ static int clean_one(Job *j, const Separation *s, char *id, struct storaged_erro
                 return job_retry(j, LIBVIRT_TIMEOUT_S, forget_login, id, err) < 0 || side_remove_storage(j, id, err) < 0
                                ? err->code
                                : 1;
-        if (storage->nodes.n == 0 || side_is_node(storage, s->node) || !storage->type || storage->broken)
+        if (!storage->type || storage->broken)
+                return 0;
+        if (storage->nodes.n == 0 || side_is_node(storage, s->node))
                 return 0;
         if (s->is_alone)
                 strlist_append(&nodes, s->node);

@@ -197,10 +197,11 @@ static int copy_object(json_object *from, json_object **ret)
 
         if (from && !json_object_is_type(from, json_type_object))
                 return -EBADMSG;
-        if (from)
+        if (from) {
                 json_object_object_foreach (from, key, value)
                         if (json_add(copy, key, json_object_get(value)) < 0)
                                 return -ENOMEM;
+        }
         *ret = TAKE(copy);
         return 0;
 }
@@ -227,8 +228,9 @@ int separation_from_json(json_object *journal, Separation *ret)
 
         if (r >= 0 && !ret->target.properties && !(ret->target.properties = json_object_new_object()))
                 r = -ENOMEM;
-        if (r >= 0 && (ret->version != SEPARATION_VERSION || !ret->target.storage ||
-                       !json_object_is_type(ret->target.properties, json_type_object)))
+        const bool is_valid = ret->version == SEPARATION_VERSION && ret->target.storage &&
+                              json_object_is_type(ret->target.properties, json_type_object);
+        if (r >= 0 && !is_valid)
                 r = -EBADMSG;
         if (r >= 0)
                 r = read_steps(ret);
@@ -266,14 +268,16 @@ json_object *separation_steps_to_json(const Separation *s)
                 bool is_on_node = step->flags & STEP_ON_NODE;
                 json_object *row;
 
-                if (s && s->steps[i].state == STEP_PENDING && separation_is_committed(s) && is_on_node != s->is_alone)
-                        continue; /* only the other side knows */
+                bool is_of_other_side = s && separation_is_committed(s) && is_on_node != s->is_alone;
+
+                if (is_of_other_side && s->steps[i].state == STEP_PENDING)
+                        continue; /* only the other side knows how far its steps are */
                 row = json_push_object(rows);
-                if (json_add_string(row, "name", step->name) < 0 ||
-                    json_add_string(row, "phase", separate_phases[separate_step_get_phase(i)]) < 0 ||
-                    json_add_string(row, "title", step->title) < 0 ||
-                    json_add_string(row, "side", sides[is_on_node ? SIDE_NODE : SIDE_CLUSTER]) < 0 ||
-                    json_add_bool01(row, "undoable", !step->is_final) < 0 || (s && add_outcome(&s->steps[i], row) < 0))
+                JSON_SET(row, J_STRING("name", step->name),
+                         J_STRING("phase", separate_phases[separate_step_get_phase(i)]), J_STRING("title", step->title),
+                         J_STRING("side", sides[is_on_node ? SIDE_NODE : SIDE_CLUSTER]),
+                         J_BOOL01("undoable", !step->is_final));
+                if (s && add_outcome(&s->steps[i], row) < 0)
                         return NULL;
         }
         return TAKE(rows);

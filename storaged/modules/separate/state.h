@@ -13,15 +13,15 @@
 /* A volume that a guest of the node has on a shared storage. */
 typedef struct SeparateVolume {
         char *volid, *content, *format;
-        char *base; /* it is a linked clone of this volume */
+        char *base; /* the base, if the volume is a linked clone */
         uint64_t vmid, size, snapshots;
         enum { ACTION_STAY, ACTION_MOVE, ACTION_COPY } action;
         bool has_vmid;
-        bool is_live;             /* a running guest has it open */
+        bool is_live;             /* a running guest has the volume open */
         json_object *shared_with; /* only shown: the VMIDs of guests that stay, and use it or a clone of it */
         char *target;             /* its id once it has moved, or once its copy has begun */
         char *returned;           /* its id once it has moved back */
-        bool has_kept, is_kept;   /* the outdated volume was to be deleted; that has failed */
+        bool has_kept, is_kept;   /* is_kept: the outdated volume was not deleted; has_kept: that is decided */
         json_object *rest;
 } SeparateVolume;
 
@@ -30,12 +30,12 @@ typedef VEC(SeparateVolume) SeparateVolumes;
 /* A storage, as it was defined before the separation changed it. */
 typedef struct SeparateStorage {
         char *id, *type, *vg;
-        char *nodes;    /* with commas; "": all */
-        bool is_listed; /* it was meant for the node */
+        char *nodes;    /* separated by commas; "" means all nodes */
+        bool is_listed; /* the storage was defined for the leaving node */
         bool has_shared_with, has_wwids;
         StrList shared_with;      /* only in a plan: the other nodes that it is for */
         StrList wwids;            /* the LUNs of `vg` */
-        char *released, *cut_off; /* how that was done, for people */
+        char *released, *cut_off; /* how the storage was released and cut off, as text for people */
         json_object *rest;
 } SeparateStorage;
 
@@ -104,7 +104,7 @@ typedef struct SeparateFinding {
 
 typedef struct SeparateGuest {
         char *id, *name, *type;
-        uint64_t vmid; /* 0: it has none */
+        uint64_t vmid; /* 0 if the guest has no VMID */
         bool is_running;
 } SeparateGuest;
 
@@ -120,12 +120,12 @@ typedef struct SeparatePlan {
         SeparateStorages storages;
         StrList ha, replication;
         VEC(SeparateFinding) blockers, warnings;
-        uint64_t bytes;   /* to move or copy */
-        uint64_t needed;  /* for those on the target; 0: the node has not said */
-        bool has_domains; /* disks of libvirt's guests are among them */
-        bool has_votes;   /* without them, the cluster was in no state to be asked any further */
+        uint64_t bytes;   /* the bytes to move or copy */
+        uint64_t needed;  /* the space that they need on the target; 0 if the node has not said */
+        bool has_domains; /* disks of libvirt's guests are among the volumes */
+        bool has_votes;   /* false if the cluster's state ended the planning early */
         SeparateVotes votes;
-        char *storage, *type; /* of the target */
+        char *storage, *type; /* the target's id and type */
         bool has_avail, has_estimate;
         uint64_t avail, rate, seconds;
         bool is_incomplete; /* a finding was lost for lack of memory, so the plan must not pass */
@@ -173,17 +173,17 @@ enum separate_step {
 
 /* Step.flags */
 enum {
-        STEP_PHASE_MASK = 0xff, /* enum separate_phase: the command that runs it */
-        STEP_REPEATED = 1 << 8, /* that runs it again even if it is done, because its result may be outdated */
-        STEP_ON_NODE = 1 << 9,  /* the node runs it by itself, after the commit */
+        STEP_PHASE_MASK = 0xff, /* the enum separate_phase of the command that runs the step */
+        STEP_REPEATED = 1 << 8, /* the command runs the step again even if it is done, as its result may be outdated */
+        STEP_ON_NODE = 1 << 9,  /* the leaving node runs the step by itself, after the commit */
 };
 
 enum step_state { STEP_PENDING, STEP_RUNNING, STEP_FAILED, STEP_DONE };
 
 typedef struct StepOutcome {
-        enum step_state state; /* pending: it has not begun, or was undone */
+        enum step_state state; /* STEP_PENDING also stands for a step that was undone */
         int64_t time;
-        char *found; /* in one sentence; or why it has failed */
+        char *found; /* what the step has found, in one sentence, or why it has failed */
         json_object *rest;
 } StepOutcome;
 
@@ -194,7 +194,7 @@ typedef struct StepOutcome {
 typedef struct SeparateProof {
         char *storage, *node;
         enum { SIDE_CLUSTER, SIDE_NODE } side;
-        bool is_owner; /* it must reach the storage; else it must be refused */
+        bool is_owner; /* the node must reach the storage; otherwise it must be refused */
         char *tried, *result;
         bool is_ok;
         char *remedy;
@@ -214,7 +214,7 @@ typedef struct SeparateNotes {
 
 typedef struct Separation {
         uint32_t version;
-        char *node; /* the one that leaves */
+        char *node; /* the node that leaves */
 
         /* What `prepare` was given, and has found. */
         SeparateTarget target;
@@ -230,16 +230,16 @@ typedef struct Separation {
 
         StepOutcome steps[STEP_MAX];
         SeparateVolumes volumes;
-        SeparateStorages storages; /* those that stay with the cluster */
-        VEC(SeparateProof) proof;  /* of the last verification */
+        SeparateStorages storages; /* the storages that stay with the cluster */
+        VEC(SeparateProof) proof;  /* the trials of the last verification */
         VEC(SeparateLogLine) log;
         SeparateNotes notes;
         bool has_rejoined; /* only in the node's copy */
         json_object *other_steps, *rest;
 
-        /* These are not stored. */
-        const SeparateRequest *request; /* of the running command; NULL on the node */
-        bool is_alone;                  /* this is the node, which is leaving: only its own copy is written */
+        /* The following members are not stored. */
+        const SeparateRequest *request; /* the running command's request; NULL on the leaving node */
+        bool is_alone;                  /* this is the leaving node, so only its own copy of the journal is written */
         bool awaits_administrator;      /* the command ends here: Proxmox VE's steps come next */
         char found[512];                /* what the running step has found */
 } Separation;
@@ -251,7 +251,7 @@ void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ..
         __attribute__((format(printf, 3, 4)));
 /* Replaces the remedy of the blocker that was added last. */
 void finding_set_remedy(SeparatePlan *plan, const char *remedy);
-/* Makes that blocker the one that a command reports. */
+/* Moves the blocker that was added last to the front, so that a command reports it. */
 void finding_put_first(SeparatePlan *plan);
 /* -EBUSY with the first blocker, if there is one. */
 int findings_check(const SeparatePlan *plan, struct storaged_error *err);
@@ -295,9 +295,9 @@ int separation_update_volumes(Separation *s, SeparateVolumes *planned);
 
 /* The row of that storage, or NULL. */
 const SeparateStorage *separate_storages_find(const SeparateStorages *rows, const char *id);
-/* Whether `seen` has found the data that `written` has marked, or has identified. */
+/* Whether the probe `seen` has found the probe file or the identity of the probe `written`. */
 bool probe_is_same(const SeparateProbe *written, const SeparateProbe *seen);
-/* Whether it has succeeded or was refused. Any other failure, such as a timeout, proves nothing. */
+/* Whether the probe has succeeded or was refused. Any other failure, such as a timeout, proves nothing. */
 bool probe_is_conclusive(const SeparateProbe *probe);
 /* Whether root was denied a directory that the node has mounted by itself. Other users may still get in. */
 bool probe_is_squashed(const SeparateProbe *probe, const struct storaged_traits *traits);

@@ -2,12 +2,14 @@
 /* The journal as the API shows it. */
 #include "base/try.h"
 #include "modules/separate/parts.h"
+#include "wire/json-literal.h"
 
 /* Once the node has left, its own copy counts, until it is a member of a cluster again. */
 static bool load_own(const Core *c, Separation *ret)
 {
-        if (journal_load_copy(c, ret, NULL) >= 0 && separation_is_committed(ret) &&
-            !(ret->state == SEPARATION_DONE && separate_find_runner(c)))
+        const bool has_left = journal_load_copy(c, ret, NULL) >= 0 && separation_is_committed(ret);
+
+        if (has_left && !(ret->state == SEPARATION_DONE && separate_find_runner(c)))
                 ret->is_alone = true;
         else
                 separation_deinit(ret);
@@ -43,12 +45,12 @@ static int describe(Job *j, const Separation *s, json_object *o, struct storaged
         AUTO_JSON *journal = separation_to_json(s);
         const char *next = separation_get_advice(s);
 
-        if (!journal || json_copy_members(o, journal, keys) < 0 ||
-            json_add_string(o, "state", is_interrupted(j, s) ? "interrupted" : NULL) < 0 ||
-            json_add_string(o, "next", next) < 0 || json_add_bool01(o, "can_abort", !separation_is_committed(s)) < 0 ||
-            json_add_bool01(o, "can_isolate", str_eq(next, separate_phases[SEPARATE_ISOLATE])) < 0 ||
-            json_add_new(o, "steps", separation_steps_to_json(s)) < 0)
+        if (!journal || json_copy_members(o, journal, keys) < 0)
                 return error_oom(err);
+        JSON_SET(o, J_IF(is_interrupted(j, s), J_STRING("state", "interrupted")), J_STRING("next", next),
+                 J_BOOL01("can_abort", !separation_is_committed(s)),
+                 J_BOOL01("can_isolate", str_eq(next, separate_phases[SEPARATE_ISOLATE])),
+                 J_VALUE("steps", json_checked(separation_steps_to_json(s))));
         return s->state == SEPARATION_DONE && !s->is_alone ? add_reserved(j, s->node, o, err) : 0;
 }
 

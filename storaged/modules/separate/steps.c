@@ -8,7 +8,7 @@
 #include "modules/separate/isolate/isolate.h"
 #include "modules/separate/parts.h"
 
-/* The plan has passed before the journal is created. */
+/* Only notes the plan's result, since the plan has passed before the journal is created. */
 static int note_plan(Job *j, void *separation, struct storaged_error *err)
 {
         Separation *s = separation;
@@ -18,7 +18,7 @@ static int note_plan(Job *j, void *separation, struct storaged_error *err)
                                 (unsigned long long) s->bytes >> 20);
 }
 
-/* The release is no step of its own: journals that are done must stay done. */
+/* Also releases the reservations. A new step for that would make finished journals look unfinished. */
 static int forget_storages(Job *j, void *s, struct storaged_error *err)
 {
         TRY(sides_clean(j, s, err));
@@ -117,7 +117,7 @@ static int set_state(const StepRun *run, enum step_state state, const char *foun
         return str_set(&outcome->found, *found ? found : NULL);
 }
 
-/* That it is done is saved when the next step begins, or the command ends. */
+/* Notes a step's result. The journal is saved when the next step begins, or the command ends. */
 static int note_end(Job *j, StepRun *run, int r, struct storaged_error *err)
 {
         Separation *s = run->data;
@@ -202,6 +202,6 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
         }
         s->state = SEPARATION_FAILED;
         (void) str_set(&s->error, err->text);
-        (void) separation_save(j, s, &why); /* else it shows as interrupted */
+        (void) separation_save(j, s, &why); /* if this fails, the command shows as interrupted */
         return r;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The node's dedicated storage: a new one if the request has a type, else an existing one. */
+#include "base/alloc.h"
 #include "base/try.h"
 #include "core/config/config-file.h"
 #include "core/config/pairs.h"
@@ -32,13 +33,13 @@ static int get_pairs(const Core *c, const SeparateTarget *t, const char *node, P
 {
         const Type *type = schema_find(c->schema, t->type);
         AUTO(freep) char *content = content_mask_to_text(type ? type->contents & DEFAULT_CONTENTS : 0);
-        int r = content ? add_pairs(ret, t->properties) : -ENOMEM;
-
-        if (r >= 0 && !pairs_get(ret, "content"))
-                r = pairs_add(ret, "content", content);
-        if (r >= 0 && t->wwid && !pairs_get(ret, VOLUME_GROUP_PROPERTY))
-                r = pairs_add(ret, VOLUME_GROUP_PROPERTY, vg_of(t));
-        return r < 0 ? r : pairs_add(ret, "nodes", node);
+        alloc_check(content);
+        TRY(add_pairs(ret, t->properties));
+        if (!pairs_get(ret, "content"))
+                TRY(pairs_add(ret, "content", content));
+        if (t->wwid && !pairs_get(ret, VOLUME_GROUP_PROPERTY))
+                TRY(pairs_add(ret, VOLUME_GROUP_PROPERTY, vg_of(t)));
+        return pairs_add(ret, "nodes", node);
 }
 
 typedef void (*define_fn)(Core *c, const DefinitionChange *change, reply_fn fn, void *userdata);
@@ -149,9 +150,10 @@ static int try_new(Job *j, const SeparateRequest *request, SeparatePlan *plan, S
         json_object *row;
 
         TRY(define(j, dry_run_start, &request->target, request, &answer, err));
-        if (json_get(answer, "errors"))
+        if (json_get(answer, "errors")) {
                 json_object_object_foreach (json_get(answer, "errors"), field, text)
                         finding_add(plan, FINDING_TARGET_INVALID, "%s: %s", field, json_object_get_string(text));
+        }
         row = json_find_row(json_get(answer, "nodes"), "node", request->node);
         return row ? json_struct_read(separate_probe_fields, row, ret, err) : 0;
 }
@@ -175,7 +177,7 @@ static int try_storage(Job *j, const SeparateRequest *request, SeparatePlan *pla
         return 0;
 }
 
-/* A copy keeps its name. */
+/* Blocks the plan if the target already has a file with the name of one that would be copied there. */
 static void check_names(Job *j, const char *storage, SeparatePlan *plan)
 {
         VEC_EACH (v, &plan->volumes) {
@@ -204,9 +206,8 @@ int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, stru
         }
         target = config_find(config, request->target.storage);
         check_definition(config, target, plan);
-        r = str_set(&plan->type, target->type_name) < 0
-                    ? error_oom(err)
-                    : (request->target.wwid ? try_lun : try_storage)(j, request, plan, err);
+        str_assign(&plan->type, target->type_name);
+        r = request->target.wwid ? try_lun(j, request, plan, err) : try_storage(j, request, plan, err);
         if (!request->target.type)
                 check_names(j, target->id, plan);
         if (plan->has_avail && plan->avail < needed)
@@ -245,7 +246,7 @@ int target_define(Job *j, void *separation, struct storaged_error *err)
                 TRY(define(j, definition_add, &s->target, s->request, NULL, err));
         }
         TRY(side_wait_listed(j, s->node, s->target.storage, err));
-        /* activates it */
+        /* Listing the content activates the storage. */
         TRY(list_content(j, s, NULL, err));
         return separation_found(s, "storage '%s' is active on node %s", s->target.storage, s->node);
 }
@@ -260,7 +261,7 @@ int target_undefine(Job *j, void *separation, struct storaged_error *err)
                 return r;
         if (config_find(job_get_core(j)->config, s->target.storage)) {
                 r = list_content(j, s, &content, err);
-                /* Before it was proved exclusive, its content may be that of another storage. */
+                /* Until the storage was proved exclusive, its content may be that of another storage. */
                 if ((r < 0 || json_count_rows(content) > 0) && s->notes.is_exclusive) {
                         separation_log(j, s, "  storage '%s' is kept: %s", s->target.storage,
                                        r < 0 ? err->text : "it is not empty");

@@ -21,9 +21,9 @@ typedef struct Trial {
         Separation *s;
         SeparateStorage *storage;
         const struct storaged_traits *traits;
-        bool is_own; /* it belongs to the node that leaves */
+        bool is_own; /* the storage belongs to the node that leaves */
         char mark[STREAM_TOKEN_SIZE];
-        SeparateProbe written; /* the probe that has left the mark */
+        SeparateProbe written; /* the probe that has written the probe file */
 } Trial;
 
 static void trial_deinit(Trial *t)
@@ -40,7 +40,7 @@ static const char *remedy_of(const Trial *t, bool is_owner)
                        ?: "unmount it on that node, for good, and revoke the node's access on the server";
 }
 
-/* remedy NULL: the usual one. */
+/* Adds a trial's result to the proof. If `remedy` is NULL, a failure gets the usual remedy. */
 static int note(const Trial *t, const char *node, const char *tried, const char *result, bool is_ok, const char *remedy,
                 struct storaged_error *err)
 {
@@ -50,9 +50,12 @@ static int note(const Trial *t, const char *node, const char *tried, const char 
                             .is_ok = is_ok };
 
         remedy = remedy ?: remedy_of(t, p.is_owner);
-        if (str_set(&p.storage, t->storage->id) >= 0 && str_set(&p.node, node) >= 0 && str_set(&p.tried, tried) >= 0 &&
-            str_set(&p.result, result ?: "") >= 0 && str_set(&p.remedy, is_ok ? NULL : remedy) >= 0 &&
-            VEC_PUSH(&t->s->proof, p) >= 0)
+        p.storage = xstrdup(t->storage->id);
+        p.node = xstrdup(node);
+        p.tried = xstrdup(tried);
+        p.result = xstrdup(result ?: "");
+        p.remedy = is_ok ? NULL : xstrdup(remedy);
+        if (VEC_PUSH(&t->s->proof, p) >= 0)
                 return 0;
         separate_proof_deinit(&p);
         return error_oom(err);
@@ -100,11 +103,9 @@ static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, str
                 return note_doubt(t, node, tried, seen.reason, err);
         if (!is_owner && probe_is_squashed(&seen, t->traits))
                 return note(t, node, tried, ONLY_ROOT, false, NULL, err);
-        return note(t, node, tried,
-                    is_same          ? "found"
-                    : seen.code != 0 ? seen.reason
-                                     : "not found",
-                    is_owner == is_same, NULL, err);
+        if (is_same)
+                return note(t, node, tried, "found", is_owner, NULL, err);
+        return note(t, node, tried, seen.code != 0 ? seen.reason : "not found", !is_owner, NULL, err);
 }
 
 /* That the node has removed a LUN proves nothing, because a reboot brings it back. So we bring it back for the trial.
@@ -123,7 +124,7 @@ static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_er
         r = luns_restore(j, node, t->storage, err);
         if (r >= 0)
                 r = probe_storage(j, node, t->storage->id, "look", NULL, &seen, err);
-        if (r >= 0 && seen.reason) /* a trial write would count that as a refusal */
+        if (r >= 0 && seen.reason) /* a trial write would mistake an unreadable LUN for a refusal */
                 r = note(t, node, "read the mapped LUN", seen.reason, false, NULL, err);
         else if (r >= 0)
                 r = try_write(j, t, node, false, err);
@@ -160,8 +161,9 @@ static int try_definitions(Job *j, const Trial *t, const char *node, struct stor
                 char tried[STORAGED_ERROR_TEXT];
                 AUTO(separate_probe_deinit) SeparateProbe seen = { 0 };
 
-                if (own == other || !side_is_provable(own) || !side_is_provable(other) || !side_lists(other, node) ||
-                    own->type->naming != other->type->naming)
+                if (own == other || !side_is_provable(own) || !side_is_provable(other))
+                        continue;
+                if (!side_lists(other, node) || own->type->naming != other->type->naming)
                         continue;
                 (void) snprintf(tried, sizeof(tried), "reach it as storage '%s'", other->id);
                 TRY(probe_storage(j, node, rows.items[i].id, "look", t->mark, &seen, err));
@@ -172,7 +174,7 @@ static int try_definitions(Job *j, const Trial *t, const char *node, struct stor
         return 0;
 }
 
-/* `nodes`: those that stay, then the one that leaves. */
+/* Tries the storage on each node. `nodes` has the nodes that stay, then the one that leaves. */
 static int try_nodes(Job *j, Trial *t, const StrList *nodes, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -207,7 +209,8 @@ static int try_storage(Job *j, Separation *s, SeparateStorage *row, bool with_sh
         if (!storage)
                 return 0;
         t.is_own = !side_is_cluster(storage, s->node);
-        if (!str_eq(row->id, s->target.storage) && (!with_shared || (t.is_own && !side_is_node(storage, s->node))))
+        const bool is_kept_by_both = t.is_own && !side_is_node(storage, s->node);
+        if (!str_eq(row->id, s->target.storage) && (!with_shared || is_kept_by_both))
                 return 0;
         if (!t.is_own && side_lists(storage, s->node)) {
                 separation_repeat_step(s, STEP_UNUSED);
@@ -266,7 +269,7 @@ int verify_all(Job *j, void *s, struct storaged_error *err)
 
 /* --- which data a node reaches under the definition of a storage, even one that is not meant for it */
 
-/* A failure is an answer: as an error, its errno would not reach the asking node. */
+/* The storage's failure is returned as an answer, since the errno of an error would not reach the asking node. */
 int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *err)
 {
         const char *id = json_get_string(given, "storage") ?: "";

@@ -93,7 +93,7 @@ static int transfer(Job *j, const Separation *s, const SeparateVolume *v, const 
         get_storage(volid, id);
         (void) snprintf(limit, sizeof(limit), "%" PRIu64, s->request->has_bwlimit ? s->request->bwlimit : s->bwlimit);
         job_log(j, "  %s", volid);
-        task_set_phase(job_get_task(j), "copying"); /* until its task names another one */
+        task_set_phase(job_get_task(j), "copying"); /* until the node's task names another phase */
         r = job_task_start(j, &call, &upid, err);
         (void) fault_point("separate.volume.begun");
         if (r >= 0)
@@ -104,7 +104,7 @@ static int transfer(Job *j, const Separation *s, const SeparateVolume *v, const 
 
 /* --- disks */
 
-/* To the dedicated storage; back from there if it has moved. */
+/* Moves a disk to the dedicated storage, or back if it has moved already. */
 static int move_disk(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
 {
         bool is_back = v->target, has_format = str_eq(v->format, "raw") || str_eq(v->format, "qcow2");
@@ -141,8 +141,11 @@ static int note_moves(Separation *s, json_object *moves, const char **ret_busy)
         return 0;
 }
 
-/* A move continues when the node that began it crashes. Its task exists before its journal does. */
-static int settle(Job *j, Separation *s, struct storaged_error *err)
+/*
+ * Waits for the node's moves, which continue when the node that began them crashes. Also checks the tasks, which exist
+ * before their journals do.
+ */
+static int wait_for_moves(Job *j, Separation *s, struct storaged_error *err)
 {
         const NodeCall list_tasks = {
                 s->node, "GET", { "tasks" }, .query = { { "source", "active" }, { "limit", "0" } }, .row_key = "type"
@@ -152,22 +155,15 @@ static int settle(Job *j, Separation *s, struct storaged_error *err)
         for (unsigned n = 0;; n++) {
                 AUTO_JSON *moves = NULL, *tasks = NULL;
                 const char *busy = NULL;
-                int r;
-
-                r = job_node_call(j, &list_tasks, &tasks, err);
-                if (r >= 0)
-                        r = job_node_call(j, &list_moves, &moves, err);
+                TRY(job_node_call(j, &list_tasks, &tasks, err));
+                TRY(job_node_call(j, &list_moves, &moves, err));
                 JSON_EACH (task, tasks)
                         if (str_eq(json_get_string(task, "type"), "imgmove") ||
                             str_eq(json_get_string(task, "type"), "imgcopy"))
                                 busy = json_get_string(task, "id") ?: "";
-                if (r >= 0 && note_moves(s, moves, &busy) < 0)
-                        r = error_oom(err);
-                if (r < 0 || !busy) {
-                        if (r < 0)
-                                return r;
+                TRY(note_moves(s, moves, &busy));
+                if (!busy)
                         return separation_save(j, s, err);
-                }
                 if (n == 0)
                         job_log(j, "  waiting for the move of %s on node %s; see pvesm move list there", busy, s->node);
                 TRY(job_sleep(j, 300 * USEC_PER_MSEC, err));
@@ -190,7 +186,7 @@ int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_err
         return r;
 }
 
-/* A copy is a new file, and a hook script must stay executable. */
+/* Gives a copy the mode of its original, since a hook script must stay executable. */
 int attributes_work(Job *j, void *given, json_object **ret, struct storaged_error *err)
 {
         const char *original = json_get_string(given, "from") ?: "", *copy = json_get_string(given, "to") ?: "";
@@ -285,13 +281,11 @@ static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid
 {
         AUTO(volume_stat_deinit) VolumeStat stat = { 0 };
         char id[STORAGE_ID_MAX];
-        int r = move_stat(j, volid, &stat, err);
-
-        if (r >= 0 && !g->is_running && str_eq(stat.format, "invalid"))
+        TRY(move_stat(j, volid, &stat, err));
+        if (!g->is_running && str_eq(stat.format, "invalid"))
                 return error_set(err, -EBADMSG, "its header can't be read");
-        if (r < 0 || g->owner != GUEST_LIBVIRT || !disk_ref_is_drive(n) ||
-            str_skip(volid_get_file_name(volid), "base-"))
-                return r;
+        if (g->owner != GUEST_LIBVIRT || !disk_ref_is_drive(n) || str_skip(volid_get_file_name(volid), "base-"))
+                return 0;
         get_storage(volid, id);
         if (!path_is_local(stat.path))
                 return job_ceph_login_check(j, id, err);
@@ -325,7 +319,10 @@ int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, st
         return 0;
 }
 
-/* Not every guest has a definition. If a copy is gone, its old volume may be all that is left. */
+/*
+ * Keeps the old volume if its copy is gone, since it may be all that is left. The guests' definitions can't show that,
+ * as not every guest has one.
+ */
 static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
 {
         int r = v->action == ACTION_MOVE && v->target ? ask_volume(j, s, "GET", v->target, NULL, err) : 0;
@@ -338,7 +335,7 @@ static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct stora
 
 /* --- the steps */
 
-static int survey(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
+static int scan_node(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
 {
         const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
 
@@ -358,9 +355,9 @@ int volumes_move(Job *j, void *separation, struct storaged_error *err)
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
         Separation *s = separation;
 
-        TRY(settle(j, s, err));
+        TRY(wait_for_moves(j, s, err));
         /* Guests and disks may have come and gone since the plan was made. */
-        TRY(survey(j, s, &plan, err));
+        TRY(scan_node(j, s, &plan, err));
         if (separation_update_volumes(s, &plan.volumes) < 0)
                 return error_oom(err);
         TRY(separation_save(j, s, err));
@@ -373,7 +370,7 @@ int volumes_check_moved(Job *j, void *separation, struct storaged_error *err)
         AUTO(separate_plan_deinit) SeparatePlan plan = { 0 };
         Separation *s = separation;
 
-        TRY(survey(j, s, &plan, err));
+        TRY(scan_node(j, s, &plan, err));
         VEC_EACH (v, &plan.volumes)
                 if (v->action != ACTION_STAY) {
                         separation_repeat_step(s, STEP_MOVE);
@@ -392,8 +389,8 @@ int delete_work(Job *j, void *args, json_object **ret, struct storaged_error *er
 }
 
 /*
- * `outdated` is v->volid or v->target. Only a marked volume is deleted. One that stays costs space but does no harm, so
- * it does not stop the command.
+ * Deletes `outdated`, which is v->volid or v->target, if its move state says that it has moved. A volume that stays
+ * costs space but does no harm, so it does not stop the command.
  */
 static int delete_old(Job *j, Separation *s, const char *node, SeparateVolume *v, const char *outdated,
                       struct storaged_error *err)
@@ -407,7 +404,7 @@ static int delete_old(Job *j, Separation *s, const char *node, SeparateVolume *v
         return job_check_stop(j, err);
 }
 
-/* A volume with a mark is on its way already. */
+/* Answers why a volume could not move back. A volume with a move state is on its way already, and is not checked. */
 int return_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(source_deinit) Source source = { 0 };
@@ -440,8 +437,8 @@ int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err
         return job_check_stop(j, err);
 }
 
-/* The outdated volume makes room and frees its name, but only if the current one can be reached. */
-static int make_room(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
+/* Deletes the outdated volume to free its space and its name, but only if the current volume can be reached. */
+static int free_old_volume(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
 {
         int r;
 
@@ -473,8 +470,8 @@ static int delete_target(Job *j, Separation *s, SeparateVolume *v, struct storag
 
 int volumes_return(Job *j, void *s, struct storaged_error *err)
 {
-        TRY(settle(j, s, err));
-        TRY(each_volume(j, s, CLONES_FIRST, make_room, err));
+        TRY(wait_for_moves(j, s, err));
+        TRY(each_volume(j, s, CLONES_FIRST, free_old_volume, err));
         TRY(each_volume(j, s, BASES_FIRST, return_one, err));
         return each_volume(j, s, CLONES_FIRST, delete_target, err);
 }

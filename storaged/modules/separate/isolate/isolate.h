@@ -8,24 +8,27 @@
 
 /* --- on a node that stays */
 
-/* Quorum, all nodes online with one version of corosync.conf, no renewal of keys pending. Changes nothing. */
+/*
+ * Checks that there is quorum, that all nodes are online with one version of corosync.conf, and that no renewal of keys
+ * is pending.
+ */
 int job_isolate_check(Job *j, const char *node, struct storaged_error *err);
 /* Removes the quorum device, if there is one. */
 int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err);
-/* Undoes that. */
+/* Brings back the quorum device that job_isolate_remove_device() has removed. */
 int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *err);
 /* Sets the node's votes to 0. All nodes must be online, and it must have left its lockspaces. */
 int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err);
-/* Undoes that. */
+/* Gives the node its previous votes back. */
 int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err);
 
 /* --- on the node that leaves, without a cluster lock. From here on the two sides can't talk. */
 
 /* Stops Corosync and restarts clusterfs alone. Refused while the node has a vote. */
 int job_isolate_leave(Job *j, const char *node, struct storaged_error *err);
-/* Undoes that. If the cluster does not take the node back, it leaves again and this fails. */
+/* Undoes job_isolate_leave(). If the cluster does not take the node back, the node leaves again and this fails. */
 int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err);
-/* The steps of those two. */
+/* The steps of leaving and of rejoining. */
 extern const Procedure isolate_way_out, isolate_way_back;
 /* Drops what belongs to the cluster, with its identity and keys. */
 int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err);
@@ -41,8 +44,8 @@ int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *e
 
 /* --- on Proxmox VE, the steps above change neither corosync.conf nor a service */
 
-/* What the administrator has to run instead. */
+/* Logs the commands that the administrator has to run on Proxmox VE. */
 void isolate_log_pve_steps(const Job *j, const char *node);
-/* Each fails unless that is complete on its side. */
+/* Each of these fails unless the administrator has completed the commands on that side. */
 int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *err);
 int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_error *err);

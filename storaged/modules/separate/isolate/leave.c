@@ -65,9 +65,9 @@ static int remove_key(Job *j, void *way, struct storaged_error *err)
 static int restore_files(Job *j, void *way, struct storaged_error *err)
 {
         const char *key_file = ring_key_get_file(job_get_core(j), ((Way *) way)->conf);
-        int r = key_file ? copy(j, FILE_KEPT_KEY, key_file, 0400, err) : 0;
-
-        return r < 0 ? r : copy(j, FILE_KEPT_CONF, FILE_OWN_CONF, 0644, err);
+        if (key_file)
+                TRY(copy(j, FILE_KEPT_KEY, key_file, 0400, err));
+        return copy(j, FILE_KEPT_CONF, FILE_OWN_CONF, 0644, err);
 }
 
 #define CONTROL(verb, service)                          \
@@ -77,7 +77,10 @@ static int restore_files(Job *j, void *way, struct storaged_error *err)
         }
 #define REMOVE(file) .run = remove_file, .detail = (file)
 
-/* They need no journal: after a crash all of them are repeated. A step has the name of the fault point after it. */
+/*
+ * These steps need no journal: after a crash all of them are repeated. Each is named after the fault point that follows
+ * it.
+ */
 static const Step steps_out[] = {
         { "isolate.disabled", CONTROL("disable", SERVICE_COROSYNC) }, /* first: a masked unit can't be disabled */
         { "isolate.masked", CONTROL("mask", SERVICE_COROSYNC) },
@@ -122,7 +125,7 @@ static int follow(Job *j, const Procedure *procedure, struct storaged_error *err
         return job_steps_run(j, &way.run, err);
 }
 
-/* The kept corosync.conf comes last: it says that this is done. */
+/* Saves what rejoining needs. corosync.conf is copied last, because that copy shows that the preparation is done. */
 static int prepare(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
@@ -149,21 +152,18 @@ static int prepare(Job *j, const char *node, struct storaged_error *err)
 int job_isolate_leave(Job *j, const char *node, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
-        int r;
 
         if (services_belong_to_pve(c))
                 return job_isolate_check_pve_node(j, node, err);
-        r = services_check(c, err);
-        if (r >= 0 && !member_file_exists(c, FILE_KEPT_CONF)) {
+        TRY(services_check(c, err));
+        if (!member_file_exists(c, FILE_KEPT_CONF)) {
                 if (!membership_is_cluster(c->members))
                         return 0;
-                r = prepare(j, node, err);
+                TRY(prepare(j, node, err));
         }
-        if (r >= 0)
-                r = follow(j, &isolate_way_out, err);
-        if (r >= 0)
-                job_log(j, "node '%s' runs alone: Corosync is disabled, clusterfs is in local mode", node);
-        return r;
+        TRY(follow(j, &isolate_way_out, err));
+        job_log(j, "node '%s' runs alone: Corosync is disabled, clusterfs is in local mode", node);
+        return 0;
 }
 
 int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err)

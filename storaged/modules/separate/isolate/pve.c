@@ -16,7 +16,7 @@ static void log_steps_of_node(const Job *j, const char *node)
         job_log(j, "    systemctl stop pve-ha-lrm pve-ha-crm pve-cluster corosync");
         job_log(j, "    systemd-run --unit pmxcfs-local --service-type forking pmxcfs -l");
         job_log(j, "    rm -f " FILE_SHARED_CONF " " FILE_OWN_CONF " " FILE_AUTHKEY " /etc/pve/ha/resources.cfg");
-        job_log(j, "    rm -f /etc/pve/ha/manager_status"); /* it keeps the node in maintenance */
+        job_log(j, "    rm -f /etc/pve/ha/manager_status"); /* that file would keep the node in maintenance */
         /* With the same keys, a login on one side would be valid on the other. */
         job_log(j, "    rm -f /etc/pve/authkey.pub* /etc/pve/pve-root-ca.pem /etc/pve/pve-www.key "
                    "/etc/pve/local/pve-ssl.*");

@@ -29,7 +29,10 @@
 #define FILE_SSH_KEYS "/etc/pve/priv/authorized_keys"
 #define TIMEOUT_S 120
 
-/* Besides the records: of no use without the cluster, or harmful: HA would recover the other nodes' guests here. */
+/*
+ * Files, besides the records, that are useless without the cluster, or harmful: HA would recover the other nodes'
+ * guests here.
+ */
 static const char *const cluster_only[] = {
         "/etc/corosync/qdevice/net/nssdb", "/etc/pve/cluster.cfg",      "/etc/pve/ha",
         "/etc/pve/replication.cfg",        "/etc/pve/priv/known_hosts", "/etc/pve/priv/ceph.client.admin.keyring",
@@ -46,30 +49,24 @@ int job_isolate_backup(Job *j, const char *node, struct storaged_error *err)
                                path,
                                "--ignore-failed-read",
                                "--exclude=./.*",
-                               "--exclude=priv", /* it would keep the other side's secrets */
+                               "--exclude=priv", /* the archive must not keep the other side's secrets */
                                "--exclude=*.key",
                                "-C",
                                c->paths.cluster,
                                ".",
                                NULL };
-        int r;
 
         if (!path || str_printf(&name, DIR_BACKUP "/before-separating-%s.tar.gz", node) < 0)
                 return error_oom(err);
-        r = job_member_read(j, "/etc/pve/.members", &members, NULL, err); /* it is mounted */
-        if (r >= 0)
-                r = job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err); /* tar keeps the mode */
-        if (r >= 0)
-                r = job_run(j, argv, TIMEOUT_S, &result, err);
-        if (r >= 0 && result.status > 1) /* 1: a file changed meanwhile */
-                r = error_set(err, -EIO, "can't archive %s in %s: %s", c->paths.cluster, path, result.last_error);
-        if (r >= 0)
-                r = job_run(j, (const char *[]) { "sync", path, NULL }, TIMEOUT_S, NULL, err);
-        if (r >= 0)
-                r = member_file_rename(c, FILE_ARCHIVE, name, err);
-        if (r >= 0)
-                job_log(j, "archived %s in %s%s on node '%s'", c->paths.cluster, c->paths.root, name, c->node);
-        return r;
+        TRY(job_member_read(j, "/etc/pve/.members", &members, NULL, err)); /* proves that the tree is mounted */
+        TRY(job_member_write(j, FILE_ARCHIVE, "", 0, 0600, NULL, err));    /* tar keeps the mode of an existing file */
+        TRY(job_run(j, argv, TIMEOUT_S, &result, err));
+        if (result.status > 1) /* status 1 only means that a file has changed meanwhile */
+                return error_set(err, -EIO, "can't archive %s in %s: %s", c->paths.cluster, path, result.last_error);
+        TRY(job_run(j, (const char *[]) { "sync", path, NULL }, TIMEOUT_S, NULL, err));
+        TRY(member_file_rename(c, FILE_ARCHIVE, name, err));
+        job_log(j, "archived %s in %s%s on node '%s'", c->paths.cluster, c->paths.root, name, c->node);
+        return 0;
 }
 
 static int remove_entry(Job *j, const char *dir, const char *name, struct storaged_error *err)
@@ -129,7 +126,7 @@ static int drop_rights(Job *j, UserConfig *u, void *files, struct storaged_error
         return 0;
 }
 
-/* This side will hand out their VMIDs again. */
+/* Removes the firewall rules and permissions of the node's guests, since this side will hand out their VMIDs again. */
 static int forget_guests(Job *j, const char *node, const char *kind, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
@@ -150,7 +147,8 @@ static int forget_guests(Job *j, const char *node, const char *kind, struct stor
 static int forget_node(Job *j, const char *node, struct storaged_error *err)
 {
         TRY(drop_ssh_key(j, node, err));
-        TRY(forget_guests(j, node, "qemu-server", err) ?: forget_guests(j, node, "lxc", err));
+        TRY(forget_guests(j, node, "qemu-server", err));
+        TRY(forget_guests(j, node, "lxc", err));
         TRY(job_member_remove_records(j, &https_fingerprint_record_kind, node, err));
         return remove_entry(j, "/etc/pve/nodes", node, err);
 }
@@ -167,7 +165,7 @@ static int list_names(Core *c, void *listing, struct storaged_error *err)
         return record_list_names(&c->paths, l->kind, l->names, err);
 }
 
-/* They would apply to a new storage with that name. */
+/* Removes a storage's records, which would otherwise apply to a new storage with that name. */
 static int drop_records_of(Job *j, const RecordKind *kind, const char *storage, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -192,26 +190,30 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = job_read_config(j, err);
-
-        for (size_t i = 0; r >= 0 && i < c->config->n_storages; i++) {
+        TRY(job_read_config(j, err));
+        for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
                 AUTO(freep) char *name = NULL;
 
-                if (s->is_shared && leaves_with(s, node) != str_eq(node, c->node) &&
-                    (record_name(s->id, &name) < 0 || strlist_adds(&names, name) < 0))
+                if (!s->is_shared || leaves_with(s, node) == str_eq(node, c->node))
+                        continue;
+                if (record_name(s->id, &name) < 0)
                         return error_oom(err);
+                strlist_append(&names, name);
         }
         RECORD_KIND_EACH (kind)
                 if (kind->leave == LEAVE_WITH_STORAGE)
                         VEC_EACH (name, &names)
-                                r = r < 0 ? r : drop_records_of(j, kind, *name, err);
-        return r;
+                                TRY(drop_records_of(j, kind, *name, err));
+        return 0;
 }
 
 /* --- on the node */
 
-/* What follows would be a disaster in the cluster's tree, so ask clusterfs itself, too. */
+/*
+ * Checks that this node is alone, and asks clusterfs itself, too: the cleanup that follows would wreck the cluster's
+ * tree.
+ */
 static int check_alone(Job *j, void *unused, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
@@ -222,8 +224,9 @@ static int check_alone(Job *j, void *unused, struct storaged_error *err)
 
         (void) unused;
         membership_refresh(c->members);
-        if (r >= 0 &&
-            (membership_is_cluster(c->members) || json_parse(text, len, &members) < 0 || json_get(members, "cluster")))
+        if (r < 0)
+                return r;
+        if (membership_is_cluster(c->members) || json_parse(text, len, &members) < 0 || json_get(members, "cluster"))
                 return error_set(err, -EBUSY, "node '%s' is still configured for a cluster: see the log of clusterfs",
                                  c->node);
         return r;
@@ -246,7 +249,7 @@ static bool is_foreign_keyring(const Config *config, const char *node, const cha
         return true;
 }
 
-/* These files outlast the removal of a storage: see core/config/pve-ceph.c. */
+/* Removes the keyrings of the cluster's Ceph users, which outlast the removal of a storage (core/config/pve-ceph.c). */
 static int drop_ceph_keyrings(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
@@ -264,28 +267,22 @@ static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT, own_locks = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = job_member_remove_records(j, &local_isolation_record_kind, NULL,
-                                          err); /* first: without it, the node can't rejoin */
-
+        /* Remove the kept corosync.conf first, so that the node can no longer rejoin with a partial tree. */
+        TRY(job_member_remove_records(j, &local_isolation_record_kind, NULL, err));
         RECORD_KIND_EACH (kind)
-                if (r >= 0)
-                        if (kind->leave == LEAVE_DROPPED || kind->leave == LEAVE_WITH_NODE)
-                                r = job_member_remove_records(j, kind, NULL, err);
-        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(cluster_only); i++)
-                r = job_member_remove_dir(j, cluster_only[i], err);
-        if (r >= 0)
-                r = remove_all_but(j, "/var/lib/corosync", &STRLIST_INIT, err);
-        if (r >= 0)
-                r = record_list_names(&c->paths, &own_lock_record_kind, &own_locks, err);
-        if (r >= 0)
-                r = remove_all_but(j, "/etc/pve/priv/lock", &own_locks, err);
-        if (r >= 0)
-                r = job_member_list(j, "/etc/pve/nodes", &nodes, err);
-        for (size_t i = 0; r >= 0 && i < nodes.n; i++)
-                if (!str_eq(nodes.items[i], node))
-                        r = forget_node(j, nodes.items[i], err);
+                if (kind->leave == LEAVE_DROPPED || kind->leave == LEAVE_WITH_NODE)
+                        TRY(job_member_remove_records(j, kind, NULL, err));
+        for (size_t i = 0; i < ELEMENTSOF(cluster_only); i++)
+                TRY(job_member_remove_dir(j, cluster_only[i], err));
+        TRY(remove_all_but(j, "/var/lib/corosync", &STRLIST_INIT, err));
+        TRY(record_list_names(&c->paths, &own_lock_record_kind, &own_locks, err));
+        TRY(remove_all_but(j, "/etc/pve/priv/lock", &own_locks, err));
+        TRY(job_member_list(j, "/etc/pve/nodes", &nodes, err));
+        VEC_EACH (other, &nodes)
+                if (!str_eq(*other, node))
+                        TRY(forget_node(j, *other, err));
         (void) fault_point("isolate.node-cleaned");
-        return r;
+        return 0;
 }
 
 static int renew_identity(Job *j, struct storaged_error *err)
@@ -342,19 +339,14 @@ static int drop_published(Job *j, const RecordKind *kind, const char *node, stru
 int job_isolate_clean_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r = job_conf_read(j, &conf, err);
-
-        if (r >= 0 && coroconf_find_node(conf, node))
-                r = error_set(err, -EBUSY, "node '%s' is a member of the cluster: its files are not removed", node);
-        if (r >= 0)
-                r = drop_records(j, node, err);
-        if (r >= 0)
-                r = drop_fence_device(j, node, err) ?: forget_node(j, node, err);
+        TRY(job_conf_read(j, &conf, err));
+        if (coroconf_find_node(conf, node))
+                return error_set(err, -EBUSY, "node '%s' is a member of the cluster: its files are not removed", node);
+        TRY(drop_records(j, node, err));
+        TRY(drop_fence_device(j, node, err));
+        TRY(forget_node(j, node, err));
         RECORD_KIND_EACH (kind)
-                if (r >= 0)
-                        r = drop_published(j, kind, node, err);
+                TRY(drop_published(j, kind, node, err));
         (void) fault_point("isolate.cluster-cleaned");
-        if (r < 0)
-                return r;
         return job_member_remove_records(j, &isolation_record_kind, node, err);
 }

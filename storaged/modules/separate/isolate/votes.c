@@ -61,24 +61,19 @@ int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
         const Core *c = job_get_core(j);
-        int r = services_belong_to_pve(c) ? 0 : services_check(c, err);
-
-        if (r >= 0)
-                r = job_conf_read(j, &conf, err);
-        if (r >= 0)
-                r = runtime_check_writable(j, NULL, err);
-        if (r >= 0)
-                r = check_voters(conf, node, err);
-        if (r >= 0)
-                r = conf_check_online(c, conf, err);
-        if (r >= 0)
-                r = check_versions(j, conf, err);
-        return r < 0 ? r : renewal_check_done(c, err);
+        if (!services_belong_to_pve(c))
+                TRY(services_check(c, err));
+        TRY(job_conf_read(j, &conf, err));
+        TRY(runtime_check_writable(j, NULL, err));
+        TRY(check_voters(conf, node, err));
+        TRY(conf_check_online(c, conf, err));
+        TRY(check_versions(j, conf, err));
+        return renewal_check_done(c, err);
 }
 
 /* --- for undo: corosync.conf as it was before a step first ran */
 
-/* *ret stays NULL if the step has not begun. */
+/* Reads the corosync.conf that was saved before a step. *ret stays NULL if the step has not begun. */
 static int recall(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL, *text = NULL;
@@ -89,7 +84,7 @@ static int recall(Job *j, const char *node, const char *step, json_object **ret,
         return text ? coroconf_parse(text, ret, err) : r;
 }
 
-/* text NULL removes it. */
+/* Saves corosync.conf for the undo of a step, or removes that copy if `text` is NULL. */
 static int store(Job *j, const char *node, const char *step, const char *text, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL;
@@ -141,24 +136,22 @@ int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *
 int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *before = NULL;
-        int r;
 
         if (services_belong_to_pve(job_get_core(j)))
                 return job_lockspaces_check_left(j, node, err);
-        r = remember(j, node, "vote", &before, err);
+        TRY(remember(j, node, "vote", &before, err));
         /* A node that misses this change would still count its own vote. */
-        if (r >= 0)
-                r = conf_check_online(job_get_core(j), before, err);
-        if (r >= 0)
-                r = job_lockspaces_check_left(j, node, err);
-        if (r >= 0)
-                r = job_conf_set_votes(j, node, 0, err);
-        if (r >= 0)
-                (void) fault_point("isolate.vote-taken");
-        return r;
+        TRY(conf_check_online(job_get_core(j), before, err));
+        TRY(job_lockspaces_check_left(j, node, err));
+        TRY(job_conf_set_votes(j, node, 0, err));
+        (void) fault_point("isolate.vote-taken");
+        return 0;
 }
 
-/* Taking the vote has switched these off. They only fit the number of nodes that they were set for. */
+/*
+ * Restores two_node and expected_votes, which taking the vote has switched off. They only fit the number of nodes that
+ * they were set for.
+ */
 static int restore_overrides(Job *j, json_object *conf, void *before, struct storaged_error *err)
 {
         static const char *const keys[] = { "two_node", "expected_votes" };
@@ -212,7 +205,10 @@ static int announce(Job *j, json_object *entry, struct storaged_error *err)
                 return error_set(err, -EBUSY, "node '%s' has a vote again: set its quorum_votes to 0 in corosync.conf",
                                  node);
         r = job_isolate_backup(j, node, err);
-        /* It was detached from all shared storages, and had left its lockspaces when it lost its vote. */
+        /*
+         * The node leaves cleanly: it was detached from all shared storages, and had left its lockspaces when it lost
+         * its vote.
+         */
         if (r >= 0)
                 r = job_renewal_announce(j, node, (uint32_t) coroconf_get_number(entry, "nodeid", 0),
                                          job_lockspaces_check_left(j, node, &why) >= 0, err);
@@ -223,20 +219,16 @@ static int announce(Job *j, json_object *entry, struct storaged_error *err)
 int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        int r;
 
         if (services_belong_to_pve(job_get_core(j)))
                 return job_isolate_check_pve_cluster(j, node, err);
-        r = job_retry(j, WAIT_S, check_gone, (void *) node, err);
-        if (r >= 0)
-                r = job_conf_read(j, &conf, err);
-        if (r >= 0 && coroconf_find_node(conf, node))
-                r = announce(j, coroconf_find_node(conf, node), err);
-        if (r >= 0)
-                r = job_conf_remove_node(j, node, err);
-        if (r >= 0)
-                (void) fault_point("isolate.removed");
-        return r;
+        TRY(job_retry(j, WAIT_S, check_gone, (void *) node, err));
+        TRY(job_conf_read(j, &conf, err));
+        if (coroconf_find_node(conf, node))
+                TRY(announce(j, coroconf_find_node(conf, node), err));
+        TRY(job_conf_remove_node(j, node, err));
+        (void) fault_point("isolate.removed");
+        return 0;
 }
 
 int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err)
