@@ -25,7 +25,7 @@ static bool is_node(const char *host, const char *node)
         return strncasecmp(host, node, n) == 0 && (host[n] == '\0' || host[n] == '.');
 }
 
-/* `hosts`: {HOST: [ID, …]}. */
+/* Appends the node's daemons of one kind. `hosts` is {HOST: [ID, …]}. */
 static int add_of_kind(const char *kind, json_object *hosts, const char *node, StrList *ret)
 {
         if (!json_object_is_type(hosts, json_type_object))
@@ -53,8 +53,9 @@ int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct stora
         AUTO(pairs_deinit) Pairs args = { 0 };
         AUTO_JSON *answer = NULL;
 
-        if (!s || !storage_config_is_usable_on(s, c->node) ||
-            !(str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs")))
+        const bool is_ceph = s && (str_eq(s->type_name, "rbd") || str_eq(s->type_name, "cephfs"));
+
+        if (!is_ceph || !storage_config_is_usable_on(s, c->node))
                 return 0;
         TRY(ceph_get_args(c, &args, &(CephCall) { "ceph-look", storage, &view, .n_pairs = 1 }, err));
         TRY(job_act_here(j, &(ActionCall) { "rbd", "ceph-look", .args = args.items, .n_args = args.n }, &answer, err));

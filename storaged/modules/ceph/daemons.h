@@ -6,5 +6,7 @@
 
 /* Asks the Ceph cluster of that storage. A storage of another type has none. */
 int job_ceph_daemons_ask(Job *j, const char *storage, StrList *ret, struct storaged_error *err);
-/* Looks at their directories, which also finds the daemons of a cluster that no storage uses. 0 or -ENOMEM. */
+/*
+ * Finds the daemons by their directories, which also covers a Ceph cluster that no storage uses. Returns 0 or -ENOMEM.
+ */
 int ceph_daemons_find_installed(const char *root, StrList *ret);

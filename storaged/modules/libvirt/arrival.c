@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One background task for each ticket looks for its guest. The first one to find it starts another background task,
- * which watches it. */
+/*
+ * One background task for each ticket searches for its guest. The first task that finds the guest starts another
+ * background task, which watches that guest.
+ */
 #include "modules/libvirt/arrival.h"
 
 #include <assert.h>
@@ -24,7 +26,7 @@
 #include "wire/json-rows.h"
 
 #define SEARCH_PAUSE_USEC USEC_PER_SEC
-#define LOOK_PAUSE_USEC (200 * USEC_PER_MSEC)
+#define POLL_USEC (200 * USEC_PER_MSEC)
 
 typedef struct Arrival {
         Ticket ticket;
@@ -33,7 +35,7 @@ typedef struct Arrival {
         ArrivalFacts facts;
         uint64_t source_since_usec;
         uint64_t searched_usec;
-        bool is_told; /* the last look has failed, and that is in the log */
+        bool is_failure_logged; /* the last check has failed, and the failure is logged */
 } Arrival;
 
 enum arrival_source arrival_judge_copy(const Guest *copy)
@@ -41,7 +43,9 @@ enum arrival_source arrival_judge_copy(const Guest *copy)
         if (!copy->is_running)
                 return SOURCE_ENDED;
         /* Without libvirtd, the source sees the process but not its state. */
-        return !copy->state ? SOURCE_SILENT : str_eq(copy->state, "running") ? SOURCE_RUNNING : SOURCE_PAUSED;
+        if (!copy->state)
+                return SOURCE_SILENT;
+        return str_eq(copy->state, "running") ? SOURCE_RUNNING : SOURCE_PAUSED;
 }
 
 enum arrival_step arrival_next(const ArrivalFacts *f)
@@ -71,7 +75,7 @@ static void arrival_free(void *data)
         free(a);
 }
 
-/* Whether both nodes may still write. Records that can't be read don't say otherwise. */
+/* Whether both nodes may still write to the volume. If the records can't be read, the answer is yes. */
 static bool is_open(Job *j, Arrival *a)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -101,7 +105,7 @@ static enum arrival_source ask_source(Job *j, const Arrival *a)
         return arrival_judge_copy(&copy);
 }
 
-static int tell_libvirt(Job *j, const Arrival *a, const char *op, json_object **ret, struct storaged_error *err)
+static int call_libvirt(Job *j, const Arrival *a, const char *op, json_object **ret, struct storaged_error *err)
 {
         assert(a->guest.uuid);
         return job_agent(j, AGENT_LIBVIRT, op, &a->guest, NULL, ret, err);
@@ -136,7 +140,7 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
                         log_warning("guest %s: resumed, because it no longer runs on node '%s'", id, source);
                 break;
         case ARRIVAL_END:
-                r = tell_libvirt(j, a, "destroy", NULL, err);
+                r = call_libvirt(j, a, "destroy", NULL, err);
                 if (r >= 0)
                         log_error("guest %s: its migration has failed, and it runs on node '%s' again: ended the copy "
                                   "here",
@@ -153,11 +157,11 @@ static int take_step(Job *j, Arrival *a, enum arrival_step step, struct storaged
         return r;
 }
 
-static int look(Job *j, Arrival *a, struct storaged_error *err)
+static int check_arrival(Job *j, Arrival *a, struct storaged_error *err)
 {
         AUTO_JSON *here = NULL;
         enum arrival_source source;
-        int r = tell_libvirt(j, a, "state", &here, err);
+        int r = call_libvirt(j, a, "state", &here, err);
 
         if (r < 0 || !json_get_bool(here, "arrived", false)) {
                 a->source_since_usec = 0;
@@ -175,12 +179,12 @@ static int look(Job *j, Arrival *a, struct storaged_error *err)
 
 static void log_result(Arrival *a, int r, const struct storaged_error *why)
 {
-        if (r < 0 && r != -ECANCELED && !a->is_told)
+        if (r < 0 && r != -ECANCELED && !a->is_failure_logged)
                 log_warning("volume '%s': can't watch its migration: %s", a->ticket.volume, why->text);
-        a->is_told = r < 0;
+        a->is_failure_logged = r < 0;
 }
 
-/* modules/migration looks after its own guests. */
+/* Whether storaged itself migrates the guest. The module `migration` then takes care of it. */
 static bool is_ours(const Core *c, const Arrival *a)
 {
         AUTO(record_list_deinit) RecordList journals = { 0 };
@@ -199,25 +203,27 @@ static int watch_guest(Job *j, void *data, struct storaged_error *err)
 
         if (is_open(j, a)) {
                 if (!is_ours(job_get_core(j), a))
-                        log_result(a, look(j, a, err), err);
+                        log_result(a, check_arrival(j, a, err), err);
                 return BACKGROUND_E_AGAIN;
         }
-        if (a->facts.is_held && (a->place == HELD_HERE || a->place == HELD_ARRIVING) &&
-            take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
+        const bool has_disk = a->place == HELD_HERE || a->place == HELD_ARRIVING;
+        if (!a->facts.is_held || !has_disk)
+                return 0;
+        if (take_step(j, a, ARRIVAL_RESUME, err) < 0 && err->code != -ECANCELED)
                 log_warning("%s", err->text);
         return 0;
 }
 
-/* For each guest, by its UUID. */
+/* Watches an arriving guest. There is one instance for each guest, named by its UUID. */
 static const BackgroundTask guest_background_task = {
         .name = "watch",
         .run = watch_guest,
         .free_data = arrival_free,
-        .retry_first_usec = LOOK_PAUSE_USEC,
-        .retry_max_usec = LOOK_PAUSE_USEC,
+        .retry_first_usec = POLL_USEC,
+        .retry_max_usec = POLL_USEC,
 };
 
-/* --- finding it */
+/* --- finding the guest */
 
 static int add_background_task(Core *c, const BackgroundTask *background_task, const Ticket *t, const Guest *g)
 {
@@ -243,7 +249,8 @@ static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
         const Guest *g = inventory_find_user(&guests, a->ticket.volume, NULL);
 
         a->searched_usec = now_usec();
-        if (r < 0 || !g || g->owner != GUEST_LIBVIRT || !g->uuid)
+        const bool is_domain = g && g->owner == GUEST_LIBVIRT && g->uuid;
+        if (r < 0 || !is_domain)
                 return r;
         r = str_set(&a->guest.uuid, g->uuid);
         if (r >= 0 && !background_task_has(c, &guest_background_task, g->uuid))
@@ -258,26 +265,27 @@ static int search(Job *j, void *data, struct storaged_error *err)
 
         if (!is_open(j, a))
                 return 0;
-        if (a->place == HELD_ARRIVING && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC &&
-            !(a->guest.uuid && background_task_has(job_get_core(j), &guest_background_task, a->guest.uuid)))
+        const bool is_watched =
+                a->guest.uuid && background_task_has(job_get_core(j), &guest_background_task, a->guest.uuid);
+        if (a->place == HELD_ARRIVING && now_usec() >= a->searched_usec + SEARCH_PAUSE_USEC && !is_watched)
                 log_result(a, find_guest(j, a, err), err);
         return BACKGROUND_E_AGAIN;
 }
 
-/* For each ticket, by its volume. */
+/* Searches for a ticket's guest. There is one instance for each ticket, named by its volume. */
 static const BackgroundTask ticket_background_task = {
         .name = "watch",
         .run = search,
         .free_data = arrival_free,
-        .retry_first_usec = LOOK_PAUSE_USEC,
-        .retry_max_usec = LOOK_PAUSE_USEC,
+        .retry_first_usec = POLL_USEC,
+        .retry_max_usec = POLL_USEC,
 };
 
 void arrival_watch(Core *c, const Ticket *t)
 {
-        if (!background_task_has(c, &ticket_background_task, t->volume) && membership_find(c->members, t->source) &&
-            (inventory_has_file(c, "/run/libvirt/libvirt-sock") ||
-             inventory_has_file(c, "/run/libvirt/virtqemud-sock")))
-                (void) add_background_task(c, &ticket_background_task, t,
-                                           NULL); /* the recovery comes again in a second */
+        if (background_task_has(c, &ticket_background_task, t->volume) || !membership_find(c->members, t->source))
+                return;
+        /* After a failure, the recovery of tickets calls again in a second. */
+        if (inventory_has_file(c, "/run/libvirt/libvirt-sock") || inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
+                (void) add_background_task(c, &ticket_background_task, t, NULL);
 }

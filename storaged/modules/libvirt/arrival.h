@@ -13,10 +13,10 @@
 #define ARRIVAL_COMMIT_USEC (15 * USEC_PER_SEC) /* the source's hook has given up by then */
 
 enum arrival_source {
-        SOURCE_SILENT,  /* it can't be asked, or it can't tell */
-        SOURCE_PAUSED,  /* as at the end of every migration */
-        SOURCE_RUNNING, /* it has resumed its copy */
-        SOURCE_ENDED,   /* its copy is gone */
+        SOURCE_SILENT,  /* the source can't be asked, or does not know the guest's state */
+        SOURCE_PAUSED,  /* the source's copy is paused, as at the end of every migration */
+        SOURCE_RUNNING, /* the source has resumed its copy */
+        SOURCE_ENDED,   /* the source's copy is gone */
         SOURCE_DEAD,    /* the node counts as gone */
 };
 
@@ -25,20 +25,23 @@ enum arrival_step {
         ARRIVAL_PAUSE,
         ARRIVAL_RESUME,
         ARRIVAL_END,    /* end the copy here */
-        ARRIVAL_COMMIT, /* in the place of the source's hook */
+        ARRIVAL_COMMIT, /* commit the ticket, which the source's hook has failed to do */
 };
 
-/* Of a guest whose memory has arrived. The source was asked after that, so it can't still be in its last round. */
+/*
+ * The facts about a guest whose memory has arrived. The source was asked after the arrival, so it can't still be
+ * sending.
+ */
 typedef struct ArrivalFacts {
         enum arrival_source source;
-        uint64_t source_usec; /* for how long it has been so */
+        uint64_t source_usec; /* for how long the source has been in that state */
         bool is_running;
-        bool is_held; /* we have paused it */
+        bool is_held; /* storaged has paused the copy on this node */
 } ArrivalFacts;
 
-/* Pure. `copy` is the guest in the list of the source; zeroed if that does not have it. */
+/* Derives the source's state from `copy`, its entry for the guest, which is zeroed if the source has none. */
 enum arrival_source arrival_judge_copy(const Guest *copy);
-/* Pure. */
+/* Decides what to do next with the arriving guest. Does no I/O. */
 enum arrival_step arrival_next(const ArrivalFacts *f);
 
 /* Watches the guest of a ticket to this node until the ticket is committed or gone. A recovery_watch_fn. */

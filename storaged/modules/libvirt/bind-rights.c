@@ -26,14 +26,15 @@ static int add_own_domains(Core *c, void *guests, struct storaged_error *err)
                 if (!uuid[0])
                         continue;
                 str_assign(&g.name, *name);
-                if (guest_set_id(&g) < 0 || str_set(&g.uuid, uuid) < 0 || str_set(&g.node, c->node) < 0 ||
-                    inventory_add(guests, &g) < 0)
+                g.uuid = xstrdup(uuid);
+                g.node = xstrdup(c->node);
+                if (guest_set_id(&g) < 0 || inventory_add(guests, &g) < 0)
                         return error_oom(err);
         }
         return r;
 }
 
-/* *ret borrows from `guests`. */
+/* Lists the libvirt guests of all members. *ret points into `guests`. */
 static int list_guests(Job *j, Inventory *guests, KnownGuests *ret, struct storaged_error *err)
 {
         int r = job_in_io_thread(j, add_own_domains, guests, err);
@@ -71,7 +72,7 @@ static int update(Job *j, UserConfig *u, void *data, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
         KnownGuests known;
-        int r = list_guests(j, &guests, &known, err); /* again: the lock may have taken long */
+        int r = list_guests(j, &guests, &known, err); /* read again, since waiting for the lock may have taken long */
 
         (void) data;
         if (r < 0)
@@ -97,7 +98,8 @@ static int run(Job *j, void *data, struct storaged_error *err)
         KnownGuests known;
 
         (void) data;
-        if (!u || !membership_is_quorate(c->members) || (u->bindings.n == 0 && !users_name_guest(u, NULL)))
+        const bool has_guest_rights = u && (u->bindings.n > 0 || users_name_guest(u, NULL));
+        if (!has_guest_rights || !membership_is_quorate(c->members))
                 return 0;
         TRY(list_guests(j, &guests, &known, err));
         if (bindings_are_current(access_get_users(c), &known))

@@ -7,7 +7,7 @@
 #include "wire/json-build.h"
 #include "wire/json-rows.h"
 
-#define LOOK_USEC (2 * USEC_PER_SEC)
+#define POLL_USEC (2 * USEC_PER_SEC)
 
 /* BACKGROUND_E_AGAIN: the guest is paused, or has a backup. After a failure, the next change or start tries again. */
 static int prune(Job *j, const char *name, bool is_quick, struct storaged_error *err)
@@ -35,15 +35,15 @@ static const BackgroundTask prune_background_task = {
         .retry_max_usec = 30 * USEC_PER_SEC,
 };
 
-/* --- a tool's next increment defines the checkpoints again, from its own copy, before it fails */
+/* --- watching: a backup tool defines the deleted checkpoints again from its own copy, before its increment fails */
 
 /* `row` has the times of the guest's folder of checkpoints: as last "seen", and as "pruned". */
-static void look_at(Job *j, const char *name, json_object *row, struct storaged_error *err)
+static void prune_if_changed(Job *j, const char *name, json_object *row, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);
         uint64_t mtime = domain_query_history(c, "checkpoint", name).mtime_ns;
 
-        /* One that is still changing has its tool at work. With a backup, the checkpoints have proved sound. */
+        /* Prune only a folder that has stopped changing, since a backup tool is otherwise still at work. */
         if (mtime != json_get_uint(row, "pruned", 0) && mtime == json_get_uint(row, "seen", 0) &&
             !background_task_has(c, &prune_background_task, name)) {
                 (void) prune(j, name, true, err);
@@ -59,7 +59,7 @@ static int watch(Job *j, void *rows, struct storaged_error *err)
 
         VEC_EACH (name, &names)
                 if (domain_query_history(job_get_core(j), "checkpoint", *name).inode != 0)
-                        look_at(j, *name, json_ensure(rows, *name, json_object_new_object), err);
+                        prune_if_changed(j, *name, json_ensure(rows, *name, json_object_new_object), err);
         return r < 0 || names.n == 0 ? r : BACKGROUND_E_AGAIN;
 }
 
@@ -72,8 +72,8 @@ static const BackgroundTask watch_background_task = {
         .name = "watch",
         .run = watch,
         .free_data = free_rows,
-        .retry_first_usec = LOOK_USEC,
-        .retry_max_usec = LOOK_USEC,
+        .retry_first_usec = POLL_USEC,
+        .retry_max_usec = POLL_USEC,
 };
 
 static void begin_watch(Core *c, const BackgroundEvent *e)

@@ -6,7 +6,7 @@
  */
 #include "core/job/background-task.h"
 
-/* Deletes such checkpoints of this libvirt guest, in the background. */
+/* Deletes the guest's checkpoints that have lost their bitmaps, in the background. */
 void checkpoints_prune_soon(Core *c, const char *name);
-/* Does so again when the checkpoints of a running guest change. */
+/* Prunes a running guest's checkpoints again whenever they change. */
 extern const BackgroundTask checkpoints_background_task;

@@ -2,6 +2,7 @@
 #include "modules/libvirt/command.h"
 
 #include "base/macro.h"
+#include "base/try.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/guest/inventory.h"
 #include "modules/ha-state/store.h"
@@ -16,16 +17,18 @@ static int shut_down(Job *j, const Guest *g, struct storaged_error *err)
         AUTO(domain_deinit) Domain d = { .is_active = true };
         int r = job_domain_do(j, g->name, DOMAIN_SHUTDOWN, err);
 
-        for (unsigned s = 0; r >= 0 && d.is_active; s++)
-                r = s < SHUTDOWN_S
-                            ? job_sleep(j, USEC_PER_SEC, err) ?: job_domain_get(j, g->name, &d, err)
-                            : error_set(err, -ETIMEDOUT,
-                                        "guest %s has not shut down: look at its console, or use `pvesm guest stop`",
-                                        g->id);
+        for (unsigned s = 0; r >= 0 && d.is_active; s++) {
+                if (s == SHUTDOWN_S)
+                        return error_set(err, -ETIMEDOUT,
+                                         "guest %s has not shut down: look at its console, or use `pvesm guest stop`",
+                                         g->id);
+                TRY(job_sleep(j, USEC_PER_SEC, err));
+                r = job_domain_get(j, g->name, &d, err);
+        }
         return r == -ESRCH ? 0 : r;
 }
 
-/* HA would undo the command. */
+/* Refuses a guest under HA, which would undo the command. */
 static int check_not_managed(Job *j, const Guest *g, const char *state, struct storaged_error *err)
 {
         AUTO(ha_store_deinit) HaStore store = { 0 };
@@ -59,17 +62,13 @@ static int run(Job *j, void *args, json_object **ret, struct storaged_error *err
                                  "guest %s does not belong to libvirt: use the tools of its own manager", g->id);
         if (command == GUEST_EXPORT)
                 return job_guest_export(j, g, json_get_string(args, "directory"), err);
-        r = check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err);
-        if (r >= 0 && command == GUEST_START && g->is_running && g->state && !str_eq(g->state, "running"))
+        TRY(check_not_managed(j, g, command == GUEST_START ? "started" : "stopped", err));
+        const bool is_paused = g->is_running && g->state && !str_eq(g->state, "running");
+        if (command == GUEST_START && is_paused)
                 return error_set(err, -EBUSY, "guest %s is already started, but paused: see `virsh domstate --reason`",
                                  g->id);
-        if (command == GUEST_SHUTDOWN) {
-                if (r != 0)
-                        return r;
+        if (command == GUEST_SHUTDOWN)
                 return shut_down(j, g, err);
-        }
-        if (r != 0)
-                return r;
         return job_domain_do(j, g->name, command == GUEST_START ? DOMAIN_START : DOMAIN_KILL, err);
 }
 

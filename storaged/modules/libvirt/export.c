@@ -23,9 +23,9 @@ typedef struct Export {
         const Guest *guest;
         const char *directory;
         json_object *files, *backup;  /* the answers to "prepare" and "begin" */
-        bool is_over;                 /* the copying */
-        bool is_ended;                /* the backup, or the background task has it */
-        struct storaged_error reason; /* for giving up; qemu-img may be the first to fail of it */
+        bool is_over;                 /* the copying has ended */
+        bool is_ended;                /* libvirt's backup has ended, or is left to the background task */
+        struct storaged_error reason; /* why the export was given up; qemu-img's resulting error may come first */
 } Export;
 
 static void export_deinit(Export *x)
@@ -66,8 +66,13 @@ static int copy_disks(Job *j, void *export, struct storaged_error *err)
         Export *x = export;
         int r = 0;
 
-        JSON_EACH (disk, json_get(x->files, "disks"))
-                r = r ?: job_check_stop(j, err) ?: copy_disk(j, x, json_object_get_string(disk), err);
+        JSON_EACH (disk, json_get(x->files, "disks")) {
+                r = job_check_stop(j, err);
+                if (r == 0)
+                        r = copy_disk(j, x, json_object_get_string(disk), err);
+                if (r != 0)
+                        break;
+        }
         x->is_over = true;
         return r;
 }
@@ -85,8 +90,8 @@ static int end_or_defer(Job *j, void *export, struct storaged_error *err)
 }
 
 /*
- * QEMU ends a backup only after the requests in flight, and one that zeroes or discards can save gigabytes. QEMU only
- * appends to a scratch file, so that still succeeds while we keep emptying it.
+ * Keeps emptying the scratch files while the backup ends. QEMU first completes the requests in flight, and one that
+ * zeroes or discards can copy gigabytes there. QEMU only appends to a scratch file, so emptying it fails no request.
  */
 static int drop_scratch(Job *j, void *export, struct storaged_error *err)
 {
@@ -112,8 +117,11 @@ static int watch_scratch(Job *j, void *export, struct storaged_error *err)
         Export *x = export;
         int r = 0;
 
-        while (r >= 0 && x->backup && !x->is_over)
-                r = ask(j, x, "export-scratch", NULL, err) ?: job_sleep(j, CHECK_USEC, err);
+        while (r >= 0 && x->backup && !x->is_over) {
+                r = ask(j, x, "export-scratch", NULL, err);
+                if (r == 0)
+                        r = job_sleep(j, CHECK_USEC, err);
+        }
         if (r < 0 && r != -ECANCELED) {
                 job_log(j, "giving up: %s", err->text);
                 x->reason = *err;
@@ -127,10 +135,10 @@ static int watch_scratch(Job *j, void *export, struct storaged_error *err)
 static int back_up(Job *j, Export *x, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
-        int r = job_record_write_text(j, &export_record_kind, x->guest->uuid, "", NULL, err)
-                        ?: job_guest_agent(j, x->guest, NULL, "export-begin", json_object_get(x->files), &x->backup,
-                                           err);
+        int r = job_record_write_text(j, &export_record_kind, x->guest->uuid, "", NULL, err);
 
+        if (r == 0)
+                r = job_guest_agent(j, x->guest, NULL, "export-begin", json_object_get(x->files), &x->backup, err);
         if (r < 0) {
                 (void) watch_scratch(j, x, &ignored);
                 return r;
@@ -175,7 +183,9 @@ int job_guest_export(Job *j, const Guest *g, const char *directory, struct stora
         if (json_get_string(x.files, "tpm"))
                 job_log(j, "a restore also needs the state of the TPM: copy %s/*.permall to %s", directory,
                         json_get_string(x.files, "tpm"));
-        r = back_up(j, &x, err) ?: ask(j, &x, "export-commit", NULL, err);
+        r = back_up(j, &x, err);
+        if (r == 0)
+                r = ask(j, &x, "export-commit", NULL, err);
         job_undo(j);
         if (r < 0)
                 (void) ask(j, &x, "export-discard", NULL, &ignored);

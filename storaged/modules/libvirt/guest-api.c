@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Guests, as far as their disks are concerned. */
+/* The routes that list, start, stop, export, recover and resume guests, and that libvirt's hook calls. */
 #include "access/access.h"
 #include "api/route.h"
 #include "api/visible.h"
@@ -116,7 +116,9 @@ static void on_policy(void *request, const Reply *reply, const struct storaged_e
 {
         Request *r = request;
 
-        if (!err && !access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL) &&
+        const bool is_filtered = !err && !access_may(r->core, r->user, PRIV_SYS_MODIFY, "/", NULL);
+
+        if (is_filtered &&
             (keep_visible_guests(r, reply->data, "order") < 0 || keep_visible_guests(r, reply->data, "skip") < 0))
                 request_fail(r, -ENOMEM, NULL);
         else

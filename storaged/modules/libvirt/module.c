@@ -34,7 +34,8 @@ const Module libvirt_module = {
         .name = "libvirt",
         .needs = MODULE_NEEDS("guest", "ha", "ha-state", "migration", "move"),
         .routes = MODULE_ROUTES(guest_routes),
-        .background_tasks = MODULE_BACKGROUND_TASKS(&checkpoints_background_task, &hook_events_background_task, &bind_rights_background_task, &export_background_task),
+        .background_tasks = MODULE_BACKGROUND_TASKS(&checkpoints_background_task, &hook_events_background_task,
+                                                    &bind_rights_background_task, &export_background_task),
         .records = libvirt_record_kinds,
         .state = &state,
         .hooks = {

@@ -12,7 +12,7 @@
 
 static bool is_target(const char *target)
 {
-        const char *letters = str_skip(target, "vd") ?: str_skip(target, "sd");
+        const char *letters = str_skip(target, target[0] == 'v' ? "vd" : "sd");
 
         return letters && letters[0] && !letters[strspn(letters, "abcdefghijklmnopqrstuvwxyz")];
 }

@@ -27,13 +27,13 @@ typedef struct Recovery {
         char *wanted; /* the name or UUID in the command */
         RecoverOptions options;
         Inventory stranded;
-        const Guest *guest;  /* in `stranded`; its node is the offline one */
+        const Guest *guest;  /* points into `stranded`; its node is the offline one */
         json_object *record; /* the cluster's copy of the guest */
         Portable portable;   /* the definition in that copy */
         GuestVolumes volumes;
         json_object *fenced;  /* core/nodes/fenced.h */
         FsSeen published;     /* the offline node's record of definitions */
-        bool is_node_off;     /* by the administrator's word */
+        bool is_node_off;     /* the administrator has stated that the node is off */
         bool is_defined_here; /* many sites define each guest on all nodes */
 } Recovery;
 
@@ -78,7 +78,7 @@ static int load_records(Core *c, void *data, struct storaged_error *err)
         if (!str_eq(json_get_string(rec->record, "node"), rec->guest->node))
                 return refuse_unknown(rec, err);
         if (record_path(&c->paths, &definitions_record_kind, rec->guest->node, &path) >= 0)
-                (void) fs_look(path, &rec->published); /* otherwise each overlay counts as new */
+                (void) fs_look(path, &rec->published); /* without that time, each overlay counts as new */
         return fenced_load(&c->paths, &rec->fenced, err);
 }
 
@@ -158,7 +158,9 @@ static int check_records_agree(const Recovery *rec, struct storaged_error *err)
         GUEST_EACH_DISK_REF (disk, &rec->portable.guest) {
                 const DiskRef *listed = guest_find_slot(rec->guest, disk);
 
-                if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path || !listed || !listed->path)
+                if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk))
+                        continue;
+                if (!disk->path || !listed || !listed->path)
                         continue;
                 if (!str_eq(disk->path, listed->path) && !(disk->volid && disk_ref_has_id(listed, disk->volid)))
                         return error_set(err, -ENOTUNIQ, "its node has also published %s as disk %s", listed->path,
@@ -196,21 +198,21 @@ static int check(Job *j, Recovery *rec, struct storaged_error *err)
 {
         struct storaged_error unproven = STORAGED_ERROR_INIT;
         const Member *m;
-        int r = portable_check(&rec->portable, err), proof;
+        int proof;
 
-        if (r >= 0)
-                r = check_name_is_free(j, rec, err);
-        if (r < 0)
-                return r;
-        /* The proof must be older than the search. But nobody should add --force before having read its result. */
+        TRY(portable_check(&rec->portable, err));
+        TRY(check_name_is_free(j, rec, err));
+        /*
+         * The proof that the node no longer writes must precede the search for newer images. But a missing proof is
+         * reported last, so that nobody adds --force without having read the search's result.
+         */
         proof = check_volumes(j, rec, &unproven);
-        r = rec->options.only_defines ? 0 : check_images(j, rec, err);
-        if (r < 0)
-                return r;
+        if (!rec->options.only_defines)
+                TRY(check_images(j, rec, err));
         if (proof < 0)
                 return error_set(err, proof, "%s", unproven.text);
         m = membership_find(job_get_core(j)->members, rec->guest->node);
-        return m && m->is_online ? refuse_unknown(rec, err) : 0; /* it may have returned during the search */
+        return m && m->is_online ? refuse_unknown(rec, err) : 0; /* the node may have returned during the search */
 }
 
 /* --- changes */
@@ -291,7 +293,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         TRY(job_domain_do(j, rec->guest->name, DOMAIN_START, err));
         if (!json_get(rec->record, "autostart"))
                 return 0;
-        /* Afterwards, because the hook refuses a guest with autostart until its turn has come. */
+        /* Autostart is set after the start, because the hook refuses a guest with autostart until its turn has come. */
         return job_domain_do(j, rec->guest->name, DOMAIN_AUTOSTART_ON, err);
 }
 

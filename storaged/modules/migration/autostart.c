@@ -17,13 +17,14 @@
 #include "wire/json-struct.h"
 
 #define LINKS "/etc/libvirt/qemu/autostart"
-#define ORDER_USEC (30 * USEC_PER_SEC) /* so long may a storage that is late hold up the guests after its own */
+#define ORDER_USEC (30 * USEC_PER_SEC) /* how long a guest that waits for its storage may hold up the guests after it \
+                                        */
 
 typedef struct Autostart {
         bool is_done;
         uint64_t since_usec; /* when there first was quorum */
-        char *current;       /* whose start has begun */
-        bool is_postponed;   /* that start has met an obstacle that passes */
+        char *current;       /* the guest whose start has begun */
+        bool is_postponed;   /* the current start has met a temporary obstacle */
         StrList tried;
         StrList queued; /* the UUIDs of the guests whose start has lacked quorum */
 } Autostart;
@@ -117,7 +118,10 @@ void autostart_cancel(const Core *c, const char *guest)
                 log_warning("guest %s may still have a queued start: %s", guest, why.text);
 }
 
-/* "NAME.xml" for each guest with autostart. Without libvirt's help, which a node without such guests may not have. */
+/*
+ * Lists "NAME.xml" for each guest with autostart. Reads the directory, since a node without such guests may not run
+ * libvirt.
+ */
 static int list_links(const Core *c, StrList *ret, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
@@ -155,11 +159,14 @@ void autostart_note_refusal(const Core *c, const char *name, int code)
         AUTO(autostart_deinit) Autostart a = { 0 };
 
         /* A volume is missing until its share is mounted, or its LUN has appeared. */
-        if ((!domain_may_start_later(code) && code != -ENOENT) || load(c, &a, NULL) < 0 ||
-            (a.is_done && a.queued.n == 0) || !str_eq(a.current, name))
+        if (!domain_may_start_later(code) && code != -ENOENT)
+                return;
+        if (load(c, &a, NULL) < 0)
+                return;
+        if ((a.is_done && a.queued.n == 0) || !str_eq(a.current, name))
                 return;
         a.is_postponed = true;
-        (void) store(c, &a, NULL); /* else the start is not repeated */
+        (void) store(c, &a, NULL); /* if this fails, the start is not repeated */
 }
 
 static bool is_postponed(const Core *c)
@@ -169,7 +176,9 @@ static bool is_postponed(const Core *c)
         return load(c, &a, NULL) >= 0 && a.is_postponed;
 }
 
-/* 1 if it is ours to start. One that has run since the boot is not. */
+/*
+ * Returns 1 if autostart has to start the guest. It does not start a guest that has run since the boot, or is under HA.
+ */
 static int is_due(Job *j, const Guest *g, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -179,7 +188,8 @@ static int is_due(Job *j, const Guest *g, struct storaged_error *err)
                 return r == -ESRCH ? 0 : r;
         if (is_queued(job_get_core(j), g->uuid))
                 return !d.is_active;
-        if (d.is_active || !d.has_autostart || (d.end != DOMAIN_END_UNKNOWN && d.end != DOMAIN_END_SAVED))
+        const bool has_run = d.is_active || (d.end != DOMAIN_END_UNKNOWN && d.end != DOMAIN_END_SAVED);
+        if (has_run || !d.has_autostart)
                 return 0;
         r = migration_get_manager()->has(j, g->name, err);
         if (r < 0)
@@ -203,7 +213,10 @@ static bool is_waiting(const Core *c, const Autostart *a, const StrList *links, 
         return is_queued(c, g->uuid) || (has_link(links, g->name) && !strlist_has(&a->tried, g->name));
 }
 
-/* A start that libvirt refuses is not repeated. 1: it has to wait, and `err` says why. */
+/*
+ * Starts one guest. Returns 1 if the guest has to wait, and `err` says why. A start that libvirt refuses is not
+ * repeated.
+ */
 static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -213,7 +226,9 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
         str_assign(&a->current, g->name);
         TRY(store(c, a, err));
         r = job_domain_do(j, g->name, DOMAIN_START, err);
-        if (r == -ECONNREFUSED || r == -ECANCELED || (r < 0 && !membership_is_quorate(c->members)))
+        if (r == -ECONNREFUSED || r == -ECANCELED)
+                return r;
+        if (r < 0 && !membership_is_quorate(c->members))
                 return r;
         if (r < 0 && is_postponed(c))
                 return 1;
@@ -225,13 +240,18 @@ static int start(Job *j, Autostart *a, const Guest *g, uint64_t delay_s, struct 
         return job_sleep(j, r < 0 ? 0 : delay_s * USEC_PER_SEC, err);
 }
 
-/* A node is unfenced after its boot, and the guest has only one try. */
+/*
+ * Fails while this node is still fenced. The guest must wait, since it has only one try, and a node is unfenced only
+ * after its boot.
+ */
 static int check_not_fenced(Job *j, const Guest *g, struct storaged_error *err)
 {
         GUEST_EACH_DISK_REF (n, g) {
                 AUTO(freep) VolumeRecords *v = NULL;
 
-                if (n->volid && disk_ref_is_current(n) && job_read_records(j, n->volid, &v, err) >= 0 && v->is_fenced)
+                if (!n->volid || !disk_ref_is_current(n))
+                        continue;
+                if (job_read_records(j, n->volid, &v, err) >= 0 && v->is_fenced)
                         return volume_access_next(v, &(VolumeAccess) { TO_RUN, job_get_core(j)->node }, err);
         }
         return 0;
@@ -249,12 +269,14 @@ static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged
         struct storaged_error why = STORAGED_ERROR_INIT, waiting = STORAGED_ERROR_INIT;
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(policy_deinit) ResumePolicy policy = { 0 };
-        int r = job_inventory_here(j, &q, &guests, err) ?: job_read_policy(j, &policy, err);
+        int r = 0;
 
+        TRY(job_inventory_here(j, &q, &guests, err));
+        TRY(job_read_policy(j, &policy, err));
         VEC_EACH (uuid, &a->queued)
-                if (r >= 0 && !inventory_find_named(&guests, *uuid))
-                        r = dequeue(job_get_core(j), *uuid, err);
-        if (r >= 0 && guests.guests.n > 0)
+                if (!inventory_find_named(&guests, *uuid))
+                        TRY(dequeue(job_get_core(j), *uuid, err));
+        if (guests.guests.n > 0)
                 qsort_r(guests.guests.items, guests.guests.n, sizeof(Guest), compare_guests, &policy);
         INVENTORY_EACH (g, &guests) {
                 if (r < 0 || (waiting.code < 0 && now_usec() < a->since_usec + ORDER_USEC))
@@ -287,26 +309,25 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
         AUTO(strlist_deinit) StrList links = STRLIST_INIT;
         AUTO(autostart_deinit) Autostart a = { 0 };
         Core *c = job_get_core(j);
-        int r;
 
         (void) data;
         TRY(load(c, &a, err));
         if ((a.is_done && a.queued.n == 0))
                 return 0;
         a.is_postponed = false;
-        r = a.is_done ? 0 : list_links(c, &links, err);
-        if (r >= 0 && (links.n > 0 || a.queued.n > 0)) {
+        if (!a.is_done)
+                TRY(list_links(c, &links, err));
+        if (links.n > 0 || a.queued.n > 0) {
                 if (c->is_late || !membership_is_settled(c->members) || !membership_is_quorate(c->members))
                         return BACKGROUND_E_AGAIN;
                 if (!inventory_has_file(c, "/run/libvirt/libvirt-sock") &&
                     !inventory_has_file(c, "/run/libvirt/virtqemud-sock"))
                         return error_set(err, -ECONNREFUSED, "libvirt does not run");
                 a.since_usec = a.since_usec ?: now_usec();
-                r = store(c, &a, err) ?: start_all(j, &a, &links, err);
+                TRY(store(c, &a, err));
+                TRY(start_all(j, &a, &links, err));
         }
         a.is_done = true;
-        if (r < 0)
-                return r;
         return store(c, &a, err);
 }
 

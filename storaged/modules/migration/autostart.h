@@ -11,9 +11,12 @@ extern const BackgroundTask autostart_background_task;
 
 /* -EBUSY if the guest's turn has not come yet. */
 int autostart_check(const Core *c, const char *name, struct storaged_error *err);
-/* libvirt's hook has failed for the guest with this error. */
+/* Notes that libvirt's hook has refused the guest with this error. */
 void autostart_note_refusal(const Core *c, const char *name, int code);
-/* Has the background task start the guest once there is quorum. libvirt-guests, for one, tries a start only once. */
+/*
+ * Has the background task start the guest once there is quorum. The service libvirt-guests, for example, tries a start
+ * only once.
+ */
 int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err);
 /* Takes a guest, by its name or UUID, out of that queue: it has started, or is told to stop. */
 void autostart_cancel(const Core *c, const char *guest);

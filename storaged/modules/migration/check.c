@@ -50,7 +50,10 @@ static int check_owner(const Guest *g, const MigrationRequest *request, struct s
         return 0;
 }
 
-/* A live migration carries this state along with the memory. But QEMU stores the variables only when it resumes. */
+/*
+ * Refuses a stopped or paused guest whose UEFI variables or TPM state would stay behind. A live migration carries both
+ * with the memory, but QEMU stores the variables only when it resumes.
+ */
 static int check_firmware(const Guest *g, const Migration *m, struct storaged_error *err)
 {
         const DiskRef *nvram = guest_find_nvram(g);
@@ -82,7 +85,10 @@ static int collect_volumes(Job *j, const Guest *g, StrList *ret, struct storaged
         return r;
 }
 
-/* A guest must be able to leave its node, even if its next backup then has to be a full one. */
+/*
+ * Returns the guest's checkpoints, or NULL with a warning. A guest must be able to leave its node, even if its next
+ * backup then has to be a full one.
+ */
 static json_object *read_checkpoints(Job *j, const char *name)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -100,10 +106,7 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
 {
         AUTO(domain_deinit) Domain d = { 0 };
         char token[STREAM_TOKEN_SIZE];
-        int r = job_outdated_read_checked(j, g->name, &d, err);
-
-        if (r < 0)
-                return r;
+        TRY(job_outdated_read_checked(j, g->name, &d, err));
         if (d.is_active != g->is_running)
                 return error_set(err, -EAGAIN, "it has just been started or stopped: try again");
         stream_make_token(token);
@@ -117,10 +120,11 @@ static int fill_journal(Job *j, const Guest *g, const char *target, Migration *m
         m->was_running = d.is_running;
         m->is_transient = !d.is_persistent;
         m->has_autostart = d.has_autostart;
-        if (str_set(&m->name, g->name) < 0 || str_set(&m->upid, job_get_upid(j)) < 0)
-                return error_oom(err);
-        r = m->was_running ? 0 : check_firmware(g, m, err);
-        return r < 0 ? r : collect_volumes(j, g, &m->volumes, err);
+        str_assign(&m->name, g->name);
+        str_assign(&m->upid, job_get_upid(j));
+        if (!m->was_running)
+                TRY(check_firmware(g, m, err));
+        return collect_volumes(j, g, &m->volumes, err);
 }
 
 int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err)
@@ -139,25 +143,19 @@ int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *re
 {
         AUTO(strlist_deinit) StrList copied = STRLIST_INIT;
         Core *c = job_get_core(j);
-        int r = migration_check_target(c, request->target, err) ?: check_owner(g, request, err);
-
-        if (r >= 0)
-                r = migration_check_alone(c, g->name, err);
-        if (r >= 0)
-                r = job_release_check(j, request->target, err);
-        if (r >= 0 && request->with_local_disks)
-                r = job_local_disks_collect(j, g, request->target, ret, &copied, err);
-        if (r >= 0)
-                r = job_migrate_check_disks(j, g, request->target, &copied, err);
-        if (r >= 0)
-                r = local_disks_collect_media(c, g, ret, err);
-        if (r >= 0)
-                r = fill_journal(j, g, request->target, ret, err);
-        if (r >= 0)
-                r = job_migration_read_snapshots(j, request, ret, err);
-        if (r >= 0 && !request->is_forced && migration_count_host_devices(ret->xml) > 0)
+        TRY(migration_check_target(c, request->target, err));
+        TRY(check_owner(g, request, err));
+        TRY(migration_check_alone(c, g->name, err));
+        TRY(job_release_check(j, request->target, err));
+        if (request->with_local_disks)
+                TRY(job_local_disks_collect(j, g, request->target, ret, &copied, err));
+        TRY(job_migrate_check_disks(j, g, request->target, &copied, err));
+        TRY(local_disks_collect_media(c, g, ret, err));
+        TRY(fill_journal(j, g, request->target, ret, err));
+        TRY(job_migration_read_snapshots(j, request, ret, err));
+        if (!request->is_forced && migration_count_host_devices(ret->xml) > 0)
                 return error_set(err, -EXDEV, "it uses devices of node %s: detach them, or use --force", c->node);
-        return r;
+        return 0;
 }
 
 int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err)

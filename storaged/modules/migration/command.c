@@ -55,9 +55,10 @@ static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsign
                   migration_permit_fn permit, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        int r = migration_check_target(c, request->target, &err)
-                        ?: migration_choose_route(request, NULL, &(MigrationRoute) { 0 }, &err);
+        int r = migration_check_target(c, request->target, &err);
 
+        if (r == 0)
+                r = migration_choose_route(request, NULL, &(MigrationRoute) { 0 }, &err);
         spec.has_task = true;
         spec.user = request->user;
         spec.free_data = command_free;
@@ -103,7 +104,7 @@ void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void
               userdata);
 }
 
-/* --- all of them */
+/* --- all guests of the node */
 
 static int compare_guests(const void *a, const void *b, void *policy)
 {
@@ -126,10 +127,10 @@ static int choose_guests(Job *j, const Command *c, json_object *rows, struct sto
         AUTO(inventory_deinit) Inventory guests = { 0 };
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(policy_deinit) ResumePolicy policy = { 0 };
-        int r = job_inventory_here(j, &q, &guests, err) ?: job_read_policy(j, &policy, err);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(job_inventory_here(j, &q, &guests, err));
+        TRY(job_read_policy(j, &policy, err));
         if (strlist_split(&names, list ?: "", ",; ") < 0)
                 return error_oom(err);
         for (size_t i = 0; i < names.n; i++)
@@ -158,7 +159,7 @@ static void on_started(void *row, const Reply *reply, const struct storaged_erro
 typedef struct Batch {
         json_object *rows;
         size_t n_started, n_ended, n_failed;
-        VEC(json_object *) running; /* rows */
+        VEC(json_object *) running; /* the rows of the migrations that are under way */
 } Batch;
 
 static void batch_deinit(Batch *b)
@@ -226,7 +227,8 @@ static int migrate_all(Job *j, void *data, json_object **ret, struct storaged_er
         Command *c = data;
         int r = b.rows ? job_read_options(j, &options, err) : error_oom(err);
 
-        c->max_workers = c->max_workers ?: (unsigned) json_get_uint(options, "max_workers", 1) ?: 1;
+        if (c->max_workers == 0)
+                c->max_workers = (unsigned) json_get_uint(options, "max_workers", 1) ?: 1;
         if (r >= 0)
                 r = choose_guests(j, c, b.rows, err);
         if (r >= 0)

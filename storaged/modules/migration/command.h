@@ -6,7 +6,7 @@
 
 typedef int (*migration_permit_fn)(Core *c, const char *user, const Guest *guest, struct storaged_error *err);
 
-/* Both copy their arguments, and reply with a UPID. */
+/* Starts the task that migrates one guest, and replies with its UPID. Copies the request. */
 void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void *userdata);
 /*
  * A task for each guest, in the order of `guest policy`. request->guest is a list with commas, or NULL for all libvirt

@@ -13,31 +13,31 @@
 enum migration_state {
         /* on the source */
         MIGRATION_SENDING,
-        MIGRATION_HANDING, /* its copy has ended in this migration: it gives its word */
+        MIGRATION_HANDING, /* the source's copy has ended in this migration, and the source confirms that */
         MIGRATION_ABORTING,
         MIGRATION_RESTORING, /* the disks are back */
         /* on the target */
         MIGRATION_WAITING,
-        MIGRATION_RESUMING, /* it has the source's word */
+        MIGRATION_RESUMING, /* the source has confirmed that its copy has ended */
         MIGRATION_COMMITTING,
         MIGRATION_SETTLING, /* the disks are here */
-        MIGRATION_TAKEN,    /* kept until the source knows that, since no journal means "never resumed" */
+        MIGRATION_TAKEN,    /* kept until the source has learned it, since a missing journal means "never resumed" */
         MIGRATION_STATE_MAX,
 };
 
-/* local-disks.h */
+/* A local disk that the guest takes along (local-disks.h). */
 typedef struct LocalDisk {
         char *slot, *format;
         uint64_t vmid, size, needed;
-        char *storage;          /* on the target */
+        char *storage;          /* the storage on the target */
         char *from, *from_path; /* a file that is no volume has its path in both */
-        char *to, *to_path;     /* only on the target */
+        char *to, *to_path;     /* the new volume and its path; set only on the target */
 } LocalDisk;
 
 /* An ISO image or a backing file that the target must have under the same path. */
 typedef struct LocalMedium {
         char *slot, *path, *fingerprint;
-        bool is_base;   /* then all of its data is compared */
+        bool is_base;   /* the file is a backing file, so all of its data is compared */
         bool is_unused; /* the guest opens it only at its next start, so a difference is only a warning */
 } LocalMedium;
 
@@ -48,12 +48,13 @@ typedef struct Migration {
         char source[NODE_NAME_MAX], target[NODE_NAME_MAX];
         char *upid;
         bool is_online, was_running;
-        bool is_transient; /* the source defines it meanwhile, or libvirt would forget why it has ended */
+        /* the source defines a transient guest meanwhile, or libvirt would forget why it has ended */
+        bool is_transient;
         bool has_autostart;
-        char *xml;                /* its definition */
+        char *xml;                /* the guest's definition */
         json_object *snapshots;   /* see snapshots.h; or NULL */
-        json_object *checkpoints; /* of its backups, for storaged-libvirt; or NULL */
-        StrList volumes;          /* those with tickets */
+        json_object *checkpoints; /* the checkpoints of the guest's backups, for storaged-libvirt; or NULL */
+        StrList volumes;          /* the volumes that have tickets */
         VEC(LocalDisk) disks;
         VEC(LocalMedium) media;
 } Migration;
@@ -64,17 +65,17 @@ void migration_deinit(Migration *m);
 void migrations_deinit(Migrations *l);
 /* Fills a zeroed journal. -EBADMSG, -ENOMEM. */
 int migration_from_json(json_object *o, Migration *ret, struct storaged_error *err);
-/* New reference; NULL: out of memory. */
+/* Returns the journal as new JSON, or NULL if memory is short. */
 json_object *migration_to_json(const Migration *m);
 bool migration_is_outgoing(const Migration *m);
 /* Whether the guest and its tickets are the migration's, so that nobody else may start it or decide them. */
 bool migration_has_guest(const Migration *m);
 
-/* These block, but only on the node's own disk. */
+/* Loads all journals. This and the following functions block, but only on the node's own disk. */
 int migrations_load(const Core *c, Migrations *ret, struct storaged_error *err);
-/* Replaces *ret. -ENOENT: there is none. */
+/* Replaces *ret with the journal of this id. Fails with -ENOENT if there is none. */
 int migration_load(const Core *c, const char *id, Migration *ret, struct storaged_error *err);
-/* 1: *ret, which was zeroed, is the one that has the guest; 0: there is none. */
+/* Finds the migration that has the guest, and fills the zeroed *ret. Returns 1, or 0 if there is none. */
 int migration_find(const Core *c, const char *name, Migration *ret, struct storaged_error *err);
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err);
 int migration_forget(const Core *c, const Migration *m, struct storaged_error *err);

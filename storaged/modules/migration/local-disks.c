@@ -16,6 +16,7 @@
 #include "modules/move/old-file.h"
 #include "wire/command-name.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
@@ -28,20 +29,25 @@ static const char *find_obstacle(const Guest *g, const DiskRef *drive, bool is_f
                 return "only a running guest takes its disks along: start it";
         if (!drive->is_attached || !drive->is_configured)
                 return "its definition has a pending change: restart the guest";
-        GUEST_EACH_DISK_REF (n, g)
-                if (n->role == DISK_REF_BACKING && str_eq(n->slot, drive->slot) && (!is_file || n->is_configured))
+        GUEST_EACH_DISK_REF (n, g) {
+                bool is_its_backing = n->role == DISK_REF_BACKING && str_eq(n->slot, drive->slot);
+
+                if (is_its_backing && (!is_file || n->is_configured))
                         return "it has a backing file: move it to a shared storage";
+        }
         return drive->pinned;
 }
 
-/* The first that has images as files. */
+/* Returns the target's first local storage that keeps images as files, or NULL. */
 static const char *choose_storage(const Core *c, const char *target)
 {
         for (size_t i = 0; i < c->config->n_storages; i++) {
                 const StorageConfig *s = c->config->storages[i];
 
-                if (s->type && s->type->naming == STORAGED_NAMING_FILE && !s->is_shared &&
-                    (s->contents & STORAGED_CONTENT_IMAGES) && storage_config_is_enabled_on(s, target))
+                bool is_local_directory = s->type && s->type->naming == STORAGED_NAMING_FILE && !s->is_shared;
+
+                if (is_local_directory && (s->contents & STORAGED_CONTENT_IMAGES) &&
+                    storage_config_is_enabled_on(s, target))
                         return s->id;
         }
         return NULL;
@@ -66,23 +72,25 @@ static int add_disk(Job *j, const DiskRef *n, const char *from, const char *targ
 {
         AUTO(source_deinit) Source s = { 0 };
         const char *storage;
-        LocalDisk *d;
-        int r = source_read(j, NULL, from, &s, err);
+        LocalDisk disk;
 
-        if (r >= 0 && s.name.vmid == 0)
-                r = move_choose_vmid(j, &s.name.vmid, err);
-        if (r < 0)
-                return r;
+        TRY(source_read(j, NULL, from, &s, err));
+        if (s.name.vmid == 0)
+                TRY(move_choose_vmid(j, &s.name.vmid, err));
         storage = path_is_local(from) ? choose_storage(job_get_core(j), target) : s.name.storage;
         if (find_flaw(n, &s, storage))
                 return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_flaw(n, &s, storage));
-        if (VEC_PUSH(&m->disks, (LocalDisk) { 0 }) < 0)
-                return error_oom(err);
-        d = &m->disks.items[m->disks.n - 1];
-        *d = (LocalDisk) { .vmid = s.name.vmid, .size = s.stat.size, .needed = MIN(s.stat.size, s.stat.used) };
-        if (str_set(&d->slot, n->slot) < 0 || str_set(&d->format, n->format) < 0 || str_set(&d->from, from) < 0 ||
-            str_set(&d->from_path, n->path) < 0 || str_set(&d->storage, storage) < 0)
-                return error_oom(err);
+        disk = (LocalDisk) {
+                .slot = xstrdup(n->slot),
+                .format = xstrdup(n->format),
+                .vmid = s.name.vmid,
+                .size = s.stat.size,
+                .needed = MIN(s.stat.size, s.stat.used),
+                .storage = xstrdup(storage),
+                .from = xstrdup(from),
+                .from_path = xstrdup(n->path),
+        };
+        VEC_APPEND(&m->disks, disk);
         return 0;
 }
 
@@ -144,14 +152,14 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
                 const bool is_volume = s && !volume_is_lease_only(job_get_core(j), n->volid);
                 const bool is_regular = path_is_local(n->path) && !path_is_device(n->path);
 
-                if (!disk_ref_is_drive(n) || (s && s->is_shared) || n->is_unresolved)
-                        continue;
-                if (n->role != DISK_REF_DISK || !disk_ref_is_unshared(n) || !(is_volume || is_regular))
+                const bool is_own_disk = disk_ref_is_drive(n) && n->role == DISK_REF_DISK && disk_ref_is_unshared(n);
+                const bool is_local = !(s && s->is_shared) && !n->is_unresolved && (is_volume || is_regular);
+
+                if (!is_own_disk || !is_local)
                         continue;
                 if (find_obstacle(g, n, !is_volume))
                         return error_set(err, -EXDEV, "disk %s: %s", n->slot, find_obstacle(g, n, !is_volume));
-                else
-                        TRY(add_disk(j, n, is_volume ? n->volid : n->path, target, m, err));
+                TRY(add_disk(j, n, is_volume ? n->volid : n->path, target, m, err));
                 strlist_append(slots, n->slot);
         }
         return 0;
@@ -239,7 +247,7 @@ int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err
         return 0;
 }
 
-/* A guest whose disk was freed still has its name. */
+/* Refuses a new volume whose name another guest still has, for a disk that was freed. */
 static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
@@ -256,25 +264,24 @@ static int allocate(Job *j, Migration *m, LocalDisk *d, struct storaged_error *e
 {
         AUTO_JSON *volid = NULL, *path = NULL;
         json_object *args = json_with(TEXTS("format", d->format), "vmid", json_object_new_uint64(d->vmid));
-        int r;
 
         TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_ALLOC }, d->storage,
                              json_with(args, "size", json_object_new_uint64(d->size)), &volid, err));
         str_assign(&d->to, json_object_get_string(volid) ?: "");
-        r = migration_enter(job_get_core(j), m, MIGRATION_WAITING, err) ?: check_unclaimed(j, d->to, err) ?: job_migration_on_volume(j, d->to, true, err) ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_object_new_object(), &path, err);
-        if (r >= 0)
-                str_assign(&d->to_path, json_get_string(path, "path"));
-        return r;
+        TRY(migration_enter(job_get_core(j), m, MIGRATION_WAITING, err));
+        TRY(check_unclaimed(j, d->to, err));
+        TRY(job_migration_on_volume(j, d->to, true, err));
+        TRY(job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, d->to, json_empty_object(), &path, err));
+        str_assign(&d->to_path, json_get_string(path, "path"));
+        return 0;
 }
 
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err)
 {
-        int r = 0;
-
+        if (m->disks.n == 0)
+                return 0;
         VEC_EACH (d, &m->disks)
-                r = r ?: allocate(j, m, d, err);
-        if (r < 0 || m->disks.n == 0)
-                return r;
+                TRY(allocate(j, m, d, err));
         TRY(local_disks_rewrite(m, err));
         return migration_enter(job_get_core(j), m, MIGRATION_WAITING, err);
 }
@@ -309,13 +316,15 @@ static const LocalDisk *find_disk(const Migration *m, const char *text)
         VEC_EACH (d, &m->disks) {
                 const char *end = str_skip(text, d->from_path);
 
-                if (end && *end == '\'' && d->to_path && !strpbrk(d->to_path, "<&'"))
+                bool has_plain_target = d->to_path && !strpbrk(d->to_path, "<&'");
+
+                if (end && *end == '\'' && has_plain_target)
                         return d;
         }
         return NULL;
 }
 
-/* In one pass, because one disk's new path may be another's old one. */
+/* Replaces all paths in one pass, because one disk's new path may be another disk's old path. */
 int local_disks_rewrite(Migration *m, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -324,7 +333,8 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
         if (m->disks.n == 0)
                 return 0;
         for (const char *p = m->xml ?: ""; *p;) {
-                const char *path = str_skip(p, "<source file='") ?: str_skip(p, "<source dev='");
+                const char *file = str_skip(p, "<source file='");
+                const char *path = file ?: str_skip(p, "<source dev='");
                 const LocalDisk *d = path ? find_disk(m, path) : NULL;
 
                 if (!d) {
@@ -344,7 +354,10 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
                        : error_set(err, -EXDEV, "its definition must name each local disk once, by a plain path");
 }
 
-/* A restart of storaged ends the hold, so the source may have got a snapshot. */
+/*
+ * Frees a copy unless it has snapshots. The source may have got one, since a restart of storaged ends the operation
+ * lock.
+ */
 static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_error *err)
 {
         AUTO_JSON *snapshots = NULL;

@@ -17,19 +17,22 @@ int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struc
 /* Reads the media, which job_local_disks_compare() repeats on the target. */
 int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err);
 typedef VEC(OpLock *) LocalOpLocks;
-/* Keeps snapshots and resizes away from them during the copy. */
+/* Takes operation locks on the local disks, which keep snapshots and resizes away during the copy. */
 int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err);
 void local_op_locks_deinit(LocalOpLocks *holds);
-/* On the target. */
+/* Checks on the target that it can take the local disks. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);
 /* Fails if a medium that the guest has open differs here. Other differences are appended to `warnings`. */
 int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, struct storaged_error *err);
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
-/* Once the guest is defined there. */
+/* Lets the guest's QEMU open the new volumes. Call this once the guest is defined on the target. */
 int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err);
 /* Turns the source's definition into the target's. -EXDEV: it lacks a disk; the others are changed all the same. */
 int local_disks_rewrite(Migration *m, struct storaged_error *err);
 /* For storaged-libvirt: [{"slot", "to"}]. NULL: out of memory. */
 json_object *local_disks_describe(const Migration *m);
-/* Only once the journal is gone: a second attempt might find another volume under that name. */
+/*
+ * Frees this node's copies. Call this only once the journal is gone: a second attempt might find another volume under
+ * the same name.
+ */
 void job_local_disks_free(Job *j, const Migration *m);

@@ -50,7 +50,7 @@ int migration_list(Core *c, json_object **ret, struct storaged_error *err)
         VEC_EACH (m, &all) {
                 AUTO_JSON *row = NULL;
 
-                free(TAKE(m->xml)); /* it may have passwords */
+                free(TAKE(m->xml)); /* a definition may have passwords */
                 row = migration_to_json(m);
                 if (json_add_bool01(row, "outgoing", migration_is_outgoing(m)) < 0 ||
                     json_add_bool01(row, "busy", migration_has_guest(m)) < 0 || json_push(rows, TAKE(row)) < 0)
@@ -80,13 +80,15 @@ static int abandon(Job *j, const char *id, struct storaged_error *err)
         Core *c = job_get_core(j);
         int r;
 
-        r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
+        r = job_migration_lock(j, id, LOCK_USEC, &lock, err);
+        if (r == 0)
+                r = migration_load(c, id, &m, err);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         if (!migration_is_outgoing(&m))
                 return m.state == MIGRATION_TAKEN ? 0 : abandon_incoming(j, &m, err);
         free(relay_stop(c, &m));
-        /* The target may have our word and run the guest, even if it has not committed the tickets yet. */
+        /* The target may have our confirmation and run the guest, even if it has not committed the tickets yet. */
         TRY(job_migration_decide(j, &m, m.state == MIGRATION_HANDING ? MIGRATE_COMMIT : MIGRATE_ABORT, err));
         return migration_forget(c, &m, err);
 }
@@ -104,7 +106,10 @@ int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
 
 /* --- the background tasks */
 
-/* The source is asked without the lock, or its word would have to wait while the guest is paused. */
+/*
+ * Continues one journal. The source is asked before the lock is taken, or its confirmation would have to wait while the
+ * guest is paused.
+ */
 static int work_on(Job *j, void *id, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
@@ -115,7 +120,9 @@ static int work_on(Job *j, void *id, struct storaged_error *err)
         bool is_over = r >= 0 && job_receive_is_over(j, &m);
 
         if (r >= 0)
-                r = job_migration_lock(j, id, LOCK_USEC, &lock, err) ?: migration_load(c, id, &m, err);
+                r = job_migration_lock(j, id, LOCK_USEC, &lock, err);
+        if (r >= 0)
+                r = migration_load(c, id, &m, err);
         if (r < 0) {
                 if (r == -ENOENT)
                         return 0;

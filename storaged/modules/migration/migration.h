@@ -7,28 +7,34 @@
  */
 #include "core/job/background-task.h"
 
-/* The texts are borrowed. What is NULL or not `has_…` comes from datacenter.cfg. */
+/*
+ * The parameters of a migration. The texts are borrowed. An option that is NULL, or whose `has_` flag is false, comes
+ * from datacenter.cfg.
+ */
 typedef struct MigrationRequest {
         const char *guest; /* its name, id or UUID */
         const char *target;
         const char *type;    /* "secure" or "insecure" */
         const char *network; /* CIDR */
         const char *user;    /* NULL: root@pam */
-        bool is_online;      /* without it, a running guest is refused */
-        bool is_forced;      /* without it, a guest with devices of this node is refused */
+        bool is_online;      /* if false, a running guest is refused */
+        bool is_forced;      /* if false, a guest with devices of this node is refused */
         bool with_local_disks;
-        bool restores_snapshots; /* the caller does, from the cluster's copy, if they are too large to be sent */
+        bool restores_snapshots; /* the caller restores snapshots that are too large to send, from the cluster's copy */
         bool has_bwlimit;
         uint64_t bwlimit_kib; /* 0: none */
-        /* The target has the guest, though libvirt here may hang before it has cleaned up. May be NULL, or repeated. */
+        /*
+         * Called when the target has the guest, before libvirt on this node cleans up and may hang. May be NULL, and
+         * may be called again.
+         */
         void (*on_taken)(void *userdata);
         void *userdata;
 } MigrationRequest;
 
 enum migration_outcome {
-        MIGRATION_STAYED,    /* it is here as before, and the target will never resume it */
-        MIGRATION_MOVED,     /* the target has it; it is no longer defined here */
-        MIGRATION_STOPPED,   /* it ran, but now runs on neither node; it is still defined here */
+        MIGRATION_STAYED,    /* the guest is here as before, and the target will never resume it */
+        MIGRATION_MOVED,     /* the target has the guest, which is no longer defined here */
+        MIGRATION_STOPPED,   /* the guest ran, but now runs on neither node; it is still defined here */
         MIGRATION_UNSETTLED, /* a node or libvirt does not answer: migration_background_task continues */
 };
 
@@ -40,7 +46,7 @@ int job_migrate_guest(Job *j, const MigrationRequest *request, enum migration_ou
 
 enum migration_role {
         MIGRATION_NONE,
-        MIGRATION_SOURCE, /* don't start, stop or undefine it */
+        MIGRATION_SOURCE, /* the guest is leaving: don't start, stop or undefine it */
         MIGRATION_TARGET, /* a copy that is here has not been resumed yet, or is being taken over */
 };
 
@@ -60,17 +66,23 @@ bool migration_has_volume(Core *c, const char *volid);
 /* The rows of GET /nodes/{node}/guests/migrations; a new reference. */
 int migration_list(Core *c, json_object **ret, struct storaged_error *err);
 
-/* High availability, which is in a room above. `name` is that of the libvirt domain. */
+/* The functions through which the module `ha` takes part in migrations. `name` is that of the libvirt domain. */
 typedef struct GuestManager {
-        /* 1 if it manages the guest, else 0. storaged then starts it neither at boot nor after a failed migration. */
+        /*
+         * Returns 1 if HA manages the guest, else 0. storaged starts such a guest neither at boot nor after a failed
+         * migration.
+         */
         int (*has)(Job *j, const char *name, struct storaged_error *err);
-        /* Takes a user's request to migrate a guest that it has. */
+        /* Takes a user's request to migrate a guest that HA manages. */
         int (*migrate)(Job *j, const char *name, const char *target, struct storaged_error *err);
-        /* On the target, just before any guest is resumed. -EPERM: never; after another error it is asked again. */
+        /*
+         * Called on the target, just before any guest is resumed. -EPERM forbids that for good; after another error the
+         * call is repeated.
+         */
         int (*admit)(Job *j, const char *name, struct storaged_error *err);
 } GuestManager;
 
-/* The table must be static. */
+/* Registers HA's functions. The table must be static. */
 void migration_set_manager(const GuestManager *manager);
 
 /* Finishes or undoes the migrations that no task works on. */

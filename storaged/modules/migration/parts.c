@@ -46,7 +46,10 @@ int migration_check_alone(const Core *c, const char *name, struct storaged_error
         return 0;
 }
 
-/* After a start, Corosync may report the quorum first. Until its list follows, this node is the only member. */
+/*
+ * Waits for the list of members: after a start, Corosync may report the quorum first, and this node then seems to be
+ * the only member.
+ */
 bool migration_has_lost_peer(const Core *c, const Migration *m)
 {
         return !c->is_late && membership_is_settled(c->members) && membership_is_quorate(c->members) &&
@@ -134,7 +137,7 @@ int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struc
                                 json_object_new_object(), NULL, err);
 }
 
-/* libvirt's hook has left them to the migration. */
+/* Deactivates the guest's volumes, which libvirt's hook has left to the migration. */
 static void release_disks(Job *j, const Migration *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -144,7 +147,7 @@ static void release_disks(Job *j, const Migration *m)
                         log_warning("guest %s: %s", m->name, why.text);
 }
 
-/* 1 if it runs now. A start that libvirt refuses is not repeated. */
+/* Starts the guest afresh. Returns 1 if it runs now. A start that libvirt refuses is not repeated. */
 static int restart(Job *j, const Migration *m, struct storaged_error *err)
 {
         int r = job_domain_do(j, m->name, DOMAIN_START, err);
@@ -166,14 +169,11 @@ int job_migration_revive(Job *j, const Migration *m, bool *ret_is_active, struct
 
         if (r < 0 && r != -ESRCH)
                 return r;
-        if (r >= 0 && !d.is_active && m->was_running && migration_restarts(d.end)) {
-                r = job_migration_await_disks(j, m, err);
-                if (r >= 0)
-                        r = manager->has(j, m->name, err);
-                if (r == 0)
-                        d.is_active = (r = restart(j, m, err)) > 0;
-                if (r < 0)
-                        return r;
+        const bool was_lost = r >= 0 && !d.is_active && m->was_running;
+        if (was_lost && migration_restarts(d.end)) {
+                TRY(job_migration_await_disks(j, m, err));
+                if (TRY(manager->has(j, m->name, err)) == 0)
+                        d.is_active = TRY(restart(j, m, err)) > 0;
         }
         if (!d.is_active && d.end != DOMAIN_END_SAVED && job_migration_await_disks(j, m, err) >= 0)
                 release_disks(j, m);

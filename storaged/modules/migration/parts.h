@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shared by the files of this room. */
+/* What the files of this module share. */
 #include "core/volume/migrate.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
@@ -10,27 +10,30 @@
 
 /* --- parts.c */
 
-/* Never NULL. Without high availability, it has no guest and admits all. */
+/* Returns HA's functions, or else a manager that has no guest and admits all. */
 const GuestManager *migration_get_manager(void);
 /* -EBUSY if this node has a part in another migration of the guest. */
 int migration_check_alone(const Core *c, const char *name, struct storaged_error *err);
-/* Whether its other node was removed from the cluster. */
+/* Whether the migration's other node was removed from the cluster. */
 bool migration_has_lost_peer(const Core *c, const Migration *m);
 /* A step of receive.h on the target. `more` (borrowed) and `ret` may be NULL. */
 int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *more, json_object **ret,
                       struct storaged_error *err);
-/* For all its tickets. One that was decided the other way, has lost its lease or is a later one is left alone. */
+/*
+ * Prepares, commits or aborts all tickets of the migration. A ticket that was decided the other way, has lost its
+ * lease, or belongs to a later migration is left alone.
+ */
 int job_migration_decide(Job *j, const Migration *m, enum migrate_op op, struct storaged_error *err);
 /* Resumes this node's copy, unless it runs or an I/O error has paused it. */
 int job_migration_resume(Job *j, const Migration *m, struct storaged_error *err);
 /* Waits for a while until the decided tickets are gone. MIGRATE_E_UNSETTLED: some are left. */
 int job_migration_await_disks(Job *j, const Migration *m, struct storaged_error *err);
-/* Borrowed until the next wait; NULL if `volid` is NULL or on no storage. */
+/* Returns the volume's storage, borrowed until the next wait, or NULL if `volid` is NULL or on no storage. */
 const StorageConfig *migration_find_storage(const Core *c, const char *volid);
 int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struct storaged_error *err);
 /*
- * The guest is this node's. If it was lost on the way, starts it afresh, or releases its disks. *ret_is_active may be
- * NULL.
+ * Called on the node that ends up with the guest. If the guest was lost on the way, starts it afresh, or releases its
+ * disks. `ret_is_active` may be NULL.
  */
 int job_migration_revive(Job *j, const Migration *m, bool *ret_is_active, struct storaged_error *err);
 
@@ -42,7 +45,7 @@ int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest 
 /* Fills a zeroed journal if nothing on this node stands in the way. */
 int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,
                               struct storaged_error *err);
-/* Both of these. */
+/* Calls job_migration_find() and job_migration_check_guest(). */
 int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err);
 
 /* --- send.c, receive.c. For the background task, under the journal's lock: 0 once it is gone, else BACKGROUND_E_AGAIN

@@ -13,7 +13,7 @@
 
 typedef struct Question {
         char *guest;
-        char target[NODE_NAME_MAX]; /* or empty */
+        char target[NODE_NAME_MAX]; /* empty for all nodes */
         bool with_local_disks;
 } Question;
 
@@ -67,9 +67,10 @@ static int add_obstacles(const Core *c, const Guest *g, const char *node, json_o
         GUEST_EACH_DISK_REF (drive, g) {
                 const StorageConfig *s = disk_ref_is_drive(drive) ? migration_find_storage(c, drive->volid) : NULL;
 
-                if (s && !storage_config_is_enabled_on(s, node) && !strlist_has(&seen, s->id) &&
-                    (strlist_adds(&seen, s->id) < 0 || json_push(ids, json_object_new_string(s->id)) < 0))
-                        return -ENOMEM;
+                if (s && !storage_config_is_enabled_on(s, node) && !strlist_has(&seen, s->id)) {
+                        strlist_append(&seen, s->id);
+                        TRY(json_push(ids, json_object_new_string(s->id)));
+                }
         }
         return ids ? 0 : -ENOMEM;
 }
@@ -113,13 +114,11 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         TRY(job_migration_find(j, q->guest, &guests, &g, err));
         TRY(add_local_resources(j, g, answer, err));
         JSON_SET(answer, J_BOOL01("running", g->is_running));
-        if (add_local_disks(job_get_core(j), g, answer) < 0 ||
-            !json_ensure(answer, "allowed_nodes", json_object_new_array) ||
-            !json_ensure(answer, "not_allowed_nodes", json_object_new_object) ||
-            !json_ensure(answer, "mapped-resources", json_object_new_array) ||
-            !json_ensure(answer, "mapped-resource-info", json_object_new_object) ||
-            json_add_bool01(answer, "has-dbus-vmstate", false) < 0)
+        if (add_local_disks(job_get_core(j), g, answer) < 0)
                 return error_oom(err);
+        JSON_SET(answer, J_VALUE("allowed_nodes", json_array()), J_VALUE("not_allowed_nodes", json_empty_object()),
+                 J_VALUE("mapped-resources", json_array()), J_VALUE("mapped-resource-info", json_empty_object()),
+                 J_BOOL01("has-dbus-vmstate", false));
         for (size_t i = 0; i < nodes.n; i++)
                 if (add_node(j, q, g, nodes.items[i], answer) < 0)
                         return error_oom(err);

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The target of a migration. Its copy arrives paused. Killing that copy is always safe; resuming it is safe only on the
- * source's word, and never on the assumption that a silent source is down.
+ * The target of a migration. Its copy of the guest arrives paused. Killing that copy is always safe. Resuming it is
+ * safe only once the source has confirmed that its own copy has ended, and never on the assumption that a silent source
+ * is down.
  */
 #include "modules/migration/receive.h"
 
 #include <ifaddrs.h>
 #include <netdb.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/try.h"
@@ -22,6 +24,7 @@
 #include "modules/migration/snapshots.h"
 #include "wire/domain-xml.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define LOCK_USEC (60 * USEC_PER_SEC)
@@ -32,7 +35,7 @@ const char *const receive_ops[] = { "check", "prepare", "resume", "end", NULL };
 
 typedef struct Receiver {
         enum receive_op op;
-        Migration told; /* the source's journal */
+        Migration source_journal; /* the source's journal */
         json_object *args;
 } Receiver;
 
@@ -46,9 +49,10 @@ static int list_addresses(StrList *ret)
         for (const struct ifaddrs *i = all; r >= 0 && i; i = i->ifa_next) {
                 char text[NI_MAXHOST];
 
-                if (i->ifa_addr && (i->ifa_addr->sa_family == AF_INET || i->ifa_addr->sa_family == AF_INET6) &&
-                    getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
-                                NI_NUMERICHOST) == 0)
+                bool is_ip = i->ifa_addr && (i->ifa_addr->sa_family == AF_INET || i->ifa_addr->sa_family == AF_INET6);
+
+                if (is_ip && getnameinfo(i->ifa_addr, sizeof(struct sockaddr_in6), text, sizeof(text), NULL, 0,
+                                         NI_NUMERICHOST) == 0)
                         r = strlist_adds(ret, text);
         }
         if (all)
@@ -78,14 +82,15 @@ static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_e
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         Core *c = job_get_core(j);
-        int r = migration_check_alone(c, v->told.name, &why);
+        int r = migration_check_alone(c, v->source_journal.name, &why);
 
         if (r >= 0)
-                r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why)
-                            ?: job_local_disks_check(j, &v->told, &why);
+                r = job_domain_call(j, "migrate-fit", NULL, v->args, ret, &why);
+        if (r >= 0)
+                r = job_local_disks_check(j, &v->source_journal, &why);
         if (r >= 0 && json_add_bool01(*ret, "takes-disks", true) < 0)
                 return error_oom(err);
-        if (r >= 0 && v->told.is_online)
+        if (r >= 0 && v->source_journal.is_online)
                 r = add_address(c, json_get_string(v->args, "network"), *ret, &why);
         return r < 0 ? error_set(err, r, "node %s: %s", c->node, why.text) : 0;
 }
@@ -96,7 +101,7 @@ static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct
         int r;
 
         TRY(check(j, v, ret, err));
-        r = job_local_disks_compare(j, &v->told, json_ensure(*ret, "warnings", json_object_new_array), &why);
+        r = job_local_disks_compare(j, &v->source_journal, json_ensure(*ret, "warnings", json_object_new_array), &why);
         if (r < 0)
                 return error_set(err, r, "node %s: %s", job_get_core(j)->node, why.text);
         return 0;
@@ -105,26 +110,29 @@ static int check_with_media(Job *j, const Receiver *v, json_object **ret, struct
 static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
-        Migration *m = &v->told;
+        Migration *m = &v->source_journal;
         const char *cert;
         unsigned port;
-        int r;
 
         TRY(check(j, v, ret, err));
         TRY(migration_check_alone(c, m->name, err));
         TRY(migration_enter(c, m, MIGRATION_WAITING, err));
         migration_watch(c, m->id);
-        r = job_local_disks_allocate(j, m, err);
-        if (r >= 0 && json_add_new(*ret, "disks", local_disks_describe(m)) < 0)
+        TRY(job_local_disks_allocate(j, m, err));
+        if (json_add_new(*ret, "disks", local_disks_describe(m)) < 0)
                 return error_oom(err);
-        /* If libvirt can't store the first definition of a guest that runs, it forgets the guest, and may start it
-         * again. */
-        if (r >= 0 && m->is_online && !m->is_transient)
-                r = job_domain_define(j, m->xml ?: "", err) ?: job_local_disks_grant(j, m, err);
-        for (size_t i = 0; r >= 0 && i < m->volumes.n; i++)
-                r = job_migration_on_volume(j, m->volumes.items[i], true, err);
-        if (r < 0 || !m->is_online)
-                return r;
+        /*
+         * Define the guest before it arrives. If libvirt can't store the first definition of a running guest, it
+         * forgets the guest, and may start it again.
+         */
+        if (m->is_online && !m->is_transient) {
+                TRY(job_domain_define(j, m->xml ?: "", err));
+                TRY(job_local_disks_grant(j, m, err));
+        }
+        VEC_EACH (volid, &m->volumes)
+                TRY(job_migration_on_volume(j, *volid, true, err));
+        if (!m->is_online)
+                return 0;
         TRY(job_relay_start(j, m,
                             &(RelaySpec) { .peer = json_get_string(v->args, "cert"),
                                            .address = json_get_string(*ret, "address"),
@@ -137,25 +145,24 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
 
 /* --- giving up */
 
-/* The source aborts the tickets. */
+/* Removes this node's copy and its journal. Aborting the tickets is left to the source. */
 static int discard(Job *j, const Migration *m, struct storaged_error *err)
 {
         AUTO(freep) char *relay_error = relay_stop(job_get_core(j), m);
-        int r = 0;
 
         if (relay_error)
                 log_warning("guest %s: the relay of its migration: %s", m->name, relay_error);
         if (m->is_online)
-                r = job_domain_do(j, m->name, DOMAIN_KILL, err);
-        if (r >= 0 && (m->is_online || m->state == MIGRATION_RESUMING))
-                r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
-        r = r < 0 ? r : migration_forget(job_get_core(j), m, err);
-        if (r >= 0 && m->state == MIGRATION_WAITING)
+                TRY(job_domain_do(j, m->name, DOMAIN_KILL, err));
+        if (m->is_online || m->state == MIGRATION_RESUMING)
+                TRY(job_domain_do(j, m->name, DOMAIN_UNDEFINE, err));
+        TRY(migration_forget(job_get_core(j), m, err));
+        if (m->state == MIGRATION_WAITING)
                 job_local_disks_free(j, m);
         VEC_EACH (d, &m->disks)
-                if (r >= 0 && m->state == MIGRATION_RESUMING)
+                if (m->state == MIGRATION_RESUMING)
                         log_warning("guest %s: '%s' is kept, because the guest may have run on it", m->name, d->to);
-        return r;
+        return 0;
 }
 
 int job_receive_end(Job *j, Migration *m, struct storaged_error *err)
@@ -201,7 +208,10 @@ static void set_checkpoints(Job *j, const Migration *m)
                 log_warning("%s; its next backup has to be a full one", why.text);
 }
 
-/* It brings the edits from the time of the copy. But a guest that runs here may have got a snapshot since. */
+/*
+ * Stores the source's definition, which has the edits made during the copy. Keeps the definition here if the guest has
+ * got a snapshot on this node since.
+ */
 static int update_definition(Job *j, const Migration *m, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -212,7 +222,8 @@ static int update_definition(Job *j, const Migration *m, struct storaged_error *
                 return r;
         r = d.is_persistent ? domain_xml_has_switched(m->xml ?: "", d.xml) : 0;
         if (r > 0 &&
-            (status = domain_read_file(job_get_core(j), "run", m->name))) /* the source's may be the newer one */
+            /* the source's definition may be the newer one */
+            (status = domain_read_file(job_get_core(j), "run", m->name)))
                 r = domain_xml_has_switched(m->xml, status);
         if (r > 0)
                 log_warning("guest %s keeps its definition here, whose disks differ from those on node %s", m->name,
@@ -234,7 +245,10 @@ static int define(Job *j, const Migration *m, struct storaged_error *err)
         return job_migration_attach_snapshots(j, m, err);
 }
 
-/* It may have run. Then only this node has its local disks' latest writes, or knows of its new snapshot. */
+/*
+ * Decides about a copy that has ended, and may have run. The guest stays here if only this node has the latest writes
+ * to its local disks, or knows of its new snapshot.
+ */
 static int take_ended(Job *j, const Migration *m, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -262,7 +276,10 @@ static int resume_copy(Job *j, const Migration *m, struct storaged_error *err)
         return r < 0 || !m->was_running ? r : job_migration_resume(j, m, err);
 }
 
-/* RECEIVE_E_REFUSED with `err`: the journal is gone, and so is the copy. */
+/*
+ * Resumes or defines the guest. Returns RECEIVE_E_REFUSED, with the reason in `err`, if the copy and the journal were
+ * discarded.
+ */
 static int resume(Job *j, Migration *m, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -276,7 +293,7 @@ static int resume(Job *j, Migration *m, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%s", why.text) : RECEIVE_E_REFUSED;
 }
 
-/* The guest runs meanwhile, so a slow storage does not lengthen its pause. */
+/* Commits the tickets. The guest already runs, so a slow storage does not lengthen its pause. */
 static int commit(Job *j, Migration *m, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -291,46 +308,46 @@ static int commit(Job *j, Migration *m, struct storaged_error *err)
 
 static int take_over(Job *j, Migration *m, struct storaged_error *err)
 {
-        int r = m->state == MIGRATION_RESUMING ? resume(j, m, err) : 0;
-
-        if (r == 0 && m->state == MIGRATION_COMMITTING)
-                r = commit(j, m, err);
-        if (r == 0 && m->state == MIGRATION_SETTLING)
-                r = job_migration_revive(j, m, NULL, err) ?: migration_enter(job_get_core(j), m, MIGRATION_TAKEN, err);
-        return r;
+        if (m->state == MIGRATION_RESUMING && TRY(resume(j, m, err)) == RECEIVE_E_REFUSED)
+                return RECEIVE_E_REFUSED;
+        if (m->state == MIGRATION_COMMITTING)
+                TRY(commit(j, m, err));
+        if (m->state != MIGRATION_SETTLING)
+                return 0;
+        TRY(job_migration_revive(j, m, NULL, err));
+        return migration_enter(job_get_core(j), m, MIGRATION_TAKEN, err);
 }
 
-static int take_word(Job *j, Receiver *v, json_object *answer, struct storaged_error *err)
+static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct storaged_error *err)
 {
         AUTO(migration_deinit) Migration m = { 0 };
         Core *c = job_get_core(j);
-        int r = migration_load(c, v->told.id, &m, err);
+        int r = migration_load(c, v->source_journal.id, &m, err);
 
         if (r == -ENOENT)
                 return json_add_string(answer, "refused", "the target has given it up") < 0 ? error_oom(err) : 0;
         if (r >= 0 && m.state == MIGRATION_WAITING) {
-                m.has_autostart = v->told.has_autostart;
+                m.has_autostart = v->source_journal.has_autostart;
                 /* A disk may have been taken out of the definition meanwhile. */
-                r = str_set(&m.xml, v->told.xml) < 0 || local_disks_rewrite(&m, err) == -ENOMEM
+                r = str_set(&m.xml, v->source_journal.xml) < 0 || local_disks_rewrite(&m, err) == -ENOMEM
                             ? error_oom(err)
                             : migration_enter(c, &m, MIGRATION_RESUMING, err);
         }
         if (r >= 0)
                 r = take_over(j, &m, err);
         if (r == RECEIVE_E_REFUSED)
-                r = json_add_string(answer, "refused", err->text);
+                JSON_SET(answer, J_STRING("refused", err->text));
         else if (m.state > MIGRATION_RESUMING) /* the background task does what is left */
-                r = json_add_string(answer, "unfinished", r < 0 ? err->text : NULL)
-                            ?: json_add_bool01(answer, "taken", true);
+                JSON_SET(answer, J_IF(r < 0, J_STRING("unfinished", err->text)), J_BOOL01("taken", true));
         else
                 return r;
         (void) fault_point("migration.answer");
-        return r < 0 ? error_oom(err) : 0;
+        return 0;
 }
 
 /* --- without a call */
 
-/* Whether the source still needs our part. If it is silent, it may. */
+/* Whether the source still needs the target's part. A silent source may need it, until it counts as gone. */
 static bool is_awaited(Job *j, const Migration *m)
 {
         const NodeCall call = {
@@ -376,13 +393,13 @@ static int receive_run(Job *j, void *data, json_object **ret, struct storaged_er
 
         if (v->op == OP_CHECK)
                 return check_with_media(j, v, ret, err);
-        TRY(job_migration_lock(j, v->told.id, LOCK_USEC, &lock, err));
+        TRY(job_migration_lock(j, v->source_journal.id, LOCK_USEC, &lock, err));
         if (v->op == OP_PREPARE)
                 return prepare(j, v, ret, err);
         *ret = json_object_new_object();
         if (v->op == OP_RESUME)
-                return take_word(j, v, *ret, err);
-        r = migration_load(job_get_core(j), v->told.id, &m, err);
+                return take_confirmation(j, v, *ret, err);
+        r = migration_load(job_get_core(j), v->source_journal.id, &m, err);
         if (r == -ENOENT)
                 return 0;
         if (r < 0)
@@ -395,7 +412,7 @@ static void receiver_free(void *data)
         Receiver *v = data;
 
         if (v) {
-                migration_deinit(&v->told);
+                migration_deinit(&v->source_journal);
                 json_object_put(v->args);
         }
         free(v);
@@ -404,16 +421,15 @@ static void receiver_free(void *data)
 void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        Receiver *v = calloc(1, sizeof(*v));
+        Receiver *v = xcalloc(1, sizeof(*v));
         AUTO_JSON *journal = NULL;
+        const bool is_valid = json_parse(migration, strlen(migration), &journal) >= 0 &&
+                              migration_from_json(journal, &v->source_journal, NULL) >= 0 &&
+                              str_eq(v->source_journal.target, c->node) &&
+                              (!args || json_parse(args, strlen(args), &v->args) >= 0);
 
-        if (!v)
-                (void) error_oom(&err);
-        else if (json_parse(migration, strlen(migration), &journal) < 0 ||
-                 migration_from_json(journal, &v->told, NULL) < 0 || !str_eq(v->told.target, c->node) ||
-                 (args && json_parse(args, strlen(args), &v->args) < 0))
+        if (!is_valid) {
                 (void) error_set_param(&err, -EINVAL, "migration", "this is no migration to node %s", c->node);
-        if (err.code < 0) {
                 receiver_free(v);
                 fn(userdata, NULL, &err);
                 return;
@@ -422,7 +438,7 @@ void receive_call(Core *c, const char *op, const char *migration, const char *ar
                 v->op++;
         job_begin(c,
                   &(JobSpec) { .name = "receive",
-                               .id = v->told.name,
+                               .id = v->source_journal.name,
                                .run = receive_run,
                                .data = v,
                                .free_data = receiver_free },

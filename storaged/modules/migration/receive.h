@@ -9,7 +9,7 @@
  * resume   the source's word that its copy has ended → {"taken": 1}, or {"refused": why}, which is final
  * end      the source has finished or given up
  */
-extern const char *const receive_ops[]; /* NULL ends */
+extern const char *const receive_ops[]; /* ends with NULL */
 
 /* `migration`, the source's journal, and `args` (may be NULL) are JSON text. */
 void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata);

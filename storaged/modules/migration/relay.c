@@ -7,10 +7,12 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "base/macro.h"
+#include "base/try.h"
 #include "core/job/helper.h"
 #include "core/nodes/links.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/migration/rules.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define START_USEC (30 * USEC_PER_SEC)
@@ -34,12 +36,13 @@ static int make_directory(const Core *c, const Migration *m, const RelaySpec *sp
 {
         AUTO(freep) char *top = relay_get_path(c, m, "/.."), *own = relay_get_path(c, m, "");
         AUTO(freep) char *qemu = relay_get_path(c, m, "/qemu"), *running = relay_get_path(c, m, "/running");
-        int r = top && own && qemu && running ? fs_mkdir_p(qemu, 0700) : -ENOMEM;
-
-        if (r >= 0 &&
-            (chmod(top, 0711) < 0 || chmod(own, 0711) < 0 || (spec->uid != 0 && chown(qemu, spec->uid, spec->gid) < 0)))
-                r = -errno;
-        return r < 0 ? r : fs_write_atomic(running, m->uuid, strlen(m->uuid), 0600);
+        alloc_check(top && own && qemu && running);
+        TRY(fs_mkdir_p(qemu, 0700));
+        if (chmod(top, 0711) < 0 || chmod(own, 0711) < 0)
+                return -errno;
+        if (spec->uid != 0 && chown(qemu, spec->uid, spec->gid) < 0)
+                return -errno;
+        return fs_write_atomic(running, m->uuid, strlen(m->uuid), 0600);
 }
 
 static int add_libvirt_socket(const Core *c, json_object *args)
@@ -59,17 +62,15 @@ static int make_args(Core *c, const Migration *m, const RelaySpec *spec, json_ob
 
         migration_name_socket(m->name, "memory", memory);
         migration_name_socket(m->name, "disks", disks);
-        if (!directory || json_add_string(args, "disks", m->disks.n > 0 ? disks : NULL) < 0 ||
-            json_add_string(args, "memory", memory) < 0 || json_add_string(args, "directory", directory) < 0 ||
-            json_add_string(args, "id", m->id) < 0 || json_add_string(args, "uuid", m->uuid) < 0 ||
-            json_add_string(args, "address", spec->address) < 0 || json_add_uint(args, "port", spec->port) < 0 ||
-            json_add_string(args, "cert", own.cert) < 0 || json_add_string(args, "key", own.key) < 0 ||
-            json_add_string(args, "peer", spec->peer) < 0 || json_add_bool01(args, "installed", !c->paths.root[0]) < 0)
-                return -ENOMEM;
+        alloc_check(directory);
+        JSON_SET(args, J_IF(m->disks.n > 0, J_STRING("disks", disks)), J_STRING("memory", memory),
+                 J_STRING("directory", directory), J_STRING("id", m->id), J_STRING("uuid", m->uuid),
+                 J_STRING("address", spec->address), J_UINT("port", spec->port), J_STRING("cert", own.cert),
+                 J_STRING("key", own.key), J_STRING("peer", spec->peer), J_BOOL01("installed", !c->paths.root[0]));
         return migration_is_outgoing(m) ? 0 : add_libvirt_socket(c, args);
 }
 
-/* The source's QEMU connects to the socket for its disks by itself. */
+/* Gives the socket for the disks to the user of the source's QEMU, which connects to it by itself. */
 static int admit_qemu(const Core *c, const Migration *m, struct storaged_error *err)
 {
         char name[1 + MIGRATION_SOCKET_SIZE] = "/", process[32];
@@ -101,7 +102,7 @@ int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned 
                                   .timeout_usec = START_USEC,
                                   .needs_new_process = true };
         int r = make_directory(c, m, spec);
-        /* storaged's own pool would count the relay among the workers of storages. */
+        /* The relay gets a process pool of its own, so that it does not count among the workers of storages. */
         AUTO(helper_deinit) Helper helper = { 0 };
 
         if (r >= 0)

@@ -6,21 +6,21 @@
  */
 #include "modules/migration/journal.h"
 
-/* As libvirt sees it; it must be the same on both nodes. */
+/* The directory of the relays, as libvirt sees it. The path must be the same on both nodes. */
 #define RELAY_DIRECTORY "/run/libvirt/storaged"
 
 typedef struct RelaySpec {
         const char *peer;    /* the other node's certificate */
-        const char *address; /* of the target */
-        unsigned port;       /* only on the source */
-        unsigned uid, gid;   /* of QEMU, only on the target */
+        const char *address; /* the target's address */
+        unsigned port;       /* the target's port; set only on the source */
+        unsigned uid, gid;   /* QEMU's user and group; set only on the target */
 } RelaySpec;
 
-/* `file` begins with a slash, or is empty. The caller frees it; NULL: out of memory. */
+/* Returns a path in the relay's directory, or NULL if memory is short. `file` begins with a slash, or is empty. */
 char *relay_get_path(const Core *c, const Migration *m, const char *file);
 /* This node's certificate; borrowed until the next wait. */
 int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err);
-/* ret_port may be NULL. */
+/* Starts the relay. `ret_port` may be NULL. */
 int job_relay_start(Job *j, const Migration *m, const RelaySpec *spec, unsigned *ret_port, struct storaged_error *err);
-/* From now on it accepts no connection, and it ends in a moment. Returns why it has failed, or NULL; free that. */
+/* Makes the relay refuse connections and end. Returns why the relay has failed, which the caller frees, or NULL. */
 char *relay_stop(const Core *c, const Migration *m);

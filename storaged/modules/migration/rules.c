@@ -7,8 +7,8 @@
 #include "wire/network.h"
 
 /*
- * That the copy here is gone is not enough. libvirt resumes it if its last answer is lost, and it may then have written
- * to its disks before it ended. The memory on the target would not match them.
+ * It is not enough that the source's copy is gone. libvirt resumes that copy if the target's last answer is lost, and
+ * the copy may then have written to its disks before it ended. The memory on the target would not match them.
  */
 enum source_verdict migration_judge(const SourceFacts *f)
 {
@@ -51,7 +51,8 @@ int migration_choose_route(const MigrationRequest *request, json_object *options
 {
         json_object *stored = json_get(options, "migration");
         const char *old = str_eq(json_get_string(options, "migration_unsecure"), "1") ? "insecure" : "secure";
-        const char *type = request->type ?: json_get_string(stored, "type") ?: old;
+        const char *default_type = json_get_string(stored, "type") ?: old;
+        const char *type = request->type ?: default_type;
         const char *network = request->network ?: json_get_string(stored, "network");
 
         if (!str_eq(type, "secure") && !str_eq(type, "insecure"))

@@ -6,7 +6,7 @@
 
 /* What the source knows about an online migration. */
 typedef struct SourceFacts {
-        bool has_succeeded; /* by libvirt's call, or by its files */
+        bool has_succeeded; /* libvirt's call, or its files, show that the migration has succeeded */
         bool is_migrating;
         bool is_active;
         enum domain_end end;
@@ -21,7 +21,7 @@ bool migration_restarts(enum domain_end end);
 /* How many devices of its node a definition, as libvirt prints it, passes through. */
 size_t migration_count_host_devices(const char *xml);
 
-/* With RELAY_DIRECTORY and the id, it fits into the address of a socket. */
+/* A socket's name of this size fits into a sockaddr_un, after RELAY_DIRECTORY and the migration's id. */
 #define MIGRATION_SOCKET_SIZE 68
 
 /* The socket for the guest's "memory" or "disks", in the relay's directory. */
@@ -29,10 +29,10 @@ void migration_name_socket(const char *guest, const char *use, char ret[static M
 
 typedef struct MigrationRoute {
         bool is_secure;
-        const char *network; /* borrowed; NULL: that of the cluster */
+        const char *network; /* borrowed; NULL for the cluster's own network */
 } MigrationRoute;
 
-/* `options` is datacenter.cfg. -EINVAL. */
+/* Chooses the network and the encryption. `options` is datacenter.cfg. Fails with -EINVAL. */
 int migration_choose_route(const MigrationRequest *request, json_object *options, MigrationRoute *ret,
                            struct storaged_error *err);
 /* The only one of a node's addresses that is in the network; borrowed. -EADDRNOTAVAIL. */

@@ -17,9 +17,10 @@
 #include "modules/migration/rules.h"
 #include "modules/migration/snapshots.h"
 #include "modules/migration/traces.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
-#define PATIENCE_USEC (20 * USEC_PER_SEC) /* of the task, with a node or a libvirtd that does not answer */
+#define PATIENCE_USEC (20 * USEC_PER_SEC) /* how long the task waits for a node or a libvirtd that does not answer */
 #define PAUSE_USEC (200 * USEC_PER_MSEC)
 #define STALL_USEC (60 * USEC_PER_SEC)
 #define CANCEL_USEC (5 * USEC_PER_SEC)
@@ -30,24 +31,24 @@ typedef struct Sender {
         Migration *m;
         const MigrationRequest *request; /* NULL after a crash */
         QmpHold hold;                    /* the process that has called libvirt */
-        LocalOpLocks local_holds;
+        LocalOpLocks op_locks;
         Limit *limit;
-        sd_event_source *traces, *timer; /* of watch_traces() */
-        uint64_t rate;                   /* that libvirt has */
+        sd_event_source *traces, *timer; /* the event sources of watch_traces() */
+        uint64_t rate;                   /* the bandwidth limit that libvirt was given */
         uint64_t logged_usec;
         uint64_t stalled_usec; /* since when the guest is paused, or the migration cancelled */
-        bool is_cancelled, is_looking;
-        enum source_verdict verdict;  /* of the last look */
-        struct storaged_error unseen; /* why that has failed */
+        bool is_cancelled, is_polling;
+        enum source_verdict verdict;  /* the result of the last poll of libvirt */
+        struct storaged_error unseen; /* why the last poll of libvirt has failed */
         enum migration_outcome outcome;
-        struct storaged_error failure; /* why it is aborted: the first reason */
+        struct storaged_error failure; /* the first reason for aborting the migration */
         char *unfinished;              /* why the target has not completed its part */
 } Sender;
 
 static void sender_deinit(Sender *s)
 {
         qmp_hold_deinit(&s->hold);
-        local_op_locks_deinit(&s->local_holds);
+        local_op_locks_deinit(&s->op_locks);
         free(s->unfinished);
         (void) sd_event_source_disable_unref(s->traces);
         s->limit = limit_free(s->limit);
@@ -59,7 +60,7 @@ static void note_failure(Sender *s, int code, const char *text)
                 (void) error_set(&s->failure, code, "%s", text);
 }
 
-/* `args` (borrowed) and `ret` may be NULL. */
+/* Calls the agent for libvirt about the guest. `args` is borrowed; `args` and `ret` may be NULL. */
 static int ask_libvirt(Job *j, Sender *s, const char *op, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
@@ -89,17 +90,17 @@ static int begin_limit(Job *j, Sender *s, const MigrationRequest *request, struc
 static int add_uris(const Migration *m, const char *address, bool is_secure, json_object *args)
 {
         AUTO(freep) char *uri = NULL, *memory = NULL, *disks = NULL;
-        int r = str_printf(&uri, "qemu+unix:///system?socket=" RELAY_DIRECTORY "/%s/libvirt", m->id);
         char name[MIGRATION_SOCKET_SIZE];
 
+        uri = xasprintf("qemu+unix:///system?socket=" RELAY_DIRECTORY "/%s/libvirt", m->id);
         migration_name_socket(m->name, "disks", name);
-        r = r ?: str_printf(&disks, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name) ?: json_add_string(args, "disks-uri", disks);
+        disks = xasprintf("unix://" RELAY_DIRECTORY "/%s/%s", m->id, name);
         migration_name_socket(m->name, "memory", name);
-        if (r >= 0)
-                r = is_secure ? str_printf(&memory, "unix://" RELAY_DIRECTORY "/%s/%s", m->id, name)
-                              : str_printf(&memory, strchr(address, ':') ? "tcp://[%s]" : "tcp://%s", address);
-        if (r < 0 || json_add_string(args, "uri", uri) < 0 || json_add_string(args, "memory", memory) < 0)
-                return -ENOMEM;
+        if (is_secure)
+                memory = xasprintf("unix://" RELAY_DIRECTORY "/%s/%s", m->id, name);
+        else
+                memory = xasprintf(strchr(address, ':') ? "tcp://[%s]" : "tcp://%s", address);
+        JSON_SET(args, J_STRING("disks-uri", disks), J_STRING("uri", uri), J_STRING("memory", memory));
         return json_add_string(args, "listen", is_secure ? NULL : address);
 }
 
@@ -173,16 +174,16 @@ static int check_far(Job *j, Sender *s, const MigrationRequest *request, json_ob
         TRY(ask_libvirt(j, s, "migrate-describe", NULL, &needs, err));
         TRY(relay_get_certificate(job_get_core(j), &cert, err));
         TRY(job_local_disks_fingerprint(j, s->m, err));
-        if (json_add(args, "needs", TAKE(needs)) < 0 || json_add_string(args, "cert", cert) < 0 ||
-            json_add_string(args, "network", route.network) < 0 || json_add_bool01(args, "secure", route.is_secure) < 0)
+        if (json_add(args, "needs", TAKE(needs)) < 0)
                 return error_oom(err);
+        JSON_SET(args, J_STRING("cert", cert), J_STRING("network", route.network), J_BOOL01("secure", route.is_secure));
         r = job_migration_ask(j, s->m, "check", args, &far, err);
         JSON_EACH (warning, json_get(far, "warnings"))
                 job_log(j, "warning: node %s: %s", s->m->target, json_object_get_string(warning));
         return r;
 }
 
-/* An error means that nothing has changed. What fails later is in s->failure. */
+/* Checks and starts the migration. An error means that nothing has changed; a later failure is noted in s->failure. */
 static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock **ret_lock, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -190,22 +191,21 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
         AUTO_JSON *args = json_object_new_object();
         Core *c = job_get_core(j);
         Migration *m = s->m;
-        int r = job_migration_check(j, request, m, err);
+        int r;
 
-        if (r >= 0 && !m->is_online) {
+        TRY(job_migration_check(j, request, m, err));
+        if (!m->is_online) {
                 idle = m->volumes;
                 m->volumes = STRLIST_INIT;
         }
-        if (r >= 0)
-                r = local_disks_hold(c, m, &s->local_holds, err) ?: check_far(j, s, request, args, err);
-        if (r >= 0 && m->is_online)
-                r = begin_limit(j, s, request, err);
-        if (r >= 0)
-                r = job_migration_lock(j, m->id, LOCK_USEC, ret_lock, err);
-        if (r >= 0) /* again, and without a wait until the journal is written */
-                r = migration_check_alone(c, m->name, err) ?: migration_enter(c, m, MIGRATION_SENDING, err);
-        if (r < 0)
-                return r;
+        TRY(local_disks_hold(c, m, &s->op_locks, err));
+        TRY(check_far(j, s, request, args, err));
+        if (m->is_online)
+                TRY(begin_limit(j, s, request, err));
+        TRY(job_migration_lock(j, m->id, LOCK_USEC, ret_lock, err));
+        /* Check again for another migration, with no wait between the check and the writing of the journal. */
+        TRY(migration_check_alone(c, m->name, err));
+        TRY(migration_enter(c, m, MIGRATION_SENDING, err));
         job_log(j, "migrating guest %s to node %s, %s", m->name, m->target, m->is_online ? "online" : "offline");
         r = prepare(j, s, args, &idle, &why);
         if (r < 0)
@@ -227,7 +227,7 @@ static void steer(Job *j, Sender *s, json_object *news)
                         s->logged_usec = now_usec();
                 }
         }
-        if (s->is_cancelled) /* libvirt refuses this before its job has begun, and in the last moment */
+        if (s->is_cancelled) /* repeated, since libvirt refuses to cancel before its job has begun */
                 (void) ask_libvirt(j, s, "migrate-cancel", NULL, NULL, &why);
         else if (s->limit && limit_get_rate(s->limit) != s->rate) {
                 s->rate = limit_get_rate(s->limit);
@@ -236,12 +236,12 @@ static void steer(Job *j, Sender *s, json_object *news)
         }
 }
 
-static int look(Job *j, Sender *s, struct storaged_error *err)
+static int poll_libvirt(Job *j, Sender *s, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
         AUTO_JSON *news = NULL;
         SourceFacts f = { 0 };
-        bool is_calling; /* then the helper has waited */
+        bool is_calling; /* libvirt's call is still running, so the helper has already waited a moment */
         int r = ask_libvirt(j, s, "migrate-look", NULL, &news, err);
 
         if (r < 0 || s->m->state != MIGRATION_SENDING)
@@ -273,8 +273,8 @@ static void stop_relay(Job *j, Sender *s)
 }
 
 /*
- * libvirt waits for the target without a limit, and can't be cancelled meanwhile. Without the relay, it gives up and
- * resumes the guest.
+ * Stops the relay if the guest stays paused for too long. libvirt waits for the target without a limit, and can't be
+ * cancelled meanwhile. Without the relay, libvirt gives up and resumes the guest.
  */
 static void end_stall(Job *j, Sender *s)
 {
@@ -297,19 +297,22 @@ static int enter_handing(Job *j, Sender *s, struct storaged_error *err)
 
 static int hand_over(Job *j, Sender *s, struct storaged_error *err);
 
-/* Its failure must not cancel watch_traces(). */
+/* Polls libvirt once. A failure is only stored, so that it does not cancel watch_traces(). */
 static int watch_libvirt(Job *j, void *sender, struct storaged_error *err)
 {
         Sender *s = sender;
 
         (void) err;
-        s->unseen.code = look(j, s, &s->unseen);
-        s->is_looking = false;
+        s->unseen.code = poll_libvirt(j, s, &s->unseen);
+        s->is_polling = false;
         job_rouse(s->timer);
         return 0;
 }
 
-/* libvirt answers nobody while it cleans up and runs its hooks. The guest is paused, and must not wait for that. */
+/*
+ * Hands the guest over as soon as libvirt's files show its departure. libvirt answers nobody while it cleans up and
+ * runs its hooks, and the paused guest must not wait for that.
+ */
 static int watch_traces(Job *j, void *sender, struct storaged_error *err)
 {
         Sender *s = sender;
@@ -317,7 +320,7 @@ static int watch_traces(Job *j, void *sender, struct storaged_error *err)
         job_undo(j); /* a stopped task waits for libvirt's answer, too */
         s->traces = s->traces ?: traces_watch(job_get_core(j), &s->timer);
         while (!traces_show_departure(job_get_core(j), s->m)) {
-                if (!s->is_looking)
+                if (!s->is_polling)
                         return 0;
                 end_stall(j, s);
                 TRY(job_doze(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err));
@@ -332,16 +335,19 @@ static int watch(Job *j, Sender *s, struct storaged_error *err)
 
         if (!m->is_online)
                 return migration_enter(job_get_core(j), m, MIGRATION_ABORTING, err);
-        s->is_looking = true;
+        s->is_polling = true;
         TRY(job_both(j, watch_libvirt, watch_traces, s, err));
         if (m->state != MIGRATION_SENDING)
                 return 0;
         if (s->unseen.code < 0)
                 return error_set(err, s->unseen.code, "%s", s->unseen.text);
-        /* The call of a killed process may have reached libvirtd only now. Without the relay, no later one succeeds. */
+        /*
+         * Poll again after stopping the relay: the call of a killed process may have reached libvirtd only now, and no
+         * later call can succeed.
+         */
         if (s->verdict == VERDICT_ABORT) {
                 stop_relay(j, s);
-                TRY(look(j, s, err));
+                TRY(poll_libvirt(j, s, err));
         }
         if (s->verdict == VERDICT_WAIT)
                 return 0;
@@ -351,8 +357,8 @@ static int watch(Job *j, Sender *s, struct storaged_error *err)
 
 /* --- the end */
 
-/* If this is lost, the target finds out by asking. */
-static void tell_end(Job *j, const Migration *m)
+/* Tells the target that the migration has ended. If the message is lost, the target finds out by asking. */
+static void report_end(Job *j, const Migration *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
 
@@ -360,7 +366,10 @@ static void tell_end(Job *j, const Migration *m)
                 job_log(j, "node %s will clean up later: %s", m->target, why.text);
 }
 
-/* Without an answer, the guest may run there. Only a target that was removed from the cluster is given up. */
+/*
+ * Tells the target to resume the guest. Until the target answers, the guest may run there, so only a target that was
+ * removed from the cluster is given up.
+ */
 static int hand_over(Job *j, Sender *s, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -385,20 +394,23 @@ static int hand_over(Job *j, Sender *s, struct storaged_error *err)
         if (s->request && s->request->on_taken)
                 s->request->on_taken(s->request->userdata);
         job_reach(j, "commit");
-        r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* it waits for the end of libvirt's job */
+        r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err); /* this waits for the end of libvirt's job */
         stop_relay(j, s);
         if (r >= 0)
                 r = migration_forget(c, m, err);
         if (r < 0)
                 return r;
         s->outcome = MIGRATION_MOVED;
-        tell_end(j, m);
-        local_op_locks_deinit(&s->local_holds);
+        report_end(j, m);
+        local_op_locks_deinit(&s->op_locks);
         job_local_disks_free(j, m);
         return 0;
 }
 
-/* The target never resumes its copy without our word, so ours need not wait for it. */
+/*
+ * Resumes the source's copy, and aborts the tickets. That needs no answer from the target, which never resumes its copy
+ * unconfirmed.
+ */
 static int take_back(Job *j, Sender *s, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -407,10 +419,10 @@ static int take_back(Job *j, Sender *s, struct storaged_error *err)
 
         job_undo(j);
         stop_relay(j, s);
-        local_op_locks_deinit(&s->local_holds);
+        local_op_locks_deinit(&s->op_locks);
         if (r < 0 && r != -ESRCH)
                 return r;
-        tell_end(j, m); /* first, since its QEMU may have locked the images */
+        report_end(j, m); /* comes first, since the target's QEMU may have locked the images */
         r = d.is_active && !d.is_running ? job_migration_resume(j, m, err) : 0;
         if (r >= 0)
                 r = job_migration_decide(j, m, MIGRATE_ABORT, err);
@@ -423,17 +435,13 @@ static int restore(Job *j, Sender *s, struct storaged_error *err)
 {
         bool is_active = false;
         Migration *m = s->m;
-        int r = job_migration_revive(j, m, &is_active, err);
-
-        if (r >= 0 && m->is_transient)
-                r = job_domain_do(j, m->name, DOMAIN_UNDEFINE, err);
-        if (r >= 0)
-                r = job_migration_attach_snapshots(j, m, err);
-        if (r >= 0)
-                r = migration_forget(job_get_core(j), m, err);
-        if (r >= 0)
-                s->outcome = m->is_online && !is_active ? MIGRATION_STOPPED : MIGRATION_STAYED;
-        return r;
+        TRY(job_migration_revive(j, m, &is_active, err));
+        if (m->is_transient)
+                TRY(job_domain_do(j, m->name, DOMAIN_UNDEFINE, err));
+        TRY(job_migration_attach_snapshots(j, m, err));
+        TRY(migration_forget(job_get_core(j), m, err));
+        s->outcome = m->is_online && !is_active ? MIGRATION_STOPPED : MIGRATION_STAYED;
+        return 0;
 }
 
 static int advance(Job *j, Sender *s, struct storaged_error *err)
@@ -461,7 +469,10 @@ int job_send_continue(Job *j, Migration *m, struct storaged_error *err)
         return 0;
 }
 
-/* The end of storaged does not cancel it: libvirt and the relay continue, and the next storaged takes over. */
+/*
+ * Drives the migration to its end. A stop of storaged does not cancel the migration: libvirt and the relay continue,
+ * and the next storaged takes over.
+ */
 static int follow(Job *j, Sender *s, struct storaged_error *err)
 {
         uint64_t worked_usec = now_usec();

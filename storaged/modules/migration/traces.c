@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "modules/guest/domain/domain.h"
 #include "modules/migration/relay.h"
@@ -69,7 +70,7 @@ void traces_forget_arrival(const Core *c, const Migration *m)
         AUTO(freep) char *path = relay_get_path(c, m, "/arriving");
 
         if (path)
-                (void) fs_unlink(path); /* it also goes with the relay */
+                (void) fs_unlink(path); /* at the latest, the file is removed with the relay's directory */
 }
 
 static int on_change(sd_event_source *source, int fd, uint32_t revents, void *timer)
@@ -89,11 +90,10 @@ static int on_change(sd_event_source *source, int fd, uint32_t revents, void *ti
 sd_event_source *traces_watch(const Core *c, sd_event_source **timer)
 {
         AUTO(closep) int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-        AUTO(freep) char *dir = NULL;
+        AUTO(freep) char *dir = xasprintf("%s/run/libvirt/qemu", c->paths.root);
         sd_event_source *watch = NULL;
 
-        if (fd < 0 || str_printf(&dir, "%s/run/libvirt/qemu", c->paths.root) < 0 ||
-            inotify_add_watch(fd, dir, IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE) < 0 ||
+        if (fd < 0 || inotify_add_watch(fd, dir, IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE) < 0 ||
             sd_event_add_io(c->event, &watch, fd, EPOLLIN, on_change, timer) < 0)
                 return NULL;
         (void) sd_event_source_set_io_fd_own(watch, true);

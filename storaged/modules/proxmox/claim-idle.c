@@ -28,7 +28,7 @@ static bool is_node_shutting_down;
 
 typedef struct Sweep {
         enum idle_occasion occasion;
-        StrList managed;    /* the ids of these storages */
+        StrList managed;    /* the ids of the managed storages */
         StrList candidates; /* the volumes whose leases may end, unless they are in use */
 } Sweep;
 
@@ -74,7 +74,7 @@ static bool is_candidate(Job *j, const Sweep *s, const Inventory *configs, const
                                               inventory_find_configured(configs, volid, NULL),
                             .was_taken_by_task = true };
 
-        if (!claim_idle_may_end(&facts, s->occasion)) /* whatever its lease says */
+        if (!claim_idle_may_end(&facts, s->occasion)) /* no lease could change this answer, so none is read */
                 return false;
         if (job_read_lease(j, volid, &records, &ignored) < 0 || volume_get_place(records, here) != HELD_HERE)
                 return false;
@@ -101,7 +101,7 @@ static int find_candidates(Job *j, Sweep *s, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-/* It checks again, under the volume's lock, that no guest, process or task needs the volume. */
+/* Releases one lease, after checking again under the volume's lock that no guest, process or task needs the volume. */
 static int release(Job *j, const Sweep *s, const char *volid, struct storaged_error *err)
 {
         const ClaimOptions options = { .kind = CLAIM_RELEASE, .even_if_configured = s->occasion != IDLE_ROUTINE };
@@ -118,7 +118,7 @@ static int sweep(Job *j, enum idle_occasion occasion, struct storaged_error *err
         TRY(find_candidates(j, &s, err));
         if (s.candidates.n == 0)
                 return 0;
-        /* At a restart most of them belong to running guests, which one look finds for all. */
+        /* At a restart most candidates belong to running guests, which one inventory finds for all of them. */
         r = job_inventory_here(j, &(InventoryQuery) { .depth = INVENTORY_PROCESSES }, &running, err);
         for (size_t i = 0; r >= 0 && i < s.candidates.n; i++) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
@@ -177,8 +177,7 @@ void claim_idle_release_at_stop(Core *c)
         if (!is_in_pve_cluster(c) || !can_release(c) || sd_event_get_state(c->event) == SD_EVENT_FINISHED)
                 return;
         background_task_begin(c, &stop_background_task);
-        while (background_task_is_running(c, &stop_background_task) && can_release(c) && now_usec() < end_usec &&
-               sd_event_get_state(c->event) != SD_EVENT_FINISHED)
-                if (sd_event_run(c->event, RECHECK_USEC) < 0)
+        while (background_task_is_running(c, &stop_background_task) && can_release(c) && now_usec() < end_usec)
+                if (sd_event_get_state(c->event) == SD_EVENT_FINISHED || sd_event_run(c->event, RECHECK_USEC) < 0)
                         return;
 }

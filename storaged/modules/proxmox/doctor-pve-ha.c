@@ -30,7 +30,10 @@ static void pve_ha_deinit(PveHa *h)
         strlist_deinit(&h->nodes);
 }
 
-/* Our parser knows no containers. They share their ids with the virtual machines, so it may take them for those. */
+/*
+ * Reads a file of Proxmox VE's HA. Our parser knows no containers, so "ct:" becomes "vm:"; both kinds share one range
+ * of ids.
+ */
 static int read_ha_file(Job *j, enum ha_file file, HaConfig *config, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
@@ -62,7 +65,7 @@ static int load(Job *j, PveHa *h, struct storaged_error *err)
         return job_inventory_of_configs(j, NULL, &h->inventory, err);
 }
 
-/* A job is `local: VMID-N` with a `target`. */
+/* Whether the guest is replicated to the node. A replication job is a section `local: VMID-N` with a `target`. */
 static bool is_replicated(const PveHa *h, const Guest *g, const char *node)
 {
         for (size_t i = 0; i < h->replication.file.n_sections; i++) {
@@ -76,7 +79,7 @@ static bool is_replicated(const PveHa *h, const Guest *g, const char *node)
         return false;
 }
 
-/* NULL, or why the guest would not find it on that node. */
+/* Returns why the guest would not find the disk on that node, or NULL. */
 static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, const DiskRef *n, const char *node)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -87,7 +90,7 @@ static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, co
         if (!n->volid)
                 return n->path && n->path[0] == '/' && !n->is_everywhere ? "is on no storage" : NULL;
         s = volid_split(n->volid, id, &volname, &ignored) < 0 ? NULL : config_find(c->config, id);
-        if (!s) /* check_guests() reports it */
+        if (!s) /* check_guests() reports a missing storage */
                 return NULL;
         if (!storage_config_is_enabled_on(s, node))
                 return "is on a storage that is not enabled there";
@@ -95,14 +98,16 @@ static const char *why_missing(const Core *c, const PveHa *h, const Guest *g, co
         return s->is_shared || n->role == DISK_REF_CLOUDINIT || is_replicated(h, g, node) ? NULL : "is local";
 }
 
-/* Returns whether it has added a row. */
+/* Reports the first disk that the guest would lack on another node. Returns whether there is one. */
 static bool check_guest(Doctor *d, const PveHa *h, const Guest *g, const HaNodeRule *rule)
 {
         GUEST_EACH_DISK_REF (n, g)
                 for (int i = 0; n->is_drive && disk_ref_is_current(n) && i < h->policy.n_nodes; i++) {
                         const char *node = h->policy.nodes[i], *why = why_missing(d->core, h, g, n, node);
 
-                        if (!why || str_eq(node, g->node) || (rule && rule->ranks[i] == 0))
+                        bool may_run_there = !str_eq(node, g->node) && (!rule || rule->ranks[i] != 0);
+
+                        if (!why || !may_run_there)
                                 continue;
                         doctor_row(d, "warning", "HA_DISK_UNAVAILABLE", g->id,
                                    "move it to a storage that these nodes share, or change the guest's HA rule",

@@ -52,7 +52,7 @@ static void check_plugin(Doctor *d)
                            "Proxmox VE on node '%s' has changed: %s", d->node, json_object_get_string(limit));
 }
 
-/* True if it has locks. */
+/* Checks that Proxmox VE can use the storage safely. Returns whether the storage has locks. */
 static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

@@ -31,8 +31,7 @@ static int list_folder(const Core *c, const char *name, StrList *ret)
         return r == -ENOENT ? 0 : r;
 }
 
-/* The command locks a file with the guest's id until the guest runs. If that can't be read, the command may be running.
- */
+/* Whether an emergency start may be running. The command locks a file with the guest's id until the guest runs. */
 static bool is_start_under_way(const Core *c)
 {
         AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
@@ -73,7 +72,7 @@ static int job_take_leases(Job *j, const char *storage, struct storaged_error *e
         return failure ? error_set(err, -EIO, "%s", failure) : 0;
 }
 
-static int job_settle_storage(Job *j, const char *storage, struct storaged_error *err)
+static int job_reconcile_storage(Job *j, const char *storage, struct storaged_error *err)
 {
         AUTO(freep) char *path = NULL;
         const Core *c = job_get_core(j);
@@ -87,7 +86,7 @@ static int job_settle_storage(Job *j, const char *storage, struct storaged_error
         return r < 0 ? error_set(err, r, "can't remove %s: %s", path, strerror(-r)) : 0;
 }
 
-static int settle_storages(Job *j, void *data, struct storaged_error *err)
+static int reconcile_storages(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList storages = STRLIST_INIT;
         const Core *c = job_get_core(j);
@@ -101,7 +100,7 @@ static int settle_storages(Job *j, void *data, struct storaged_error *err)
         if (storages.n > 0 && is_start_under_way(c))
                 return BACKGROUND_E_AGAIN;
         for (size_t i = 0; i < storages.n; i++) {
-                int r = job_settle_storage(j, storages.items[i], err);
+                int r = job_reconcile_storage(j, storages.items[i], err);
 
                 if (r < 0)
                         result = r;
@@ -122,7 +121,7 @@ const BackgroundTask pve_emergency_background_task = {
         .wake_on = WAKE_ON_READY | WAKE_ON_MEMBERS,
         .on_event = on_event,
         .period_usec = PERIOD_USEC,
-        .run = settle_storages,
+        .run = reconcile_storages,
         .retry_first_usec = 2 * USEC_PER_SEC,
         .retry_max_usec = 60 * USEC_PER_SEC,
         .failure = "can't take the leases of a guest after its emergency start",

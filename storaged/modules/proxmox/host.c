@@ -19,6 +19,7 @@
 #include "core/nodes/everywhere.h"
 #include "modules/guest/inventory.h"
 #include "modules/proxmox/module-state.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PVE_CHECK "/usr/share/storaged/pve-check"
@@ -32,7 +33,9 @@ bool pve_has_package(const Core *c)
 
 /* --- this node */
 
-/* Changes when the answer of pve-check may change. The caller frees it; NULL: out of memory. */
+/*
+ * Returns a text that changes when the answer of pve-check may change, or NULL if memory is short. The caller frees it.
+ */
 static char *make_stamp(const Core *c)
 {
         static const char *const names[] = { PVE_CHECK,
@@ -92,9 +95,7 @@ int job_pve_probe(Job *j, json_object **ret, struct storaged_error *err)
                 return r;
         json_object_put(TAKE(proxmox_module_state(c)->pve_state));
         if (is_installed && pve_judge(state, c->node, NULL, &why) >= 0) {
-                proxmox_module_state(c)->pve_state = json_object_new_object();
-                (void) json_add(proxmox_module_state(c)->pve_state, stamp,
-                                json_object_get(state)); /* else it is checked again */
+                proxmox_module_state(c)->pve_state = JSON_OBJECT(J_VALUE(stamp, json_object_get(state)));
         }
         *ret = TAKE(state);
         return 0;

@@ -20,7 +20,9 @@ void pve_probe(Core *c, reply_fn fn, void *userdata);
  * `too_old`: a version of the plugin that is not enough, or NULL.
  */
 int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offline, struct storaged_error *err);
-/* The same for a new group with locks, whose error says why. It does nothing on other nodes than Proxmox VE's. */
+/*
+ * Like job_pve_require(), for a new volume group with locks; its error also says why. Does nothing without Proxmox VE.
+ */
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
 
 /* Pure: fails if that state of a node shows that the plugin doesn't serve the type. `type` NULL: any. */

@@ -21,7 +21,7 @@ static void change(Request *r)
         manage_begin(r->core, &call, request_on_reply, r);
 }
 
-static void settle(Request *r)
+static void reconcile(Request *r)
 {
         if (params_get_bool(&r->params, "check", false))
                 manage_check_here(r->core, request_get(r, "storage"), request_on_reply, r);
@@ -51,7 +51,7 @@ static const ParamSpec unmanage_params[] = {
           .description = "Even if guests with thin disks can then no longer start." },
         { 0 },
 };
-static const ParamSpec settle_params[] = {
+static const ParamSpec reconcile_params[] = {
         { .name = "managed",
           .type = PARAM_BOOLEAN,
           .flags = PARAM_REQUIRED,
@@ -72,8 +72,8 @@ const Route manage_routes[] = {
           .description = "Makes Proxmox VE ask storaged, and takes the leases of running guests.", .handler = change },
         { "DELETE", PATH, unmanage_params, .permission = ADMIN,
           .description = "Leaves the storage to Proxmox VE's own code, and drops its leases.", .handler = change },
-        { "POST", "/nodes/{node}" PATH, settle_params, .permission = PERMIT_NODES,
-          .description = "Takes or drops this node's leases after such a change.", .handler = settle },
+        { "POST", "/nodes/{node}" PATH, reconcile_params, .permission = PERMIT_NODES,
+          .description = "Takes or drops this node's leases after such a change.", .handler = reconcile },
         { "GET", "/nodes/{node}/pve", .permission = PERMIT("/nodes/{node}", PRIV_SYS_AUDIT),
           .description = "Whether the node runs Proxmox VE, and that has loaded storaged's plugin.",
           .handler = show_plugin },

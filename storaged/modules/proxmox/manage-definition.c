@@ -5,7 +5,9 @@
  */
 #include <errno.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
@@ -25,7 +27,7 @@ static void warn(Defining *d, const char *fmt, ...)
         va_start(ap, fmt);
         (void) vsnprintf(text, sizeof(text), fmt, ap);
         va_end(ap);
-        (void) strlist_adds(&d->warnings, text); /* doctor reports the same */
+        strlist_append(&d->warnings, text);
 }
 
 /* Why the change can't do without the plugin, as an error; 0 if it can. */
@@ -49,19 +51,24 @@ static int find_need(const Defining *d, struct storaged_error *ret)
         return 0;
 }
 
-/* 1: all nodes that could be checked have the plugin. 0: the change goes ahead without it. */
+/* Returns 1 if all nodes that could be checked have the plugin, and 0 if the change goes ahead without the plugin. */
 static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
 {
         struct storaged_error need = STORAGED_ERROR_INIT, why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList offline = STRLIST_INIT;
         bool is_needed = find_need(d, &need) < 0;
-        /* Of such a type, the plugin only keeps the properties; that of 0.3.0 only for whole LUNs. */
+        /*
+         * For a type with sessions, the plugin only preserves the properties. The plugin of 0.3.0 does so only for
+         * whole LUNs.
+         */
         bool stays_unmanaged = storage_has_sessions(d->storage) && !storage_is_added_type(d->storage);
         AUTO_JSON *here = NULL;
         int r;
 
-        if (!is_needed &&
-            (!d->is_new || !d->storage->type || !d->storage->type->has_plugin || !pve_has_package(job_get_core(j))))
+        const bool could_be_managed =
+                d->is_new && d->storage->type && d->storage->type->has_plugin && pve_has_package(job_get_core(j));
+
+        if (!is_needed && !could_be_managed)
                 return 0;
         /* Proxmox VE keeps serving the types that the plugin doesn't know. */
         if (!is_needed && job_pve_probe(j, &here, &why) >= 0 &&
@@ -84,21 +91,17 @@ static int check_plugin(Job *j, Defining *d, struct storaged_error *err)
 
 int manage_on_defining(Job *j, Defining *d, struct storaged_error *err)
 {
-        int r = 0;
+        bool is_managed;
 
         if (!d->storage || !pve_is_host(job_get_core(j)))
                 return 0;
         if (d->is_new && d->storage->is_shared && !d->sharing->is_known)
-                r = job_ask_sharing(j, d->storage, d->sharing, err);
-        if (r >= 0)
-                r = check_plugin(j, d, err);
-        if (r < 0 || !d->is_new || d->is_dry_run) {
-                if (r < 0)
-                        return r;
+                TRY(job_ask_sharing(j, d->storage, d->sharing, err));
+        is_managed = TRY(check_plugin(j, d, err)) > 0;
+        if (!d->is_new || d->is_dry_run)
                 return 0;
-        }
         /* Also clears the switch that an earlier storage of this name has left. */
-        return job_managed_set(j, d->id, r > 0, err);
+        return job_managed_set(j, d->id, is_managed, err);
 }
 
 void manage_on_defined(Job *j, Defining *d, bool is_written)
@@ -110,8 +113,8 @@ void manage_on_defined(Job *j, Defining *d, bool is_written)
                 return;
         if (is_gone && job_managed_set(j, d->id, false, &why) < 0)
                 log_warning("%s", why.text);
-        if (is_written && (is_gone || d->removed) &&
-            job_pve_settings_forget(j, d->id, is_gone ? NULL : d->removed, &why) < 0)
+        const bool has_lost_settings = is_written && (is_gone || d->removed);
+        if (has_lost_settings && job_pve_settings_forget(j, d->id, is_gone ? NULL : d->removed, &why) < 0)
                 log_warning("%s", why.text);
         if (is_gone || !d->is_new || !d->sharing->locking[0])
                 return;

@@ -21,18 +21,18 @@
 #include "wire/json-rows.h"
 #include "wire/volname.h"
 
-typedef struct Settle {
+typedef struct Reconciliation {
         char storage[STORAGE_ID_MAX];
         bool is_managed, is_shared, is_check;
         const char *node;
         Inventory guests;
-        StrList leased; /* volume ids */
+        StrList leased; /* the ids of the volumes that this node holds */
         json_object *result;
-} Settle;
+} Reconciliation;
 
-static void settle_free(void *data)
+static void reconciliation_free(void *data)
 {
-        Settle *s = data;
+        Reconciliation *s = data;
 
         inventory_deinit(&s->guests);
         strlist_deinit(&s->leased);
@@ -40,8 +40,8 @@ static void settle_free(void *data)
         free(s);
 }
 
-static void note(const Settle *s, const char *list, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-static void note(const Settle *s, const char *list, const char *fmt, ...)
+static void note(const Reconciliation *s, const char *list, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+static void note(const Reconciliation *s, const char *list, const char *fmt, ...)
 {
         char text[STORAGED_ERROR_TEXT];
         va_list ap;
@@ -53,15 +53,16 @@ static void note(const Settle *s, const char *list, const char *fmt, ...)
 }
 
 /* The volume's name if it is on this storage, else NULL. */
-static const char *name_of(const Settle *s, const char *volid)
+static const char *name_of(const Reconciliation *s, const char *volid)
 {
         const char *rest = volid ? str_skip(volid, s->storage) : NULL;
 
         return rest && *rest == ':' ? rest + 1 : NULL;
 }
 
-/* `flag`: a boolean argument, or NULL. */
-static int call(Job *j, const Settle *s, VolumeCall c, const char *flag, json_object **ret, struct storaged_error *err)
+/* Runs a volume operation on the storage. `flag` names a boolean argument to set, or is NULL. */
+static int call(Job *j, const Reconciliation *s, VolumeCall c, const char *flag, json_object **ret,
+                struct storaged_error *err)
 {
         AUTO_JSON *args = json_empty_object();
 
@@ -94,7 +95,7 @@ const char *manage_get_remedy(int code)
 }
 
 /* A missing volume is no obstacle: its guest does not start either way. */
-static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
+static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error *err)
 {
         struct storaged_error refusal = STORAGED_ERROR_INIT;
         AUTO_JSON *listed = json_object_new_object();
@@ -124,8 +125,8 @@ static int check_volumes(Job *j, const Settle *s, struct storaged_error *err)
 
 /* --- manage */
 
-/* As the plugin does when a guest starts. */
-static int activate(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+/* Activates a volume as the plugin does when a guest starts. */
+static int activate(Job *j, const Reconciliation *s, const char *volname, struct storaged_error *err)
 {
         AUTO_JSON *args = json_empty_object();
         VolumeCall c = { .op = VOLUME_ACTIVATE, .storage = s->storage, .volname = volname, .args = args };
@@ -138,14 +139,16 @@ static int activate(Job *j, const Settle *s, const char *volname, struct storage
         return job_call_wait(wait, job_stop_at_end, NULL, NULL, err);
 }
 
-static void take_leases(Job *j, const Settle *s, const Guest *g)
+static void take_leases(Job *j, const Reconciliation *s, const Guest *g)
 {
         GUEST_EACH_DISK_REF (n, g) {
                 const char *volname = name_of(s, n->volid);
                 struct storaged_error why = STORAGED_ERROR_INIT;
 
-                if (!volname || !n->is_configured || !disk_ref_is_in_use(g, n) ||
-                    !(disk_ref_is_exclusive(n) || n->role == DISK_REF_CLOUDINIT))
+                bool needs_lease = n->is_configured && disk_ref_is_in_use(g, n) &&
+                                   (disk_ref_is_exclusive(n) || n->role == DISK_REF_CLOUDINIT);
+
+                if (!volname || !needs_lease)
                         continue;
                 if (activate(j, s, volname, &why) < 0)
                         note(s, "failed", "guest %s has no lease for %s: %s", g->id, n->slot, why.text);
@@ -156,7 +159,7 @@ static void take_leases(Job *j, const Settle *s, const Guest *g)
 }
 
 /* 1 if the volume is active on this node without a lease. */
-static int is_left_active(Job *j, const Settle *s, const char *volname, struct storaged_error *err)
+static int is_left_active(Job *j, const Reconciliation *s, const char *volname, struct storaged_error *err)
 {
         AUTO_JSON *holders = NULL;
         bool is_active = false;
@@ -177,8 +180,11 @@ static int is_left_active(Job *j, const Settle *s, const char *volname, struct s
         return is_active;
 }
 
-/* 1 if it was deactivated. It is checked again under the lock, since a guest may be starting. */
-static int deactivate_leftover(Job *j, const Settle *s, const char *volid, struct storaged_error *err)
+/*
+ * Deactivates a volume that is active without a lease, and then returns 1. Checks again under the lock, since a guest
+ * may be starting.
+ */
+static int deactivate_leftover(Job *j, const Reconciliation *s, const char *volid, struct storaged_error *err)
 {
         const char *volname = name_of(s, volid);
         ClusterLock *lock = NULL;
@@ -197,7 +203,7 @@ static int deactivate_leftover(Job *j, const Settle *s, const char *volid, struc
         return r;
 }
 
-static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *err)
+static int deactivate_leftovers(Job *j, const Reconciliation *s, struct storaged_error *err)
 {
         AUTO_JSON *volumes = NULL;
         json_object *row;
@@ -223,19 +229,22 @@ static int deactivate_leftovers(Job *j, const Settle *s, struct storaged_error *
 
 /* --- unmanage */
 
-static int note_lease(void *settle, const char *node, const char *volid)
+static int note_lease(void *reconciliation, const char *node, const char *volid)
 {
-        Settle *s = settle;
+        Reconciliation *s = reconciliation;
 
         return str_eq(node, s->node) && name_of(s, volid) && !strlist_has(&s->leased, volid)
                        ? strlist_adds(&s->leased, volid)
                        : 0;
 }
 
-/* From the records, so that it works while the storage is down. A damaged lease has to be removed by hand anyway. */
+/*
+ * Lists this node's leases from the records, which works while the storage is down. A damaged lease has to be removed
+ * by hand anyway.
+ */
 static int read_leases(Core *c, void *data, struct storaged_error *err)
 {
-        Settle *s = data;
+        Reconciliation *s = data;
         int r;
 
         s->node = c->node;
@@ -244,7 +253,7 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
 }
 
 /* A guest of another owner keeps its lease: that owner still asks storaged. */
-static void drop_lease(Job *j, const Settle *s, const char *volid)
+static void drop_lease(Job *j, const Reconciliation *s, const char *volid)
 {
         VolumeCall deactivate = { .op = VOLUME_DEACTIVATE, .volname = name_of(s, volid) };
         const Guest *user = inventory_find_user(&s->guests, volid, NULL);
@@ -261,11 +270,11 @@ static void drop_lease(Job *j, const Settle *s, const char *volid)
 
 /* --- both */
 
-static int settle_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
+static int reconcile_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        Settle *s = data;
+        Reconciliation *s = data;
         Core *c = job_get_core(j);
-        int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err); /* it may be new */
+        int r = config_find(c->config, s->storage) ? 0 : job_read_config(j, err); /* the storage may be new */
         const StorageConfig *config = config_find(c->config, s->storage);
         bool activates;
 
@@ -288,11 +297,13 @@ static int settle_run(Job *j, void *data, json_object **ret, struct storaged_err
         return r >= 0 && s->is_managed && activates ? deactivate_leftovers(j, s, err) : r;
 }
 
-static void begin(Core *c, const char *storage, Settle what, reply_fn fn, void *userdata)
+static void begin(Core *c, const char *storage, Reconciliation what, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        Settle *s = calloc(1, sizeof(*s));
-        JobSpec spec = { .name = "settle", .id = storage, .run = settle_run, .data = s, .free_data = settle_free };
+        Reconciliation *s = calloc(1, sizeof(*s));
+        JobSpec spec = {
+                .name = "settle", .id = storage, .run = reconcile_run, .data = s, .free_data = reconciliation_free
+        };
 
         if (s) {
                 *s = what;
@@ -304,7 +315,7 @@ static void begin(Core *c, const char *storage, Settle what, reply_fn fn, void *
                         job_begin(c, &spec, fn, userdata);
                         return;
                 }
-                settle_free(s);
+                reconciliation_free(s);
         }
         (void) error_set(&err, -ENOMEM, "out of memory");
         fn(userdata, NULL, &err);
@@ -312,10 +323,10 @@ static void begin(Core *c, const char *storage, Settle what, reply_fn fn, void *
 
 void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata)
 {
-        begin(c, storage, (Settle) { .is_managed = is_managed }, fn, userdata);
+        begin(c, storage, (Reconciliation) { .is_managed = is_managed }, fn, userdata);
 }
 
 void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata)
 {
-        begin(c, storage, (Settle) { .is_check = true }, fn, userdata);
+        begin(c, storage, (Reconciliation) { .is_check = true }, fn, userdata);
 }

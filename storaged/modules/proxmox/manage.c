@@ -84,17 +84,17 @@ static int ask_nodes(Job *j, const char *storage, const char *form, Answers *ret
         return nodes.n > 0 ? job_ask(j, &call, ret, err) : 0;
 }
 
-/* No guest that starts today may stop doing so. Once the switch is set, the leases matter more. */
+/*
+ * Refuses to manage the storage if a guest that starts today would no longer start. Skipped if the storage is managed
+ * already, since taking the leases then matters more.
+ */
 static int check_guests(Job *j, Manage *m, struct storaged_error *err)
 {
         AUTO(answers_deinit) Answers answers = { 0 };
-        int r = job_managed_get(j, m->storage, err);
+        int r;
 
-        if (r != 0) {
-                if (r < 0)
-                        return r;
+        if (TRY(job_managed_get(j, m->storage, err)) > 0)
                 return 0;
-        }
         r = ask_nodes(j, m->storage, "managed=1&check=1", &answers, err);
         for (size_t i = answers.n; i-- > 0;) {
                 const NodeAnswer *a = &answers.items[i];
@@ -212,29 +212,25 @@ static int check_thin(Job *j, const Manage *m, struct storaged_error *err)
 static int manage_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         Manage *m = data;
-        int r = m->is_managed ? check_nodes(j, m, err) : check_thin(j, m, err);
-
         (void) ret;
-        if (r >= 0 && m->is_managed)
-                r = prepare(j, m, err);
-        if (r >= 0 && m->is_managed)
-                r = check_guests(j, m, err);
-        if (r >= 0 && !m->is_managed)
-                r = MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err);
-        if (r >= 0)
-                r = job_check_stop(j, err);
-        if (r < 0)
-                return r;
+        if (m->is_managed) {
+                TRY(check_nodes(j, m, err));
+                TRY(prepare(j, m, err));
+                TRY(check_guests(j, m, err));
+        } else {
+                TRY(check_thin(j, m, err));
+                TRY(MODULES_CHECK(before_unmanage, j, m->storage, m->is_forced, err));
+        }
+        TRY(job_check_stop(j, err));
         job_undo(j);
-        r = job_managed_set(j, m->storage, m->is_managed, err);
-        if (r < 0)
-                return r;
+        TRY(job_managed_set(j, m->storage, m->is_managed, err));
         (void) fault_point("manage.switched");
         job_log(j, "storage '%s' is %s", m->storage, m->is_managed ? "managed" : "not managed");
         if (m->is_managed)
                 MODULES_NOTIFY(after_manage, j, config_find(job_get_core(j)->config, m->storage));
-        r = m->is_managed ? 0 : warn_of_locks(j, m, err);
-        return r < 0 ? r : job_manage_reconcile(j, m->storage, m->is_managed, err);
+        if (!m->is_managed)
+                TRY(warn_of_locks(j, m, err));
+        return job_manage_reconcile(j, m->storage, m->is_managed, err);
 }
 
 void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata)

@@ -11,7 +11,7 @@ typedef struct ManageCall {
         bool is_forced; /* passes over offline nodes, or thin disks */
 } ManageCall;
 
-/* These three copy everything. Reply: the task's UPID. */
+/* Starts the task of `manage` or `unmanage`, and replies with its UPID. Copies the call. */
 void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata);
 /* Reply: {"managed"}. */
 void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
@@ -22,16 +22,19 @@ void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
 void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
 /* Before the switch is set: "failed" has the volumes of this node's guests that storaged could not activate. */
 void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata);
-/* Whether Proxmox VE asks storaged to activate it, if its storage is managed. */
+/* Whether Proxmox VE asks storaged to activate this volume, if its storage is managed. */
 bool manage_covers(const Guest *g, const DiskRef *n);
 /* What to do about a volume whose stat has failed with `code`. */
 const char *manage_get_remedy(int code);
 
-/* Lets the own LVM of the storage's nodes use its group. Uses `s` only before it waits. */
+/*
+ * Sets up LVM on the storage's nodes, so that Proxmox VE's own commands can use the group. Uses `s` only before it
+ * waits.
+ */
 int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_error *err);
 /* Runs the part of each online node of the storage, and logs what they did. Fails if something is left to do. */
 int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct storaged_error *err);
 
-/* manage-definition.c: for CoreEvents */
+/* manage-definition.c: the hooks before and after a storage is defined. */
 int manage_on_defining(Job *j, Defining *d, struct storaged_error *err);
 void manage_on_defined(Job *j, Defining *d, bool is_written);

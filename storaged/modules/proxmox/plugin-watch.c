@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The check is repeated every minute. That is cheap: host.c runs pve-check only if a file has changed, if its last
- * answer is some minutes old, or if that answer was bad. Core.pve_findings has the result: {"failure", "limit"}, each
- * only if there is one, and only if a storage relies on the plugin.
+ * answer is some minutes old, or if that answer was bad. The module's `pve_findings` has the result: {"failure",
+ * "limit"}, each only if there is one, and only if a storage relies on the plugin.
  */
 #include "modules/proxmox/plugin-watch.h"
 

@@ -4,8 +4,10 @@
 #include <errno.h>
 
 #include "base/shell.h"
+#include "base/try.h"
 #include "core/config/foreign.h"
 #include "core/config/traits.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 bool pve_is_added_property(const StorageConfig *s, const char *key)
@@ -36,8 +38,8 @@ static int add_present_settings(const StorageConfig *s, json_object *settings)
         for (const ConfigPair *p = s->pairs; p < s->pairs + s->n_pairs; p++) {
                 bool is_at_risk = storage_is_added_type(s) || pve_is_added_property(s, p->key);
 
-                if (is_at_risk && !p->is_default && !p->is_unknown && json_add_string(settings, p->key, p->value) < 0)
-                        return -ENOMEM;
+                if (is_at_risk && !p->is_default && !p->is_unknown)
+                        TRY(json_add_string(settings, p->key, p->value));
         }
         return 0;
 }
@@ -68,12 +70,10 @@ int settings_copy_update(const StorageConfig *s, json_object *old, json_object *
                 return -ENOMEM;
 
         /* Proxmox VE deletes all of a section that it does not know, and never single lines of it. */
-        if (old && !is_whole && is_copy_of(old, s) && add_vanished_settings(s, old, settings) < 0)
-                return -ENOMEM;
-        if (json_add_string(copy, "type", s->type_name) < 0 ||
-            json_add_string(copy, "source", storage_get_source(s)) < 0 ||
-            json_add_bool01(copy, "is-whole", is_whole) < 0)
-                return -ENOMEM;
+        if (old && !is_whole && is_copy_of(old, s))
+                TRY(add_vanished_settings(s, old, settings));
+        JSON_SET(copy, J_STRING("type", s->type_name), J_STRING("source", storage_get_source(s)),
+                 J_BOOL01("is-whole", is_whole));
         *ret = is_whole || json_object_object_length(settings) > 0 ? TAKE(copy) : NULL;
         return 0;
 }

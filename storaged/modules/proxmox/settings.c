@@ -95,7 +95,7 @@ static int job_write_copies(Job *j, Comparison *comparison, struct storaged_erro
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
         TRY(job_lock(j, CONFIG_LOCK, false, LOCK_WAIT_USEC, &lock, err));
-        TRY(job_compare(j, comparison, err)); /* the holder of the lock may have changed both */
+        TRY(job_compare(j, comparison, err)); /* the lock's last holder may have changed storage.cfg and the copies */
         json_object_object_foreach (comparison->outdated, id, copy) {
                 if (copy)
                         TRY(job_record_write(j, &pve_settings_record_kind, id, copy, lock, err));
@@ -146,8 +146,8 @@ int job_pve_settings_forget(Job *j, const char *storage, const StrList *keys, st
 {
         AUTO_JSON *copy = NULL;
 
-        background_task_schedule(job_get_core(j), &pve_settings_background_task,
-                                 USEC_PER_SEC); /* storage.cfg may not have changed */
+        /* storage.cfg may not have changed, so nothing else would wake the background task. */
+        background_task_schedule(job_get_core(j), &pve_settings_background_task, USEC_PER_SEC);
         if (!keys)
                 return job_record_remove(j, &pve_settings_record_kind, storage, NULL, err);
         TRY(job_record_read(j, &pve_settings_record_kind, storage, &copy, err));

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The route that tells about a node's Proxmox VE is as old as thin disks, so one question finds both kinds of nodes. */
+/*
+ * One request finds both an old storaged and an old Proxmox VE, since the route /nodes/{node}/pve came in the same
+ * release as thin disks.
+ */
 #include "modules/proxmox/thin-nodes.h"
 
 #include <errno.h>
@@ -12,7 +15,7 @@
 #include "core/volume/managed.h"
 #include "wire/json.h"
 
-#define PVE_9_API 12 /* the first with qcow2 on LVM */
+#define PVE_9_API 12 /* the first version of Proxmox VE's storage API with qcow2 on LVM */
 
 int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct storaged_error *err)
 {

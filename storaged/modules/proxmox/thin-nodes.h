@@ -8,7 +8,7 @@ int job_thin_is_used(Job *j, const StorageConfig *s, const char *node, struct st
 /* Fails with the first online node of the storage that is too old or can't be asked. Both use `s` only before they
  * wait. */
 int job_thin_check_nodes(Job *j, const StorageConfig *s, struct storaged_error *err);
-/* For CoreEvents. */
+/* The hook that checks a thin storage's nodes before the storage is defined. */
 int thin_on_defining(Job *j, Defining *d, struct storaged_error *err);
 
 #define THIN_VOTE_REMEDY "add a node or a quorum device"

@@ -24,15 +24,15 @@ static const char *advise_on_fencing(const Core *c, const FencingState *fencing_
 
 static void check_fencing(Doctor *d, const char *id)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports it */
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* another check reports an unreadable fencing state */
         AUTO(fencing_state_deinit) FencingState fencing_state = { 0 };
 
         if (!unleased_can_be_active(d->core, config_find(d->core->config, id)) ||
             job_fencing_state_load(d->job, &fencing_state, &ignored) < 0)
                 return;
-        if (fencing_state.is_cluster && fencing_state.nodes.n > 1 &&
-            (!fencing_state.options.is_automatic || membership_needs_all(d->core->members)) &&
-            !fencing_state.options.follows_pve_ha)
+        const bool fences_by_itself = fencing_state.options.follows_pve_ha ||
+                                      (fencing_state.options.is_automatic && !membership_needs_all(d->core->members));
+        if (fencing_state.is_cluster && fencing_state.nodes.n > 1 && !fences_by_itself)
                 doctor_row(d, "info", "THIN_FENCING_MANUAL", id, advise_on_fencing(d->core, &fencing_state),
                            "if a node is lost while it changes the volume group, no thin disk can grow until you "
                            "fence that node");
@@ -65,8 +65,9 @@ void check_thin_nodes(Doctor *d)
                 char id[STORAGE_ID_MAX];
 
                 (void) snprintf(id, sizeof(id), "%s", s->id);
-                if (storage_config_is_enabled_on(s, d->core->node) && sharing_can_be_asked(s) &&
-                    storage_get_status(d->core, s)->state == STORAGE_ACTIVE &&
+                if (!storage_config_is_enabled_on(s, d->core->node) || !sharing_can_be_asked(s))
+                        continue;
+                if (storage_get_status(d->core, s)->state == STORAGE_ACTIVE &&
                     job_thin_is_used(d->job, s, d->node, &why) > 0)
                         check_storage(d, id);
         }

@@ -10,6 +10,7 @@
 
 #include <inttypes.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
@@ -41,7 +42,7 @@
 static void on_gone(void *userdata, Worker *w, const struct storaged_error *why)
 {
         (void) userdata, (void) w;
-        log_debug("%s", why->text); /* the next call replaces it */
+        log_debug("%s", why->text); /* the next call replaces the worker */
 }
 
 static int on_ask(void *userdata, enum worker_question question, json_object *ret, struct storaged_error *err)
@@ -49,12 +50,15 @@ static int on_ask(void *userdata, enum worker_question question, json_object *re
         const ClusterLock *lock = ((const JobCall *) userdata)->place;
 
         (void) question;
-        return lock ? cluster_lock_check(lock, err) ?: cluster_lock_identify(lock, ret) : 0;
+        if (!lock)
+                return 0;
+        TRY(cluster_lock_check(lock, err));
+        return cluster_lock_identify(lock, ret);
 }
 
 static int start_worker(Core *c, const ThinCall *call, struct storaged_error *err)
 {
-        /* Also one that is disabled: its guests may still run. */
+        /* A disabled storage is served, too, since its guests may still run. */
         const StorageConfig *s = config_find(c->config, call->storage);
         AUTO_JSON *start = s ? storage_start_args(c, s) : NULL;
 
@@ -134,9 +138,9 @@ int job_thin_await(Job *j, const ThinCall *call, struct storaged_error *err)
 
 typedef struct Extension {
         const ThinCall *call;
-        ClusterLock *lock; /* or NULL */
+        ClusterLock *lock; /* NULL if lvmlockd's locks are enough */
         bool is_shared;
-        uint64_t bytes; /* wanted; after each node, what that one has */
+        uint64_t bytes; /* the wanted size; after each node's extension, the size that it has reached */
 } Extension;
 
 /* The plugin's parameter that says how much of the free space a guest may take. A node of 0.4.0 lacks "early". */
@@ -197,12 +201,15 @@ static bool has_migration_failed(Job *j, const char *volid, const VolumeRecords 
         if (v->ticket.state != TICKET_ABORTING || job_qmp(j, NULL, g, "query-migrate", NULL, &answer, &ignored) < 0)
                 return false;
         status = json_get_string(answer, "status");
-        /* "completed" is also the migration that has brought it here. */
+        /* "completed" may also be the earlier migration that brought the guest here. */
         return !status || str_eq(status, "failed") || str_eq(status, "cancelled") || str_eq(status, "completed");
 }
 
-/* Proxmox VE's own code sets no mark. On a managed storage it runs only under the bypass lock (Storaged/Lvm.pm). */
-static bool do_all_writers_mark(Job *j, const char *storage)
+/*
+ * Whether everything that changes the group takes the writer lock. Proxmox VE's own code does not, but on a managed
+ * storage it runs only under the bypass lock (Storaged/Lvm.pm).
+ */
+static bool do_all_writers_lock(Job *j, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
@@ -214,8 +221,8 @@ static bool do_all_writers_mark(Job *j, const char *storage)
                                                     !storage_aliases && job_managed_get(j, storage, &ignored) > 0);
 }
 
-/* On Proxmox VE, other programs know the storage's lock, too. */
-static bool may_be_held_by_stranger(Job *j, const char *storage)
+/* Whether a program other than storaged may hold the storage's lock, which Proxmox VE also uses. */
+static bool may_have_foreign_holder(Job *j, const char *storage)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(answers_deinit) Answers answers = { 0 };
@@ -243,20 +250,20 @@ static bool take_bypass(Job *j, const ThinCall *call, const char *volid, Cluster
             job_lock(j, name, false, LOCK_WAIT_SHORT_USEC, &bypass, &ignored) < 0)
                 return false;
         cluster_lock_couple(volume, bypass);
-        if (may_be_held_by_stranger(j, call->storage))
+        if (may_have_foreign_holder(j, call->storage))
                 return false;
         *ret = TAKE(volume);
         return true;
 }
 
 /*
- * The holder of the storage's lock may hang, wait for a node that does, or be dead. An extension chooses no name, so
- * the volume's lock and the mark (plugins/common-lvm/writer.c) are enough for it, as lvmlockd's locks are.
+ * Takes the storage's lock, or bypasses it if its holder hangs, waits for a node that hangs, or is dead. An extension
+ * chooses no name, so the volume's lock and the writer lock (plugins/common-lvm/writer.c) are enough.
  */
 static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, ClusterLock **ret,
                            struct storaged_error *err)
 {
-        const bool may_bypass = do_all_writers_mark(j, call->storage);
+        const bool may_bypass = do_all_writers_lock(j, call->storage);
         const uint64_t wait_usec = call->has_locks || may_bypass ? LOCK_WAIT_SHORT_USEC : LOCK_WAIT_USEC;
         const uint64_t end = now_usec() + LOCK_WAIT_USEC;
 
@@ -279,23 +286,22 @@ static int extend_under_lock(Job *j, Extension *e, struct storaged_error *err)
         const char *here = job_get_core(j)->node;
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
         AUTO(freep) VolumeRecords *v = NULL;
-        AUTO(freep) char *volid = NULL;
-        int r = str_printf(&volid, "%s:%s", call->storage, call->volname) < 0 ? error_oom(err) : 0;
+        AUTO(freep) char *volid = xasprintf("%s:%s", call->storage, call->volname);
+        int r = 0;
 
-        r = r ?: lock_for_growth(j, call, volid, &lock, err);
-        r = r ?: job_read_lease(j, volid, &v, err);
-        r = r ?: volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err);
-        if (r < 0)
-                return r;
+        TRY(lock_for_growth(j, call, volid, &lock, err));
+        TRY(job_read_lease(j, volid, &v, err));
+        TRY(volume_access_next(v, &(VolumeAccess) { TO_GROW, here, .needs_lease = call->is_for_guest }, err));
         e->lock = lock;
         e->is_shared = !volume_is_free(v) && (call->has_locks || v->ticket.state != TICKET_NONE);
         if (volume_get_place(v, here) == HELD_LEAVING)
                 r = extend_on(j, e, volume_get_target(v), err);
         if (r < 0 && has_migration_failed(j, volid, v))
                 r = 0;
-        if (r >= 0)
+        if (r >= 0) {
                 (void) fault_point("thin.target-extended");
-        r = r ?: extend_on(j, e, here, err);
+                r = extend_on(j, e, here, err);
+        }
         e->lock = NULL;
         return r;
 }
@@ -304,9 +310,13 @@ int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret,
 {
         Core *c = job_get_core(j);
         Extension e = { .call = call, .bytes = bytes };
-        int r = call->has_locks ? membership_check_quorum(c->members, err) ?: extend_on(j, &e, c->node, err) : -EUSERS;
+        int r = 0;
 
-        if (r == -EUSERS)
+        if (call->has_locks) {
+                TRY(membership_check_quorum(c->members, err));
+                r = extend_on(j, &e, c->node, err);
+        }
+        if (!call->has_locks || r == -EUSERS) /* with -EUSERS, the plugin says that two nodes have the volume */
                 r = extend_under_lock(j, &e, err);
         if (r < 0)
                 return r;

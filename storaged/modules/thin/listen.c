@@ -23,7 +23,7 @@ static bool has_senders(const ThinWatch *w, enum guest_agent agent)
         return false;
 }
 
-/* Events name a guest by this. */
+/* Returns the name by which events refer to the guest. */
 static const char *get_source(const ThinGuest *g)
 {
         return thin_guest_get_agent(g) == AGENT_LIBVIRT ? g->process.uuid : g->events;
@@ -73,7 +73,7 @@ static int run_listener(Job *j, void *data, struct storaged_error *err)
         while (r >= 0 && has_senders(thin_module_state(job_get_core(j))->watch, lane->agent))
                 r = listen_once(j, lane, err);
         qmp_hold_deinit(&lane->hold);
-        lane->is_busy = r < 0; /* it is repeated */
+        lane->is_busy = r < 0; /* after a failure the background task retries, and so keeps the lane */
         return r;
 }
 

@@ -6,12 +6,14 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "host/guest-process.h"
 #include "modules/guest/resume.h"
 #include "modules/thin/module-state.h"
 #include "modules/thin/watch.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define SEARCH_SPACING_USEC (500 * USEC_PER_MSEC)
@@ -42,7 +44,7 @@ void thin_poll_guest(ThinGuest *g, uint64_t usec)
 
 /* --- who has the disks */
 
-/* NULL: out of memory. */
+/* Finds or adds the guest of a process. Returns NULL if memory is short. */
 static ThinGuest *note_guest(ThinWatch *w, json_object *row)
 {
         AUTO(thin_guest_freep) ThinGuest *fresh = NULL;
@@ -52,9 +54,10 @@ static ThinGuest *note_guest(ThinWatch *w, json_object *row)
         VEC_EACH (g, &w->guests)
                 if ((*g)->process.pid == pid && str_eq((*g)->process.started, json_get_string(row, "started")))
                         return *g;
-        fresh = calloc(1, sizeof(*fresh));
-        if (!fresh || guest_from_json(row, &fresh->process) < 0 || guest_set_id(&fresh->process) < 0 ||
-            (events && !(fresh->events = strdup(events))) || VEC_PUSH(&w->guests, fresh) < 0)
+        fresh = xcalloc(1, sizeof(*fresh));
+        fresh->events = xstrdup(events);
+        if (guest_from_json(row, &fresh->process) < 0 || guest_set_id(&fresh->process) < 0 ||
+            VEC_PUSH(&w->guests, fresh) < 0)
                 return NULL;
         fresh->is_admitted = !guest_process_is_younger(fresh->process.started);
         return TAKE(fresh);
@@ -74,7 +77,7 @@ static void assign(ThinDisk *d, ThinGuest *g)
                 thin_poll_guest(g, now_usec());
 }
 
-/* One that is being asked stays until the next search. */
+/* Drops the guests without thin disks. A guest that is being asked stays until the next search. */
 static void drop_guests_without_disks(ThinWatch *w)
 {
         size_t n = 0;
@@ -140,7 +143,7 @@ void thin_search_guests(Core *c)
 
 /* --- asking one guest */
 
-/* {DEVICE: {"threshold", and the counters so far}}; NULL: out of memory. */
+/* Returns the question for a guest: {DEVICE: {"threshold", and the counters so far}}. */
 static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
 {
         AUTO_JSON *question = json_object_new_object();
@@ -157,16 +160,16 @@ static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
                 (void) snprintf(device, sizeof(device), "%" PRIu64, d->device);
                 row = json_ensure(question, device, json_object_new_object);
                 /* A threshold that is passed already would fire at each write. */
-                if (json_add_uint(row, "threshold", sends_events && threshold > d->fill.end ? threshold : 0) < 0 ||
-                    json_add_bool01(row, "policy", !d->is_policy_known) < 0 ||
-                    json_add_uint(row, "written", d->fill.written) < 0 ||
-                    json_add_uint(row, "writes", d->fill.n_writes) < 0)
-                        return NULL;
+                JSON_SET(row, J_UINT("threshold", sends_events && threshold > d->fill.end ? threshold : 0),
+                         J_BOOL01("policy", !d->is_policy_known), J_UINT("written", d->fill.written),
+                         J_UINT("writes", d->fill.n_writes));
         }
         return TAKE(question);
 }
 
-/* What was written while we waited still counts, as the answer may not include it. */
+/*
+ * Applies the guest's answer to one disk. Writes made during the wait still count, as the answer may not include them.
+ */
 static void note_answer(ThinDisk *d, json_object *question, json_object *answer, uint64_t usec)
 {
         ThinFill *f = &d->fill;
@@ -180,7 +183,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         (void) snprintf(d->alert, sizeof(d->alert), "%s", json_get_string(row, "alert") ?: "");
         f->n_writes -= MIN(f->n_writes, json_get_uint(asked, "writes", 0));
         f->is_blind = !row;
-        if (!row) { /* it may be in the middle of a hot plug */
+        if (!row) { /* the disk may be in the middle of a hot plug */
                 thin_poll_guest(d->guest, now_usec() + AFTER_FAILURE_USEC);
                 return;
         }
@@ -200,7 +203,7 @@ static void note_answer(ThinDisk *d, json_object *question, json_object *answer,
         d->is_raw = json_get_bool(row, "raw", d->is_raw);
 }
 
-/* The images have grown on the source since they were measured here. */
+/* Has the disks measured again once the guest has arrived, since the images have grown on the source meanwhile. */
 static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
 {
         VEC_EACH (d, &w->disks)
@@ -210,7 +213,7 @@ static void note_arrival(ThinWatch *w, ThinGuest *g, bool is_arriving)
         g->is_admitted |= is_arriving;
 }
 
-/* Whether one of its thin disks has no room for what it has tried to write. */
+/* Whether one of the guest's thin disks is too small for what the guest has tried to write. */
 static bool needs_growth(const ThinWatch *w, const ThinGuest *g)
 {
         VEC_EACH (d, &w->disks)
@@ -238,7 +241,10 @@ static void resume(Job *j, const ThinGuest *g)
                 (void) fault_point("thin.resumed");
 }
 
-/* Plain QEMU asks nobody before it starts, so a pause is the only refusal. Whoever continues it accepts the risk. */
+/*
+ * Pauses a plain QEMU whose guest would see a thin disk's write errors. QEMU asks nobody before it starts, so a pause
+ * is the only refusal. A user who continues the guest accepts the risk.
+ */
 static void refuse_if_unsafe(Job *j, ThinGuest *g)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -288,8 +294,10 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
                 resume(j, g);
         if (str_eq(state, "running") && !g->is_admitted && thin_guest_get_agent(g) == AGENT_QEMU)
                 refuse_if_unsafe(j, g);
-        /* A write that failed just before the growth may pause it yet, and a guest may arrive paused. */
-        if (has_grown || may_resume || str_eq(state, "inmigrate") || (r < 0 && g->answer_usec == 0 && r != -ENOTSOCK))
+        /* A write that failed just before the growth may still pause the guest, and a guest may arrive paused. */
+        const bool may_pause_soon = has_grown || may_resume || str_eq(state, "inmigrate");
+        const bool may_be_starting = r < 0 && g->answer_usec == 0 && r != -ENOTSOCK;
+        if (may_pause_soon || may_be_starting)
                 thin_poll_guest(g, now_usec() + AGAIN_USEC);
         else if (r < 0 || is_paused)
                 thin_poll_guest(g, now_usec() + AFTER_FAILURE_USEC);
@@ -304,10 +312,12 @@ static ThinGuest *next_guest(const ThinWatch *w, enum guest_agent agent)
 {
         ThinGuest *best = NULL;
 
-        VEC_EACH (g, &w->guests)
-                if ((*g)->due_usec > 0 && !(*g)->is_being_asked && thin_guest_get_agent(*g) == agent &&
-                    (!best || (*g)->due_usec < best->due_usec))
+        VEC_EACH (g, &w->guests) {
+                bool is_waiting = (*g)->due_usec > 0 && !(*g)->is_being_asked && thin_guest_get_agent(*g) == agent;
+
+                if (is_waiting && (!best || (*g)->due_usec < best->due_usec))
                         best = *g;
+        }
         return best && best->due_usec <= now_usec() ? best : NULL;
 }
 
@@ -338,7 +348,9 @@ static void open_lane(Core *c, enum guest_agent agent)
                 if (!lane->is_busy && !idle)
                         idle = lane;
         }
-        if (!g || !idle || (is_any_busy && g->due_usec + OVERDUE_USEC > now_usec()))
+        if (!g || !idle)
+                return;
+        if (is_any_busy && g->due_usec + OVERDUE_USEC > now_usec())
                 return;
         idle->agent = agent;
         idle->is_busy = true;

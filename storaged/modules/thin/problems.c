@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/membership.h"
 #include "core/config/traits.h"
 #include "core/job/record.h"
@@ -61,66 +62,65 @@ static void check_disk(Problems *list, const ThinDisk *d)
         }
 }
 
-static int list_marks(Core *c, void *names, struct storaged_error *err)
+static int list_writer_locks(Core *c, void *names, struct storaged_error *err)
 {
         return record_list_names(&c->paths, &vg_writer_record_kind, names, err);
 }
 
 static int is_overdue(Core *c, void *name, struct storaged_error *err)
 {
-        AUTO(freep) char *mark = NULL;
+        AUTO(freep) char *lock_name = NULL;
         struct stat st;
 
-        if (record_path(&c->paths, &vg_writer_record_kind, name, &mark) < 0)
+        if (record_path(&c->paths, &vg_writer_record_kind, name, &lock_name) < 0)
                 return error_oom(err);
-        return stat(mark, &st) == 0 &&
+        return stat(lock_name, &st) == 0 &&
                (uint64_t) st.st_mtime * USEC_PER_SEC + OVERDUE_USEC < clock_usec(CLOCK_REALTIME);
 }
 
-/* The marks (modules/san/vg-writers.h) of other nodes that were lost or hang in their change. */
+/* Lists the writer locks (modules/san/vg-writers.h) of other nodes that were lost, or that hang in their change. */
 static int list_stuck(Job *j, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
-        int r = membership_check_quorum(c->members, err) ?: job_in_io_thread(j, list_marks, &names, err);
-
-        for (size_t i = 0; r >= 0 && i < names.n; i++) {
+        TRY(membership_check_quorum(c->members, err));
+        TRY(job_in_io_thread(j, list_writer_locks, &names, err));
+        for (size_t i = 0; i < names.n; i++) {
                 const char *at = strchr(names.items[i], '@');
                 const Member *m = at ? membership_find(c->members, at + 1) : NULL;
 
                 if (!m || m->is_local)
                         continue;
-                r = m->is_online ? job_in_io_thread(j, is_overdue, names.items[i], err) : 1;
-                if (r > 0)
+                if (!m->is_online || TRY(job_in_io_thread(j, is_overdue, names.items[i], err)) > 0)
                         strlist_append(ret, names.items[i]);
         }
-        if (r < 0)
-                return r;
         return 0;
 }
 
-/* It does not wait until a disk needs room, because only the administrator may be able to end this. */
-static void check_mark(Problems *list, const ThinStorage *s, const char *mark)
+/* Reports a stuck writer lock before any disk has to grow, because only the administrator may be able to remove it. */
+static void check_writer_lock(Problems *list, const ThinStorage *s, const char *lock_name)
 {
         const char *vg = storage_get_volume_group(config_find(list->core->config, s->id));
-        const char *node = vg ? str_skip(str_skip(mark, vg) ?: "", "@") : NULL;
+        const char *node = vg ? str_skip(str_skip(lock_name, vg) ?: "", "@") : NULL;
         Problem p = { "THIN_DISK_STUCK", SEVERITY_ERROR, s->id,
                       .alarm = { .name = ALARM, .detail = node, .is_immediate = true } };
         AUTO(strlist_deinit) StrList guests = STRLIST_INIT;
         AUTO(strbuf_deinit) StrBuf names = STRBUF_INIT;
 
-        VEC_EACH (d, &thin_module_state(list->core)->watch->disks)
-                if (node && d->storage == s && d->guest && d->fill.size < d->fill.limit &&
-                    !strlist_has(&guests, d->guest->process.id)) {
+        VEC_EACH (d, &thin_module_state(list->core)->watch->disks) {
+                bool may_grow = d->storage == s && d->guest && d->fill.size < d->fill.limit;
+
+                if (node && may_grow && !strlist_has(&guests, d->guest->process.id)) {
                         strbuf_addf(&names, "%sguest %s", guests.n > 0 ? ", " : "", d->guest->process.id);
                         list->has_failed |= strlist_adds(&guests, d->guest->process.id) < 0;
                 }
+        }
         if (!names.data)
                 return;
         p.remedy = problem_text(list,
                                 "bring that node or its paths back, or run `pvesm fence %s`, which cuts its guests "
                                 "off; or power it off and remove " VG_WRITERS_CLUSTER "/%s",
-                                node, mark);
+                                node, lock_name);
         problem_add(list, &p,
                     "node '%s' has not finished a change of volume group %s, so these guests are paused when their "
                     "thin disks need room: %s",
@@ -141,8 +141,8 @@ void problems_of_thin_disks(Problems *list)
         VEC_EACH (s, &w->storages) {
                 if (r < 0 || (*s)->failure || (*s)->pace.step == 0)
                         problem_undecided(list, ALARM, (*s)->id);
-                VEC_EACH (mark, &marks)
-                        check_mark(list, *s, *mark);
+                VEC_EACH (lock_name, &marks)
+                        check_writer_lock(list, *s, *lock_name);
         }
         VEC_EACH (d, &w->disks)
                 if (d->guest)

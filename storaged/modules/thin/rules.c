@@ -54,7 +54,9 @@ uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p)
 {
         uint64_t margin = thin_get_margin(f, p);
 
-        return f->size >= f->limit ? 0 : f->size > margin ? f->size - margin : 1;
+        if (f->size >= f->limit)
+                return 0;
+        return f->size > margin ? f->size - margin : 1;
 }
 
 static uint64_t get_bound(uint64_t end, const ThinPace *p)
@@ -63,8 +65,8 @@ static uint64_t get_bound(uint64_t end, const ThinPace *p)
 }
 
 /*
- * Each extension may add a segment, and the cost of every LVM command grows with the square of their number. But at the
- * bound itself, the smallest trim would cost the guest a pause.
+ * Grows the device close to its bound, because each extension may add a segment, and the cost of every LVM command
+ * grows with the square of their number. At the bound itself, the smallest trim would cost the guest a pause.
  */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 {
@@ -75,12 +77,17 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
         return MIN(f->limit, most);
 }
 
-/* Half of the growth stays, or a guest that trims all the time would grow by single steps. */
+/*
+ * The volume keeps a quarter of its image's size, or the disk of a guest that trims all the time would grow by single
+ * steps.
+ */
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end)
 {
         uint64_t cut = MAX(f->highest, image_end + image_end / 4);
 
-        if (image_end == 0 || f->is_blind || f->above > 0 || f->size <= get_bound(image_end, p) + p->extent)
+        const bool is_end_known = image_end > 0 && !f->is_blind && f->above == 0;
+
+        if (!is_end_known || f->size <= get_bound(image_end, p) + p->extent)
                 return 0;
         return cut + 2 * p->step + MAX(p->extent, p->step / 4) <= f->size ? cut : 0;
 }

@@ -10,10 +10,10 @@
 #define THIN_POLL_IDLE_USEC (750 * USEC_PER_MSEC)
 #define THIN_WRITE_COST (UINT64_C(256) << 10) /* the smallest write may take a cluster and a table */
 
-/* Of a storage, on this node. */
+/* How a storage's thin disks grow on this node. */
 typedef struct ThinPace {
         uint64_t step;       /* the property thin-step, in bytes */
-        uint64_t delay_usec; /* from a disk's need to its larger device, including the wait for other disks */
+        uint64_t delay_usec; /* the time from a disk's need to its larger device, including the wait for other disks */
         uint64_t extent;     /* the unit of a volume's size */
 } ThinPace;
 
@@ -23,34 +23,37 @@ typedef struct ThinTrend {
         uint64_t usec, end; /* when the present period began, and the image's end at that time */
 } ThinTrend;
 
-/* All in bytes. */
+/* How full a thin disk is. All sizes are in bytes. */
 typedef struct ThinFill {
-        uint64_t size, limit;       /* of the device: now, and at most */
+        uint64_t size, limit;       /* the device's size now, and at most */
         uint64_t end;               /* the image reaches, or wants to reach, at least this far */
         uint64_t highest;           /* how far QEMU says that it has written */
-        uint64_t above;             /* in a backup's overlays, which will be merged into it */
-        uint64_t rate;              /* a second; the recent peak */
-        uint64_t written, n_writes; /* since QEMU, or the kernel for it, was last asked */
+        uint64_t above;             /* the data in a backup's overlays, which will be merged into the image */
+        uint64_t rate;              /* the recent peak of the writes, in bytes a second */
+        uint64_t written, n_writes; /* the bytes and writes since QEMU or the kernel's trace was last asked */
         ThinTrend trend;
         bool is_exact;       /* QEMU has written at `end`, so no earlier guest has got further */
         bool is_blind;       /* QEMU does not answer, or does not report this device */
         bool is_space_short; /* the group has no space for growth that is not urgent */
 } ThinFill;
 
-/* The room at which the disk grows: ten minutes at the guest's rate, as far as the bound on its size allows. */
+/*
+ * Returns the free space at which the disk grows: ten minutes at the guest's rate, as far as the bound on its size
+ * allows.
+ */
 uint64_t thin_get_margin(const ThinFill *f, const ThinPace *p);
-/* The offset at which that is reached; 0: it has its full size. */
+/* Returns the offset at which only the margin is left, or 0 if the device has its full size. */
 uint64_t thin_get_threshold(const ThinFill *f, const ThinPace *p);
 /* Whether the guest may be paused unless the disk grows now. */
 bool thin_is_urgent(const ThinFill *f, const ThinPace *p);
-/* The size to extend it to now; 0: it has room. */
+/* Returns the size to extend the device to now, or 0 if it has enough free space. */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
 /*
- * For a volume that takes more than 1.5 times its image plus two steps: the offset behind which it keeps two steps.
- * 0: it stays as it is. The cut is never below f->highest, which no trim lowers.
+ * Returns the offset behind which a volume keeps only two steps, or 0 if the volume stays as it is. Only a volume that
+ * takes more than 1.5 times its image plus two steps is cut. The cut is never below f->highest, which no trim lowers.
  */
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end);
-/* Until the guest would be paused. */
+/* Estimates the time until the guest would be paused. */
 uint64_t thin_get_usec_left(const ThinFill *f);
 /* Whether the writes since the last answer may have passed the threshold. */
 bool thin_needs_poll(const ThinFill *f, const ThinPace *p);
@@ -59,7 +62,7 @@ bool thin_may_overflow(const ThinFill *f);
 
 /* Notes that the image reaches to `end` at that time. */
 void thin_note_trend(ThinTrend *t, uint64_t end, uint64_t usec);
-/* A peak counts at once, and is forgotten slowly. */
+/* Update the peak rate and the delay. A new peak counts at once, and is forgotten slowly. */
 uint64_t thin_fade_rate(uint64_t rate, uint64_t usec);
 uint64_t thin_raise_rate(uint64_t rate, uint64_t bytes, uint64_t usec);
 uint64_t thin_note_delay(uint64_t delay_usec, uint64_t measured_usec);

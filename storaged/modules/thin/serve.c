@@ -15,8 +15,10 @@
 #include "modules/thin/watch.h"
 #include "wire/json-rows.h"
 
-#define LIST_INTERVAL_USEC (120 * USEC_PER_SEC) /* for what was changed with LVM's own commands */
-#define LIST_DISK_USEC (USEC_PER_SEC / 2)       /* at least that for each disk, which bounds the cost */
+#define LIST_INTERVAL_USEC (120 * USEC_PER_SEC) /* the disks are listed again to notice changes by LVM's own commands \
+                                                 */
+#define LIST_DISK_USEC (USEC_PER_SEC / 2) /* the interval is at least this long for each disk, which bounds the cost \
+                                           */
 #define LIST_RETRY_USEC (5 * USEC_PER_SEC)
 #define RETRY_USEC USEC_PER_SEC
 #define REST_FACTOR 4 /* early growth takes at most a fifth of the time, so that other changes get the group's lock */
@@ -44,7 +46,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
                 return -ENOMEM;
         d = thin_find_disk(w, device);
         if (!d->storage || !str_eq(d->uuid, json_get_string(row, "uuid")) || size < d->fill.size) {
-                uint64_t judged_pid = d->judged_pid; /* or a reduction that fails would be repeated for ever */
+                uint64_t judged_pid = d->judged_pid; /* kept, or a reduction that fails would be repeated for ever */
 
                 free(d->failure);
                 *d = (ThinDisk) { .device = device, .storage = s, .judged_pid = judged_pid };
@@ -55,7 +57,7 @@ static int note_disk(ThinWatch *w, ThinStorage *s, json_object *row)
                 thin_poll_guest(d->guest, now_usec());
         }
         (void) snprintf(d->volname, sizeof(d->volname), "%s", json_get_string(row, "volume") ?: "");
-        d->storage = s; /* of several on one group, any will do */
+        d->storage = s; /* if several storages share the group, any of them will do */
         d->fill.size = size;
         d->fill.is_space_short = false;
         d->listed_limit = limit;
@@ -145,7 +147,10 @@ static ThinDisk *find_again(const Job *j, const ThinDisk *was)
         return d && str_eq(d->uuid, was->uuid) ? d : NULL;
 }
 
-/* QEMU knows only what it has written itself. If this fails, its first new cluster tells. */
+/*
+ * Reads where the image ends, since QEMU knows only what it has written itself. If this fails, QEMU's first new cluster
+ * shows the end.
+ */
 static void measure(Job *j, const ThinDisk *was)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -241,13 +246,18 @@ static void grow(Job *j, const ThinDisk *was)
         }
 }
 
-/* An estimate alone takes no space, unless the kernel can't check it. Returns the disk if it still has to grow. */
+/*
+ * Checks an estimated need against the kernel's trace of writes, if there is one. Returns the disk if it still has to
+ * grow.
+ */
 static const ThinDisk *confirm_need(Job *j, const ThinDisk *wanting)
 {
         const ThinDisk was = *wanting;
         ThinDisk *d;
 
-        if (!was.fill.is_blind || !was.is_traced || was.fill.written == 0 || was.is_behind)
+        const bool is_estimate = was.fill.is_blind && was.fill.written > 0 && !was.is_behind;
+
+        if (!is_estimate || !was.is_traced)
                 return wanting;
         measure(j, &was);
         d = find_again(j, &was);
@@ -263,7 +273,7 @@ static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
         uint64_t left_a = thin_get_usec_left(&a->fill), left_b = thin_get_usec_left(&b->fill);
         uint64_t failed_a = a->failure ? a->retry_usec : 0, failed_b = b->failure ? b->retry_usec : 0;
 
-        if (failed_a != failed_b) /* or two that fail slowly would take all turns */
+        if (failed_a != failed_b) /* failed disks go last, or two that fail slowly would take all turns */
                 return failed_a < failed_b;
         if (a->is_behind != b->is_behind)
                 return a->is_behind;
@@ -275,10 +285,13 @@ static const ThinDisk *next_to_grow(const ThinWatch *w, const ThinStorage *s)
         const ThinDisk *best = NULL;
         uint64_t now = now_usec();
 
-        VEC_EACH (d, &w->disks)
-                if (d->storage == s && d->wanted_usec > 0 && d->retry_usec <= now &&
-                    (s->full_until_usec <= now || d->is_behind) && (!best || is_more_urgent(d, best)))
+        VEC_EACH (d, &w->disks) {
+                bool is_due = d->storage == s && d->wanted_usec > 0 && d->retry_usec <= now &&
+                              (s->full_until_usec <= now || d->is_behind);
+
+                if (is_due && (!best || is_more_urgent(d, best)))
                         best = d;
+        }
         return best;
 }
 
@@ -286,14 +299,16 @@ static const ThinDisk *next_to_measure(const ThinWatch *w, const ThinStorage *s)
 {
         const ThinDisk *best = NULL;
 
-        VEC_EACH (d, &w->disks)
-                if (d->storage == s && d->guest && !d->is_measured && !d->is_behind &&
-                    (!best || d->measured_usec < best->measured_usec))
+        VEC_EACH (d, &w->disks) {
+                bool is_due = d->storage == s && d->guest && !d->is_measured && !d->is_behind;
+
+                if (is_due && (!best || d->measured_usec < best->measured_usec))
                         best = d;
+        }
         return best;
 }
 
-/* One of each kind of work, so that none keeps the others waiting. */
+/* Does one extension, one listing and one measurement at most, so that no kind of work keeps the others waiting. */
 static int serve_once(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -324,8 +339,10 @@ static const BackgroundTask serve_background_task = { .name = "grow", .run = ser
 
 void thin_serve(Core *c, ThinStorage *s)
 {
-        if (!background_task_has(c, &serve_background_task, s->id) &&
-            (s->list_usec <= now_usec() || next_to_grow(thin_module_state(c)->watch, s) ||
-             next_to_measure(thin_module_state(c)->watch, s)))
+        const ThinWatch *w = thin_module_state(c)->watch;
+
+        if (background_task_has(c, &serve_background_task, s->id))
+                return;
+        if (s->list_usec <= now_usec() || next_to_grow(w, s) || next_to_measure(w, s))
                 (void) background_task_add(c, &serve_background_task, s->id, s); /* the next tick tries again */
 }

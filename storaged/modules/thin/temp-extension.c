@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The record of a loan is written before the volume is extended, and removed after it was reduced again. Reducing is
- * safe only while nothing writes. So it happens under the storage's lock, which keeps others from activating the
- * volume, and while the volume is closed. A running guest is paused only while its device is shortened, and we hold
- * its monitor, so nobody can continue it. The volume follows afterwards.
+ * The record of a temporary extension is written before the volume is extended, and removed after it was reduced again.
+ * Reducing is safe only while nothing writes. So it happens under the storage's lock, which keeps others from
+ * activating the volume, and while the volume is closed. A running guest is paused only while its device is shortened,
+ * and storaged holds its monitor, so nobody can continue it. The logical volume is reduced afterwards.
  */
 #include "modules/thin/temp-extension.h"
 
@@ -40,16 +40,16 @@ typedef struct TempExtension {
         Job *job;
         const char *volid, *volname;
         char storage[STORAGE_ID_MAX];
-        bool is_short;       /* it has less than the disk's full size */
-        bool is_pool_client; /* the request comes from the process that has activated the volume */
-        bool is_of_daemon;   /* the borrower's process does not end with its copy */
-        bool is_surplus;     /* nothing was lent, so the record only stands for the pause */
-        uint64_t cut;        /* of a surplus: see thin_get_cut() */
+        bool is_short;          /* the extension has not reached the disk's full size */
+        bool is_from_activator; /* the request comes from the process that has activated the volume */
+        bool is_of_daemon;      /* the client is a daemon, whose process does not end with its copy */
+        bool is_surplus;        /* nothing was extended, so the record only stands for the guest's pause */
+        uint64_t cut;           /* where to cut surplus space; see thin_get_cut() */
         ClusterLock *lock;
         VolumeRecords *records;
         Worker *worker;
         Inventory guests;
-        const Guest *guest; /* that runs on it; or NULL */
+        const Guest *guest; /* the guest that runs on the volume; or NULL */
         QmpHold monitor;
         GuestControl control;
         struct storaged_error *err;
@@ -71,7 +71,7 @@ static int temp_extension_init(TempExtension *l, Job *j, const char *volid, stru
         return volid ? volid_split(volid, l->storage, &l->volname, err) : error_oom(err);
 }
 
-/* `paused`: a guest that we are about to pause; or NULL. */
+/* Writes the record. `paused` is a guest that is about to be paused, or NULL. */
 static int save(TempExtension *l, const Guest *paused)
 {
         AUTO_JSON *record = json_object_new_object();
@@ -92,12 +92,12 @@ static int check_lease(TempExtension *l)
         if (l->records->is_shared_disk || volume_access_next(l->records, &(VolumeAccess) { TO_GROW, here }, NULL) < 0)
                 return error_set(l->err, -ESTALE, "volume '%s' may be in use on another node", l->volid);
         if (volume_access_next(l->records, &(VolumeAccess) { TO_CHANGE, here }, NULL) < 0 ||
-            (!l->is_pool_client && volume_find_activator(l->records, here)))
+            (!l->is_from_activator && volume_find_activator(l->records, here)))
                 return error_set(l->err, -EAGAIN, "volume '%s' is part of a running task", l->volid);
         return 0;
 }
 
-/* Hangs for as long as the LUNs do, so no lock must be held. */
+/* Waits for the storage's LUNs. This hangs for as long as they do, so the caller must hold no lock. */
 static int await_luns(TempExtension *l)
 {
         return job_thin_await(l->job, &(ThinCall) { &l->worker, l->storage }, l->err);
@@ -157,19 +157,25 @@ static int ask_libvirt(TempExtension *l, const DiskRef *drive, const char *op, j
                                TEXTS("disk", drive->slot, "volname", volid_get_file_name(l->volname)), ret, l->err);
 }
 
-/* Jobs and exports write while the guest is paused. */
+/* Fails with -EAGAIN if QEMU has block jobs or exports, which write even while the guest is paused. */
 static int check_only_guest_writes(TempExtension *l, const DiskRef *drive)
 {
         AUTO_JSON *jobs = NULL, *exports = NULL;
-        int r = is_libvirt(l) ? ask_libvirt(l, drive, "stack-check", NULL) : ask(l, "query-jobs", &jobs) ?: ask(l, "query-block-exports", &exports);
-
-        r = r ?: job_guest_get_state(l->job, &l->control, l->err);
-        if (r < 0)
-                return r;
-        return r == RUN_RUNNING && json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
+        if (is_libvirt(l)) {
+                TRY(ask_libvirt(l, drive, "stack-check", NULL));
+        } else {
+                TRY(ask(l, "query-jobs", &jobs));
+                TRY(ask(l, "query-block-exports", &exports));
+        }
+        if (TRY(job_guest_get_state(l->job, &l->control, l->err)) != RUN_RUNNING)
+                return -EAGAIN;
+        return json_count_rows(jobs) + json_count_rows(exports) == 0 ? 0 : -EAGAIN;
 }
 
-/* -EAGAIN: it does not know, or a backup script has just added an overlay. */
+/*
+ * Asks libvirt how far the guest has written. Fails with -EAGAIN if libvirt does not know, or a backup script has just
+ * added an overlay.
+ */
 static int read_written_of_libvirt(TempExtension *l, const DiskRef *drive, uint64_t *ret)
 {
         AUTO_JSON *stack = NULL;
@@ -202,18 +208,21 @@ static int read_written(TempExtension *l, const DiskRef *drive, uint64_t *ret)
         return (is_libvirt(l) ? read_written_of_libvirt : read_written_of_qemu)(l, drive, ret);
 }
 
-/* Pausing flushes the image's tables, but does not report if that has failed. So QEMU's own count is a lower bound. */
+/*
+ * Shortens the paused guest's device, but never below what QEMU says it has written. Pausing flushes the image's
+ * tables, but does not report a failed flush.
+ */
 static int trim_paused(TempExtension *l, const DiskRef *drive)
 {
         uint64_t written = 0, later = 0;
         char offset[24];
-        int r = read_written(l, drive, &written);
-
+        TRY(read_written(l, drive, &written));
         (void) fault_point("loan.paused");
         (void) snprintf(offset, sizeof(offset), "%" PRIu64, MAX(written, l->cut));
-        r = r ?: act(l, "thin-trim", "paused-at", offset, NULL) ?: read_written(l, drive, &later);
-        /* libvirt or a second monitor can resume it. The watcher then restores the device. */
-        return r < 0 || later == written ? r : error_set(l->err, -EIO, "somebody has resumed its guest meanwhile");
+        TRY(act(l, "thin-trim", "paused-at", offset, NULL));
+        TRY(read_written(l, drive, &later));
+        /* libvirt or a second monitor can resume the guest. The watcher then restores the device. */
+        return later == written ? 0 : error_set(l->err, -EIO, "somebody has resumed its guest meanwhile");
 }
 
 static int resume(TempExtension *l)
@@ -232,7 +241,9 @@ static int trim_running(TempExtension *l, const DiskRef *drive)
         TRY(job_guest_await_turn(l->job, &l->control, l->err));
         TRY(check_only_guest_writes(l, drive));
         TRY(save(l, l->guest));
-        r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err) ?: trim_paused(l, drive);
+        r = job_guest_pause(l->job, &l->control, NULL, NULL, l->err);
+        if (r == 0)
+                r = trim_paused(l, drive);
         has_failed = r < 0;
         r = resume(l);
         if (r >= 0 && has_failed)
@@ -244,9 +255,12 @@ static int trim_running(TempExtension *l, const DiskRef *drive)
         return act(l, "thin-trim", "resumed", "1", NULL);
 }
 
-/* --- ending a loan */
+/* --- ending a temporary extension */
 
-/* A task that we have waited for may go on under its `lock:`. It would wait only 5 s for the monitor that we hold. */
+/*
+ * Takes the guest's lock, and fails with -EAGAIN if its configuration has a `lock:` line. The task behind that line
+ * would wait only 5 s for the monitor that storaged holds.
+ */
 static int lock_guest(TempExtension *l, const Guest *owner, int *ret_fd)
 {
         AUTO(inventory_deinit) Inventory configs = { 0 };
@@ -285,7 +299,9 @@ static int trim(TempExtension *l)
         AUTO(closep) int config_lock = -EBADF;
         int r;
 
-        if (l->guest && (!drive || !drive->node_name || l->guest->lock || is_libvirt(l)))
+        const bool can_pause = drive && drive->node_name && !l->guest->lock && !is_libvirt(l);
+
+        if (l->guest && !can_pause)
                 return -EAGAIN;
         if (owner)
                 TRY(lock_with_guest(l, owner, &config_lock));
@@ -295,7 +311,10 @@ static int trim(TempExtension *l)
         return r == -EBUSY && drive ? trim_running(l, drive) : r;
 }
 
-/* -EIO is not tried again: the image is damaged, or each attempt would pause its guest. */
+/*
+ * Removes the record, or asks for a retry. -EIO is not retried: the image is damaged, or each attempt would pause its
+ * guest.
+ */
 static int conclude(TempExtension *l, int r)
 {
         AUTO_JSON *record = NULL;
@@ -306,16 +325,13 @@ static int conclude(TempExtension *l, int r)
                 log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
         else if (r < 0 && r != -ENOENT)
                 return r;
-        r = job_record_read(l->job, &temp_extension_record_kind, l->volid, &record, l->err);
-        if (r < 0 || json_get(record, "paused")) {
-                if (r != 0)
-                        return r;
+        TRY(job_record_read(l->job, &temp_extension_record_kind, l->volid, &record, l->err));
+        if (json_get(record, "paused"))
                 return BACKGROUND_E_AGAIN;
-        }
         return job_record_remove(l->job, &temp_extension_record_kind, l->volid, NULL, l->err);
 }
 
-static int lend(TempExtension *l, json_object **ret)
+static int extend(TempExtension *l, json_object **ret)
 {
         bool was_short = l->is_short;
         int r = act(l, "thin-lend", NULL, NULL, ret);
@@ -330,16 +346,18 @@ static bool is_being_filled(const TempExtension *l)
         return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
 }
 
-/* If it fails, the borrower keeps what it has. */
-static void lend_more(TempExtension *l)
+/* Tries to bring a short extension to the full size. After a failure, the client keeps what it has. */
+static void extend_more(TempExtension *l)
 {
         const Core *c = job_get_core(l->job);
         AUTO_JSON *answer = NULL;
 
-        l->is_pool_client = l->is_short = true;
-        /* The borrower may have returned it while we waited for the lock. */
-        if (lock(l) < 0 || record_exists(&c->paths, &temp_extension_record_kind, l->volid) <= 0 ||
-            !(volume_find_activator(l->records, c->node) || is_being_filled(l)) || lend(l, &answer) < 0)
+        l->is_from_activator = l->is_short = true;
+        /* The client may have ended the extension during the wait for the lock. */
+        const bool is_still_needed = lock(l) >= 0 &&
+                                     record_exists(&c->paths, &temp_extension_record_kind, l->volid) > 0 &&
+                                     (volume_find_activator(l->records, c->node) || is_being_filled(l));
+        if (!is_still_needed || extend(l, &answer) < 0)
                 log_debug("%s", l->err->text);
 }
 
@@ -358,7 +376,7 @@ static int collect(Job *j, json_object *record, struct storaged_error *err)
         if (r >= 0 && !paused && is_being_filled(&l))
                 r = -EAGAIN;
         if (r == -EAGAIN && json_get_bool(record, "short", false))
-                lend_more(&l);
+                extend_more(&l);
         if (r >= 0 && paused)
                 r = l.guest && str_eq(l.guest->started, paused) ? resume(&l) : save(&l, NULL);
         return conclude(&l, r < 0 || l.is_surplus ? r : trim(&l));
@@ -380,7 +398,7 @@ static int collect_all(Job *j, void *data, struct storaged_error *err)
         return result;
 }
 
-/* --- room that nobody has borrowed */
+/* --- surplus space after a trim */
 
 typedef struct Surplus {
         char *volid;
@@ -398,40 +416,46 @@ static int check_no_record(const TempExtension *l)
         return record_exists(&job_get_core(l->job)->paths, &temp_extension_record_kind, l->volid) == 0 ? 0 : -EAGAIN;
 }
 
-/* The watcher's figures may be outdated by now, or be those of a layer that has become a snapshot. */
+/*
+ * Measures the image again: the watcher's figures may be outdated, or be those of a layer that has become a snapshot.
+ */
 static int find_cut(TempExtension *l, const DiskRef *drive, const ThinPace *pace)
 {
         AUTO_JSON *image = NULL;
         ThinFill fill = { 0 };
-        int r = job_thin_ask(l->job, &(ThinCall) { &l->worker, l->storage, l->volname }, "thin-measure", &image,
-                             l->err);
-
-        r = r ?: job_guest_await_turn(l->job, &l->control, l->err) ?: read_written(l, drive, &fill.highest);
+        TRY(job_thin_ask(l->job, &(ThinCall) { &l->worker, l->storage, l->volname }, "thin-measure", &image, l->err));
+        TRY(job_guest_await_turn(l->job, &l->control, l->err));
+        TRY(read_written(l, drive, &fill.highest));
         fill.size = json_get_uint(image, "size", 0);
         l->cut = thin_get_cut(&fill, pace, json_get_uint(image, "end", 0));
-        return r;
+        return 0;
 }
 
 static int trim_surplus(TempExtension *l, const ThinPace *pace)
 {
         Core *c = job_get_core(l->job);
-        const DiskRef *drive = guest_find_drive(l->guest, l->volid);
         AUTO(closep) int config_lock = -EBADF;
+        const DiskRef *drive;
         int r;
 
+        TRY(check_no_record(l));
+        TRY(check_lease(l));
+        TRY(find_guest(l));
+        drive = guest_find_drive(l->guest, l->volid);
         if (!drive)
                 return 0; /* the watcher looks again at the next start */
         if (l->guest->lock || !str_eq(l->guest->state ?: "running", "running") ||
             !(is_libvirt(l) ? drive->slot : drive->node_name))
                 return -EAGAIN;
-        r = lock_with_guest(l, l->guest, &config_lock);
-        r = r ?: check_no_record(l) ?: find_cut(l, drive, pace);
-        if (r < 0 || l->cut == 0)
-                return r;
+        TRY(lock_with_guest(l, l->guest, &config_lock));
+        TRY(check_no_record(l));
+        TRY(find_cut(l, drive, pace));
+        if (l->cut == 0)
+                return 0;
         r = trim_running(l, drive);
-        background_task_schedule(c, &temp_extension_background_task,
-                                 0);                /* it removes the record, and resumes the guest if we could not */
-        if (r < 0 && r != -EAGAIN && r != -EBUSY) { /* each attempt would pause the guest */
+        /* The background task removes the record, and resumes the guest if that has failed here. */
+        background_task_schedule(c, &temp_extension_background_task, 0);
+        if (r < 0 && r != -EAGAIN && r != -EBUSY) { /* no retry, since each attempt would pause the guest */
                 log_warning("volume '%s' keeps its unused room until `pvesm reclaim`: %s", l->volid, l->err->text);
                 return 0;
         }
@@ -445,7 +469,8 @@ static int return_surplus(Job *j, void *data, struct storaged_error *err)
         int r = temp_extension_init(&l, j, s->volid, err);
 
         l.is_surplus = true;
-        r = r ?: check_no_record(&l) ?: check_lease(&l) ?: find_guest(&l) ?: trim_surplus(&l, &s->pace);
+        if (r == 0)
+                r = trim_surplus(&l, &s->pace);
         return r >= 0 || r == -ESTALE || r == -ENOENT ? 0 : BACKGROUND_E_AGAIN;
 }
 
@@ -457,26 +482,22 @@ static const BackgroundTask surplus_background_task = {
         .retry_max_usec = 600 * USEC_PER_SEC,
 };
 
-/* Without memory, the volume keeps its room. */
 void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace)
 {
-        Surplus *s = calloc(1, sizeof(*s));
+        Surplus *s = xcalloc(1, sizeof(*s));
 
-        if (!s)
-                return;
-        s->pace = *pace;
-        if (str_printf(&s->volid, "%s:%s", storage, volname) < 0 ||
-            background_task_has(c, &surplus_background_task, s->volid))
+        *s = (Surplus) { xasprintf("%s:%s", storage, volname), *pace };
+        if (background_task_has(c, &surplus_background_task, s->volid))
                 surplus_free(s);
         else
                 (void) background_task_add(c, &surplus_background_task, s->volid, s);
 }
 
 /*
- * --- the room of a snapshot that Proxmox VE has taken of a running guest
+ * --- the spare space of a snapshot that Proxmox VE has taken of a running guest
  *
- * It keeps the device open for writing, so only QEMU knows that the image is read-only. That changes only for a merge,
- * before which Proxmox VE locks the guest and waits for the storage's lock.
+ * QEMU keeps the snapshot's device open for writing, so only QEMU knows that the image is read-only. That changes only
+ * for a merge, before which Proxmox VE locks the guest and waits for the storage's lock.
  */
 
 static bool is_only_read(json_object *nodes, json_object *stats, const char *path)
@@ -503,7 +524,7 @@ static int ask_with(TempExtension *l, const char *command, const char *flag, jso
         return args ? job_qmp(l->job, NULL, l->guest, command, args, ret, l->err) : error_oom(l->err);
 }
 
-/* In the middle of the snapshot, the guest does not have the volume open. */
+/* Finds the guest by its configuration, since in the middle of a snapshot the guest does not have the volume open. */
 static int find_unlocked_guest(TempExtension *l)
 {
         const InventoryQuery query = { .depth = INVENTORY_VISIBLE, .volid = l->volid, .part = INVENTORY_UNDER_LOCK };
@@ -521,21 +542,32 @@ static int find_unlocked_guest(TempExtension *l)
         return l->guest->is_running ? 0 : -ENOENT;
 }
 
-/* `id`: VOLUME@SNAPSHOT. What this leaves, the guest's next start returns. */
+static int trim_if_only_read(TempExtension *l, const char *snapshot)
+{
+        AUTO_JSON *place = NULL, *nodes = NULL, *stats = NULL;
+
+        TRY(find_unlocked_guest(l));
+        TRY(job_volume_by_id(l->job, (VolumeCall) { VOLUME_PATH }, l->volid, TEXTS("snapshot", snapshot), &place,
+                             l->err));
+        TRY(lock(l));
+        TRY(find_unlocked_guest(l));
+        TRY(ask_with(l, "query-named-block-nodes", "flat", &nodes));
+        TRY(ask_with(l, "query-blockstats", "query-nodes", &stats));
+        if (!is_only_read(nodes, stats, json_get_string(place, "path") ?: ""))
+                return 0;
+        return act(l, "thin-trim", "snapshot", snapshot, NULL);
+}
+
+/* Reduces the snapshot `id`, which is VOLUME@SNAPSHOT. After a failure, the guest's next start returns the space. */
 static int trim_snapshot(Job *j, void *id, struct storaged_error *err)
 {
         const char *snapshot = strrchr(id, '@') + 1;
         AUTO(freep) char *volid = strndup(id, (size_t) (snapshot - 1 - (char *) id));
-        AUTO_JSON *place = NULL, *nodes = NULL, *stats = NULL;
         AUTO(temp_extension_deinit) TempExtension l;
-        int r = temp_extension_init(&l, j, volid, err) ?: find_unlocked_guest(&l);
+        int r = temp_extension_init(&l, j, volid, err);
 
-        r = r ?: job_volume_by_id(j, (VolumeCall) { VOLUME_PATH }, volid, TEXTS("snapshot", snapshot), &place, err);
-        r = r ?: lock(&l) ?: find_unlocked_guest(&l);
-        r = r ?: ask_with(&l, "query-named-block-nodes", "flat", &nodes);
-        r = r ?: ask_with(&l, "query-blockstats", "query-nodes", &stats);
-        if (r >= 0 && is_only_read(nodes, stats, json_get_string(place, "path") ?: ""))
-                r = act(&l, "thin-trim", "snapshot", snapshot, NULL);
+        if (r == 0)
+                r = trim_if_only_read(&l, snapshot);
         if (r == -EAGAIN || r == -EBUSY || r == -ETIMEDOUT)
                 return BACKGROUND_E_AGAIN;
         if (r < 0 && err->code < 0)
@@ -543,7 +575,7 @@ static int trim_snapshot(Job *j, void *id, struct storaged_error *err)
         return 0;
 }
 
-static const BackgroundTask snapshot_room_background_task = {
+static const BackgroundTask snapshot_trim_background_task = {
         .name = "reduce-snapshot",
         .run = trim_snapshot,
         .free_data = free,
@@ -556,14 +588,16 @@ static void on_volume(Core *c, const BackgroundEvent *e)
         const StorageConfig *s = c->config ? config_find(c->config, e->storage) : NULL;
         char *id = NULL;
 
-        if (!str_eq(e->action, "step_chain") || !e->snapshot || !s || !s->type ||
-            !type_find_action(s->type, "thin-trim") || !inventory_has_file(c, GUEST_QM) ||
-            str_printf(&id, "%s:%s@%s", e->storage, e->volname, e->snapshot) < 0)
+        const bool is_snapshot_step = str_eq(e->action, "step_chain") && e->snapshot;
+        const bool can_trim = s && s->type && type_find_action(s->type, "thin-trim");
+
+        if (!is_snapshot_step || !can_trim || !inventory_has_file(c, GUEST_QM))
                 return;
-        if (background_task_has(c, &snapshot_room_background_task, id))
+        id = xasprintf("%s:%s@%s", e->storage, e->volname, e->snapshot);
+        if (background_task_has(c, &snapshot_trim_background_task, id))
                 free(id);
         else
-                (void) background_task_add(c, &snapshot_room_background_task, id, id);
+                (void) background_task_add(c, &snapshot_trim_background_task, id, id);
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)
@@ -608,7 +642,7 @@ static int open_request(TempExtension *l, Job *j, const char *volid, struct stor
         const StorageConfig *s =
                 temp_extension_init(l, j, volid, err) < 0 ? NULL : core_find_usable(job_get_core(j), l->storage, err);
 
-        l->is_pool_client = true;
+        l->is_from_activator = true;
         if (s && !type_find_action(s->type, "thin-lend"))
                 return error_set(err, -EOPNOTSUPP, "storage '%s' has no thin disks", s->id);
         return s ? lock(l) : err->code;
@@ -624,7 +658,10 @@ static int begin_run(Job *j, void *volid, json_object **ret, struct storaged_err
         if (r >= 0 && volume_is_free(l.records))
                 return error_set_param(err, -EINVAL, "volume", "volume '%s' is not active: activate it first", l.volid);
         l.is_of_daemon = r >= 0 && !volume_find_activator(l.records, c->node);
-        r = r ?: save(&l, NULL) ?: lend(&l, &answer);
+        if (r == 0)
+                r = save(&l, NULL);
+        if (r == 0)
+                r = extend(&l, &answer);
         background_task_reset_pause(c, &temp_extension_background_task);
         background_task_schedule(c, &temp_extension_background_task, temp_extension_background_task.retry_first_usec);
         if (r < 0)
@@ -644,10 +681,7 @@ static int end_run(Job *j, void *volid, json_object **ret, struct storaged_error
 
 static void begin(Core *c, JobSpec spec, const char *volname, reply_fn fn, void *userdata)
 {
-        char *volid = NULL;
-
-        (void) str_printf(&volid, "%s:%s", spec.id, volname); /* the job reports it */
-        spec.data = volid;
+        spec.data = xasprintf("%s:%s", spec.id, volname);
         spec.free_data = free;
         job_begin(c, &spec, fn, userdata);
 }

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Room that a thin disk has only for a while: for a job of Proxmox VE, which fails at the end of the device instead of
+ * Space that a thin disk has only for a while: for a job of Proxmox VE, which fails at the end of the device instead of
  * waiting, or for data that its guest has trimmed since.
  */
 #include "core/job/background-task.h"
 #include "modules/thin/rules.h"
 
-/* Lends it to the process that has activated the volume here. Reply: {"size", "warning"?}. Both copy their texts. */
+/* Extends the volume for the process that has activated it here. Replies {"size", "warning"?}. Copies its texts. */
 void temp_extension_begin(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
-/* That process is done with the volume. */
+/* Reduces the volume again, because the process is done with it. Copies its texts. */
 void temp_extension_end(Core *c, const char *storage, const char *volname, reply_fn fn, void *userdata);
 /* Applies thin_get_cut() to the disk of a running guest, as soon as nothing else works on it. */
 void temp_extension_return_surplus(Core *c, const char *storage, const char *volname, const ThinPace *pace);
-/* Ends the loans of processes that have ended. */
+/* Ends the temporary extensions of processes that have ended. */
 extern const BackgroundTask temp_extension_background_task;

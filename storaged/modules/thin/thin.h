@@ -4,10 +4,13 @@
 #include "core/job/background-task.h"
 
 extern const BackgroundTask thin_background_task;
-/* After the jobs have ended, and before guest_agents_end(). */
+/* Frees the watcher's state. Call this after the jobs have ended, and before guest_agents_end(). */
 void thin_end_watch(Core *c);
 
 struct Problems;
 void problems_of_thin_disks(struct Problems *list);
-/* A worker that is killed in one leaves its group marked for all nodes, and maybe the guest's device suspended. */
+/*
+ * Counts the changes under way, for which a stop waits. A worker that is killed in a change leaves the group's writer
+ * lock behind, and maybe the guest's device suspended.
+ */
 unsigned thin_count_changes(const Core *c);

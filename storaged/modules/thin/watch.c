@@ -20,7 +20,7 @@
 #define SECTOR 512
 #define PAGE 4096
 #define FIRST_DELAY_USEC USEC_PER_SEC        /* assumed until an extension was measured */
-#define BUSY_USEC (10 * USEC_PER_SEC)        /* a disk was written to so recently */
+#define BUSY_USEC (10 * USEC_PER_SEC)        /* polling is fast for this long after a disk was written to */
 #define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
 #define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
 #define TRIM_SPACING_USEC USEC_PER_SEC /* times the number of disks, which bounds the cost of looking for trims */
@@ -39,7 +39,7 @@ ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device)
         return w->disks.n ? bsearch(&device, w->disks.items, w->disks.n, sizeof(ThinDisk), by_device) : NULL;
 }
 
-/* A write beyond both limits has failed, for example because a crash has leaked clusters. */
+/* Raises the limit if the guest has tried to write beyond it, for example because a crash has leaked clusters. */
 void thin_update_limit(ThinDisk *d)
 {
         d->fill.limit = MAX(d->listed_limit, d->measured_limit);
@@ -73,7 +73,10 @@ static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
         d->n_pages = n_pages;
 }
 
-/* During a backup a libvirt guest writes to an overlay. No event tells of that, and the merge can't wait for room. */
+/*
+ * Polls a libvirt guest whose process has written a lot. During a backup it writes to an overlay, which no event
+ * reports, and the later merge can't wait for space.
+ */
 static void count_overlays(ThinGuest *g, uint64_t step, uint64_t now)
 {
         uint64_t written;
@@ -92,21 +95,25 @@ static void count_disk(Core *c, ThinDisk *d, const uint64_t stats[static STAT_MA
 {
         uint64_t usec = now - thin_module_state(c)->watch->counted_usec;
 
-        if (!d->guest && (!d->is_counted || stats[STAT_READS] != d->n_reads || stats[STAT_WRITES] != d->n_writes))
+        const bool may_be_used = !d->is_counted || stats[STAT_READS] != d->n_reads || stats[STAT_WRITES] != d->n_writes;
+        const bool was_written =
+                d->is_counted && stats[STAT_WRITES] > d->n_writes && stats[STAT_SECTORS_WRITTEN] >= d->n_sectors;
+
+        if (!d->guest && may_be_used)
                 thin_search_guests(c);
         d->fill.rate = thin_fade_rate(d->fill.rate, usec);
-        if (d->guest && d->is_counted && stats[STAT_WRITES] > d->n_writes &&
-            stats[STAT_SECTORS_WRITTEN] >= d->n_sectors) {
+        if (d->guest && was_written) {
                 uint64_t bytes = (stats[STAT_SECTORS_WRITTEN] - d->n_sectors) * SECTOR;
 
                 d->fill.n_writes += stats[STAT_WRITES] - d->n_writes;
                 d->fill.written += bytes;
-                if (d->fill.above == 0) /* else it is a merge, whose size is known */
+                if (d->fill.above == 0) /* otherwise the writes are a merge, whose size is known */
                         d->fill.rate = thin_raise_rate(d->fill.rate, bytes, usec);
                 d->is_written = d->has_changed = true;
                 thin_module_state(c)->watch->busy_usec = now;
         }
-        if (d->guest && (d->is_cached || d->fill.is_blind) && !(d->guest->is_heard && d->alert[0]))
+        const bool lacks_events = d->guest && !(d->guest->is_heard && d->alert[0]);
+        if (lacks_events && (d->is_cached || d->fill.is_blind))
                 count_cached(thin_module_state(c)->watch, d, now);
         if (d->guest)
                 count_overlays(d->guest, d->storage->pace.step, now);
@@ -133,7 +140,7 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
                 if (!d)
                         continue;
                 at += strspn(at, " ");
-                at += strcspn(at, " "); /* its name */
+                at += strcspn(at, " "); /* skips the device's name */
                 for (size_t i = 0; i < STAT_MAX; i++)
                         stats[i] = strtoull(at, &at, 10);
                 count_disk(c, d, stats, now);
@@ -144,7 +151,9 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
 
 /* --- what is due */
 
-/* An image shows its new clusters only after a flush. So if QEMU does not say how far it has written, the kernel does.
+/*
+ * Whether to read the kernel's trace of writes, because QEMU does not say how far it has written. The image itself
+ * shows new clusters only after a flush.
  */
 static bool needs_trace(const ThinDisk *d, uint64_t now)
 {
@@ -164,8 +173,11 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
         const ThinStorage *s = d->storage;
         uint64_t spacing = SLOW_SPACING_USEC + thin_module_state(c)->watch->disks.n * TRIM_SPACING_USEC;
 
-        if (!d->guest || d->guest->is_arriving || !d->is_measured || d->measured_end == 0 || d->fill.is_blind ||
-            !d->is_policy_known || d->never_pauses || d->is_raw || s->wipes)
+        const bool is_end_known =
+                d->guest && !d->guest->is_arriving && d->is_measured && d->measured_end > 0 && !d->fill.is_blind;
+        const bool may_shrink = d->is_policy_known && !d->never_pauses && !d->is_raw && !s->wipes;
+
+        if (!is_end_known || !may_shrink)
                 return;
         if ((d->has_shrunk || d->judged_pid != d->guest->process.pid) &&
             thin_get_cut(&d->fill, &s->pace, d->has_shrunk ? d->measured_end : d->fill.end) > 0)
@@ -176,8 +188,11 @@ static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
                 d->is_measured = false;
 }
 
-/* No event tells of a guest's end, so the writes may be those of a resize or a repair that came after it. */
-static bool needs_room(Core *c, const ThinDisk *d)
+/*
+ * Whether the disk has to grow for a guest that still runs. No event reports a guest's end, so the writes may come from
+ * a later resize or repair.
+ */
+static bool needs_growth(Core *c, const ThinDisk *d)
 {
         AUTO(freep) char *started = NULL;
 
@@ -191,18 +206,27 @@ static bool needs_room(Core *c, const ThinDisk *d)
         return false;
 }
 
+static bool is_answer_late(const ThinGuest *g, uint64_t now)
+{
+        if (g->is_being_asked)
+                return g->asked_usec + LATE_ANSWER_USEC < now;
+        return g->due_usec > 0 && g->due_usec + LATE_ANSWER_USEC < now;
+}
+
 static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
 {
         ThinGuest *g = d->guest;
 
-        if (g && (g->is_being_asked ? g->asked_usec : g->due_usec ?: now) + LATE_ANSWER_USEC < now)
+        const bool can_ask = g && !g->is_being_asked;
+
+        if (g && is_answer_late(g, now))
                 d->fill.is_blind = true;
-        if (g && !g->is_being_asked && thin_needs_poll(&d->fill, &d->storage->pace) && fault_point("thin.poll") == 0)
+        if (can_ask && thin_needs_poll(&d->fill, &d->storage->pace) && fault_point("thin.poll") == 0)
                 thin_poll_guest(
                         g, MAX(now, g->asked_usec + ((g->is_heard && d->alert[0]) || g->failure ? SLOW_SPACING_USEC
                                                                                                 : THIN_POLL_USEC)));
         /* No counter of the kernel shows a write beyond the end of the device. */
-        if (g && !g->is_being_asked && thin_may_overflow(&d->fill))
+        if (can_ask && thin_may_overflow(&d->fill))
                 thin_poll_guest(g, MAX(now, g->asked_usec + OVERFLOW_SPACING_USEC));
         /* The header of a full image is written when the guest's manager enlarges it, or takes a snapshot inside it. */
         if (d->has_changed && d->fill.size >= d->fill.limit && now - d->measured_usec >= SLOW_SPACING_USEC)
@@ -210,7 +234,7 @@ static void plan_disk(Core *c, ThinDisk *d, uint64_t now)
         if (needs_trace(d, now))
                 d->is_measured = false;
         thin_update_limit(d);
-        if (d->is_behind || needs_room(c, d)) {
+        if (d->is_behind || needs_growth(c, d)) {
                 d->wanted_usec = d->wanted_usec ?: now;
         } else {
                 d->wanted_usec = 0;
@@ -223,7 +247,7 @@ void thin_plan(Core *c)
         background_task_schedule(c, &thin_background_task, 0);
 }
 
-/* Never waits. */
+/* Reads the counters, and starts the work that is due. Never waits. */
 static int tick(Job *j, void *data, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
@@ -252,7 +276,10 @@ static int tick(Job *j, void *data, struct storaged_error *err)
 
 /* --- which storages to watch */
 
-/* Not by the property `thin`, as disks stay thin without it. This reads only /dev. */
+/*
+ * Whether /dev has active qcow2 volumes of the storage. The property `thin` does not decide, as disks stay thin without
+ * it.
+ */
 static bool has_active_images(const StorageConfig *s)
 {
         AUTO(freep) char *dir = NULL, *pattern = NULL;
@@ -274,12 +301,14 @@ static ThinStorage *find_storage(const Core *c, const char *id)
         return NULL;
 }
 
-/* NULL: it needs no watching. */
+/* Begins to watch a storage. Returns NULL if the storage needs no watching. */
 static ThinStorage *add_storage(Core *c, const StorageConfig *s)
 {
         AUTO(freep) ThinStorage *fresh = NULL;
 
-        if (!s || !s->type || !type_find_action(s->type, THIN_ACTION_LIST) || !has_active_images(s))
+        const bool can_be_thin = s && s->type && type_find_action(s->type, THIN_ACTION_LIST);
+
+        if (!can_be_thin || !has_active_images(s))
                 return NULL;
         thin_module_state(c)->watch = thin_module_state(c)->watch ?: calloc(1, sizeof(*thin_module_state(c)->watch));
         fresh = calloc(1, sizeof(*fresh));
@@ -292,10 +321,15 @@ static ThinStorage *add_storage(Core *c, const StorageConfig *s)
 
 static void list_again(Core *c, const char *id)
 {
-        ThinStorage *s = find_storage(c, id) ?: add_storage(c, config_find(c->config, id));
+        const StorageConfig *config = config_find(c->config, id);
+        ThinStorage *s = find_storage(c, id);
 
-        if (!s || !config_find(c->config, id) ||
-            (!s->worker && !s->failure && s->list_usec == UINT64_MAX && !has_active_images(config_find(c->config, id))))
+        if (!s)
+                s = add_storage(c, config);
+        if (!s || !config)
+                return;
+        const bool is_idle = !s->worker && !s->failure && s->list_usec == UINT64_MAX;
+        if (is_idle && !has_active_images(config))
                 return;
         s->list_usec = s->full_until_usec = 0;
         thin_plan(c);

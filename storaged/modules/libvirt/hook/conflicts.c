@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "cluster/file-cache.h"
 #include "cluster/membership.h"
 #include "core/config/config.h"
@@ -26,7 +27,7 @@
 typedef struct Start {
         const Guest *guest;
         bool is_arriving;
-        Inventory defined; /* on the other nodes */
+        Inventory defined; /* the guests that the other nodes have published */
 } Start;
 
 static void start_deinit(Start *s)
@@ -38,7 +39,7 @@ static void start_deinit(Start *s)
 
 typedef struct Stray {
         StrList storages;
-        StrList volids, nodes; /* of their leases */
+        StrList volids, nodes; /* the volume and the holder of each lease on these storages */
 } Stray;
 
 static void stray_deinit(Stray *s)
@@ -56,7 +57,10 @@ static bool is_shared_here(const Core *c, const char *volid)
         return s && s->type && s->is_shared && !s->is_disabled && (s->nodes.n == 0 || strlist_has(&s->nodes, c->node));
 }
 
-/* Such a name may well exist on a local disk, too. So its end alone counts only if the storage is unknown. */
+/*
+ * Whether `path` may be this loose file. The same name may exist on a local disk, so the path's end alone counts only
+ * if the storage is unknown.
+ */
 static bool is_loose_file(const Core *c, const char *volid, const char *path)
 {
         AUTO(freep) char *id = strndup(volid, strcspn(volid, ":")), *location = NULL, *top = NULL;
@@ -137,7 +141,7 @@ static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
 typedef struct Versions {
         const char *ours, *theirs;
         bool is_ours_above;  /* ours is an overlay of theirs */
-        bool is_theirs_last; /* their definition has changed last; a device has no time of its own */
+        bool is_theirs_last; /* the other definition has changed last, which decides for a device, as it has no mtime */
 } Versions;
 
 static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_error *err)
@@ -148,7 +152,9 @@ static int is_theirs_newer(void *data, atomic_bool *is_ending, struct storaged_e
         (void) is_ending, (void) err;
         if (stat(v->ours, &ours) < 0 || !S_ISREG(ours.st_mode))
                 return !v->is_ours_above && stat(v->theirs, &theirs) == 0;
-        /* QEMU flushes the base after it has made the overlay. One without data hides nothing. */
+        /*
+         * An empty overlay hides no data. Its base only looks newer because QEMU flushes it after making the overlay.
+         */
         if (v->is_ours_above && ours.st_size <= EMPTY_OVERLAY_BYTES)
                 return 0;
         if (stat(v->theirs, &theirs) < 0 || !S_ISREG(theirs.st_mode))
@@ -196,22 +202,23 @@ static int check_outdated(Job *j, const Guest *g, const DiskRef *disk, const Gue
 static int check_disks(Job *j, const Start *s, struct storaged_error *err)
 {
         const Guest *g = s->guest;
-        int r = 0;
-
         GUEST_EACH_DISK_REF (disk, g) {
-                if (r < 0 || !disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
+                if (!disk_ref_is_drive(disk) || !disk_ref_is_unshared(disk) || !disk->path)
                         continue;
-                r = check_stray(j, disk, err);
+                TRY(check_stray(j, disk, err));
                 INVENTORY_EACH (other, &s->defined)
-                        if (r >= 0 && !s->is_arriving && str_eq(other->uuid, g->uuid))
-                                r = check_outdated(j, g, disk, other, err);
+                        if (!s->is_arriving && str_eq(other->uuid, g->uuid))
+                                TRY(check_outdated(j, g, disk, other, err));
         }
-        return r;
+        return 0;
 }
 
 /* --- by what runs on other nodes */
 
-/* A process does not show <shareable/>. Its definition does, and so does a lease that storaged has tied to it. */
+/*
+ * Whether the other guest uses the volume exclusively. A process does not show <shareable/>, so its definition decides,
+ * or a lease that is tied to it.
+ */
 static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords *v)
 {
         if (!volume_is_held_by(v, other->node))
@@ -227,16 +234,17 @@ static bool claims_alone(const Start *s, const Guest *other, const VolumeRecords
         return other->vmid > 0 || !other->uuid || volume_get_activator(v) == other->pid;
 }
 
-static int judge_rival(const Start *s, const DiskRef *ours, const Guest *other, const VolumeRecords *v,
-                       struct storaged_error *err)
+static int judge_other_guest(const Start *s, const DiskRef *ours, const Guest *other, const VolumeRecords *v,
+                             struct storaged_error *err)
 {
         const DiskRef *theirs = guest_find_disk_ref(other, ours->volid);
         const bool is_same = str_eq(other->uuid, s->guest->uuid);
 
         if (!theirs || (is_same && s->is_arriving))
                 return 0;
-        /* Clones share a device without a lease, so none stands for their overlays. */
-        if (is_same && theirs->is_attached && ours->role == DISK_REF_BACKING && path_is_device(ours->path ?: ""))
+        /* Clones share their base device without a lease, so no lease keeps such a guest from running twice. */
+        const bool is_base_device = ours->role == DISK_REF_BACKING && path_is_device(ours->path ?: "");
+        if (is_same && theirs->is_attached && is_base_device)
                 return error_set(err, -EBUSY, "it already runs on node '%s'", other->node);
         if (!theirs->is_written)
                 return 0;
@@ -251,7 +259,10 @@ static int judge_rival(const Start *s, const DiskRef *ours, const Guest *other, 
         return 0;
 }
 
-/* Such a file gets no lease. The other way round, its activation is refused (modules/guest/in-use-volume.c). */
+/*
+ * Checks a volume for which this guest takes no lease against the guests of other nodes. The opposite case is refused
+ * at activation (modules/guest/in-use-volume.c).
+ */
 static int check_running(Job *j, const Start *s, const DiskRef *ours, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -269,7 +280,7 @@ static int check_running(Job *j, const Start *s, const DiskRef *ours, struct sto
                 (void) job_inventory(j, &(InventoryQuery) { INVENTORY_PROCESSES, .volid = ours->volid, .node = *node },
                                      &there, &ignored);
         INVENTORY_EACH (other, &there)
-                if (judge_rival(s, ours, other, v, err) < 0)
+                if (judge_other_guest(s, ours, other, v, err) < 0)
                         return -EBUSY;
         return job_check_stop(j, err);
 }
@@ -283,7 +294,7 @@ static bool may_conflict(const Guest *g, const DiskRef *n)
         return n->role == DISK_REF_BACKING || n->role == DISK_REF_ARGUMENT;
 }
 
-/* Only then do the definitions of other guests matter. */
+/* Whether the guest has a shareable disk. Only then do the definitions of other guests matter. */
 static bool has_shareable(const Guest *g)
 {
         GUEST_EACH_DISK_REF (n, g)
@@ -299,7 +310,6 @@ int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storage
         AUTO(start_deinit) Start s = { g, is_arriving };
         size_t n = 0;
         const Member *members = membership_get_members(job_get_core(j)->members, &n);
-        int r;
 
         GUEST_EACH_DISK_REF (disk, g)
                 if (disk_ref_is_drive(disk) && move_is_switching(disk->path))
@@ -313,9 +323,10 @@ int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storage
         if (!has_shareable(g))
                 (void) job_keep_nodes_that_define(j, g->uuid ?: "", &nodes, &ignored);
         (void) job_add_published_guests(j, &nodes, &s.defined, &ignored);
-        r = job_superseded_check(j, g, err) ?: check_disks(j, &s, err);
+        TRY(job_superseded_check(j, g, err));
+        TRY(check_disks(j, &s, err));
         GUEST_EACH_DISK_REF (ours, g)
-                if (r >= 0 && may_conflict(g, ours))
-                        r = check_running(j, &s, ours, err);
-        return r;
+                if (may_conflict(g, ours))
+                        TRY(check_running(j, &s, ours, err));
+        return 0;
 }

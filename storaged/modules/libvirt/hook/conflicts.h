@@ -3,6 +3,8 @@
 /* Conflicts between a guest that is about to start and those of other nodes, where no lease shows them. */
 #include "modules/guest/inventory.h"
 
-/* -EBUSY with the other guest. What can't be found out refuses nothing: the guest may have nothing to do with storaged.
+/*
+ * Fails with -EBUSY and names the other guest if there is a conflict. What can't be found out causes no refusal, since
+ * the guest may have nothing to do with storaged.
  */
 int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err);

@@ -46,7 +46,7 @@ static bool is_qcow2_volume(Job *j, const DiskRef *n)
 
 /* --- layers. libvirt believes <backingStore>, so an outdated one would hide the data of snapshots from the guest. */
 
-/* The next one that the definition lists, or NULL. */
+/* Returns the next layer below `above` that the definition lists, or NULL. */
 static const DiskRef *get_layer_below(const Guest *g, const DiskRef *above)
 {
         for (const DiskRef *n = above + 1; n < g->disk_refs.items + g->disk_refs.n; n++)
@@ -57,7 +57,9 @@ static const DiskRef *get_layer_below(const Guest *g, const DiskRef *above)
 
 static const char *get_file_name(const DiskRef *n)
 {
-        return volid_get_file_name(n->volid ?: n->path ?: "");
+        const char *name = n->volid ?: n->path;
+
+        return volid_get_file_name(name ?: "");
 }
 
 /* `chain` has the volume, and then its snapshots. 1 if the definition lists other layers below it, else 0. */
@@ -86,7 +88,10 @@ static int compare_layers(Job *j, const Definition *d, const DiskRef *image, jso
         return strstr(json_get_string(row, "parent") ?: "", "base-") != NULL; /* a clone without its template */
 }
 
-/* 1 or 0. The volume may lie below an overlay. */
+/*
+ * Returns 1 if the disk's listed layers don't match the volume's snapshots, else 0. The volume may lie below an
+ * overlay.
+ */
 static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk, struct storaged_error *err)
 {
         if (!disk->is_drive || disk->is_cdrom || !disk->has_fixed_chain)
@@ -95,14 +100,17 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 const char *name = get_file_name(n);
                 AUTO_JSON *chain = NULL;
+                const bool is_frozen = str_skip(name, "snap-") || str_skip(name, "snap_") || str_skip(name, "base-");
+                const bool lists_layers = get_layer_below(&d->guest, n) || json_get(d->closed, n->slot);
                 int r;
 
-                if (!is_qcow2_volume(j, n) || str_skip(name, "snap-") || str_skip(name, "snap_") ||
-                    str_skip(name, "base-") || !(get_layer_below(&d->guest, n) || json_get(d->closed, n->slot)))
+                if (!is_qcow2_volume(j, n) || is_frozen || !lists_layers)
                         continue;
                 r = ask(j, VOLUME_LIST_CHAIN, n->volid, &chain, &why);
-                /* Among files, it may be a chain that storaged did not make, and does not change. */
-                if (r < 0 && r != -EOPNOTSUPP && (hook_error_may_pass(r) || !strchr(n->volid, '/')))
+                /* On a file storage, a lasting error may mean a chain that storaged did not make, and does not change.
+                 */
+                const bool is_tolerated = r == -EOPNOTSUPP || (!hook_error_may_pass(r) && strchr(n->volid, '/'));
+                if (r < 0 && !is_tolerated)
                         return error_set(err, r, "%s", why.text);
                 r = r < 0 ? 0 : compare_layers(j, d, n, chain, err);
                 if (r != 0)
@@ -113,16 +121,19 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
 
 /* --- reading */
 
-/* `flatten` is borrowed, and may be NULL. */
+/*
+ * Has the agent parse the event's XML. `flatten` lists the disks whose layers are dropped; it is borrowed, and may be
+ * NULL.
+ */
 static int read_xml(Job *j, const HookEvent *e, json_object *flatten, Definition *ret, struct storaged_error *err)
 {
         AUTO(places_deinit) Places places = { .with_watchers = true };
         AUTO_JSON *args = places_collect(job_get_core(j), NULL, &places) < 0 ? NULL : places_to_args(&places),
                   *answer = NULL;
 
-        if (json_add_string(args, "guest", e->name) < 0 || json_add_string(args, "xml", e->xml) < 0 ||
-            json_add_bool01(args, "protect", e->operation == HOOK_STARTED) < 0 ||
-            json_add(args, "flatten", json_object_get(flatten)) < 0)
+        JSON_SET(args, J_STRING("guest", e->name), J_STRING("xml", e->xml),
+                 J_BOOL01("protect", e->operation == HOOK_STARTED));
+        if (json_add(args, "flatten", json_object_get(flatten)) < 0)
                 return error_oom(err);
         TRY(job_agent(j, AGENT_LIBVIRT, "read-event", NULL, args, &answer, err));
         definition_deinit(ret);
@@ -157,7 +168,10 @@ static const DiskRef *find_unresolved(const Guest *g)
         return NULL;
 }
 
-/* A disk that is not recognized would get no lease. QEMU would have to wait for its storage anyway. */
+/*
+ * Waits for a storage that does not answer, since an unrecognized disk would get no lease. QEMU would have to wait for
+ * that storage anyway.
+ */
 int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
 {
         const uint64_t end_usec = now_usec() + job_get_core(j)->stall_wait_s * USEC_PER_SEC;
@@ -189,7 +203,10 @@ static bool is_qcow2_device(Job *j, const DiskRef *disk)
         return disk->is_drive && !disk->is_readonly && path_is_device(disk->path ?: "") && is_qcow2_volume(j, disk);
 }
 
-/* A guest must see the image, not the device that holds it, and must be able to wait if that grows too late. */
+/*
+ * Checks a thin disk's definition. The guest must see the qcow2 image instead of the raw device, and must pause if the
+ * device grows too late.
+ */
 static int check_thin_disk(Job *j, const DiskRef *disk, struct storaged_error *err)
 {
         const bool is_raw = str_eq(disk->format, "raw");
@@ -221,11 +238,8 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
                 return error_set(err, -ENOENT, "can't tell where its disks are: libvirt has no definition of pool '%s'",
                                  d->unknown_pool);
         GUEST_EACH_DISK_REF (disk, &d->guest) {
-                int r = check_thin_disk(j, disk, err) ?: has_outdated_layers(j, d, disk, err);
-
-                if (r < 0)
-                        return r;
-                if (r > 0)
+                TRY(check_thin_disk(j, disk, err));
+                if (TRY(has_outdated_layers(j, d, disk, err)) > 0)
                         return error_set(err, -EINVAL,
                                          "the <backingStore> of disk %s does not match its snapshots or template, so "
                                          "the guest would read wrong data: remove that element",
@@ -234,7 +248,10 @@ int job_definition_check(Job *j, const Definition *d, struct storaged_error *err
         return old_file_check(j, &d->guest, err);
 }
 
-/* For volumes of full size. One whose header is gone has been used as raw, and its guest must still start. */
+/*
+ * Refuses a full-size qcow2 volume that is defined as raw. If its header is gone, the volume has been used as raw, and
+ * its guest must still start.
+ */
 int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err)
 {
         GUEST_EACH_DISK_REF (disk, &d->guest) {

@@ -6,17 +6,17 @@
 
 typedef struct Definition {
         Guest guest;
-        char *xml;           /* what libvirt has to use instead; or NULL */
-        char *unknown_pool;  /* or NULL */
-        char *warning;       /* likewise */
+        char *xml;           /* a corrected definition that libvirt has to use instead; or NULL */
+        char *unknown_pool;  /* a pool that a disk names, and that libvirt does not define; or NULL */
+        char *warning;       /* a warning for the hook to log; or NULL */
         json_object *closed; /* the disks whose list of layers is complete, as keys */
-        bool has_links;      /* to single layers, which `xml` has replaced */
+        bool has_links;      /* the definition had links to single layers, which `xml` replaces */
 } Definition;
 
 void definition_deinit(Definition *d);
 /* Replaces *ret. For HOOK_RESTORE, layers that snapshots have outdated are dropped: libvirt then reads the headers. */
 int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err);
-/* Before a start. */
+/* Checks the definition before a start. */
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err);
-/* The rest of that, which needs the volumes active. */
+/* Makes the checks before a start that need the volumes to be active. */
 int job_definition_check_headers(Job *j, const Definition *d, struct storaged_error *err);

@@ -41,7 +41,7 @@ int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *
         return json_struct_read(fields, o, ret, err);
 }
 
-/* 1 if the event concerns the note. */
+/* Applies the event to the record of saved memory. Returns 1 if the record has changed. */
 static int change_note(Saved *s, const HookEvent *e)
 {
         if (e->operation == HOOK_STOPPED && str_eq(e->job, "save")) {
@@ -93,7 +93,10 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
         return r < 0 || str_set(&s.boot, e->boot) < 0 ? error_oom(err) : saved_store(c, e->uuid, &s, err);
 }
 
-/* An event that can't be noted stays, and so do the later ones of its guest. `uuid`: whose failure is returned. */
+/*
+ * Records the events that the hook has kept. An event that fails stays, and so do the later events of its guest.
+ * Returns only a failure of the guest `uuid`, or of any guest if that is NULL.
+ */
 static int note_kept(Core *c, const char *uuid, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList kept = { 0 };
@@ -130,9 +133,10 @@ static void on_event(Core *c, const BackgroundEvent *e)
 
         if (e->trigger == WAKE_ON_START && note_kept(c, NULL, &err) < 0)
                 log_warning("can't note what libvirt's hook has reported: %s", err.text);
-        if (e->snapshot && (is_rollback || str_eq(e->action, "snapshot")) &&
-            str_printf(&volid, "%s:%s", e->storage, e->volname) >= 0 &&
-            saved_note_snapshot(c, volid, e->snapshot, is_rollback, &err) < 0)
+        if (!e->snapshot || !(is_rollback || str_eq(e->action, "snapshot")))
+                return;
+        volid = xasprintf("%s:%s", e->storage, e->volname);
+        if (saved_note_snapshot(c, volid, e->snapshot, is_rollback, &err) < 0)
                 log_warning("can't note whether saved memory still matches volume '%s': %s", volid, err.text);
 }
 

@@ -7,7 +7,7 @@
 
 enum hook_operation {
         HOOK_MIGRATE, /* on the target, before anything else */
-        HOOK_RESTORE, /* of saved memory; HOOK_PREPARE follows */
+        HOOK_RESTORE, /* saved memory is restored; HOOK_PREPARE follows */
         HOOK_PREPARE,
         HOOK_STARTED,
         HOOK_RECONNECT, /* libvirtd was restarted */
@@ -20,17 +20,17 @@ typedef struct HookEvent {
         enum hook_operation operation;
         char *name, *uuid, *xml;
         char *reason;       /* HOOK_RELEASE: "migrated", "saved" and others; "-" from older releases of libvirt */
-        char *job, *phase;  /* HOOK_STOPPED: what libvirt was doing with it */
+        char *job, *phase;  /* HOOK_STOPPED: what libvirt was doing with the guest */
         uint64_t time_usec; /* since 1970 */
-        char *boot;         /* with `clock`, it orders the events of a guest */
+        char *boot;         /* the boot id; together with `clock`, it orders the events of a guest */
         uint64_t clock;
         bool was_booted; /* HOOK_STARTED: neither restored nor migrated */
         bool has_managed_save;
-        StrList fingerprint; /* of that */
+        StrList fingerprint; /* the time and hash of the managed save */
         char *stored_disks;  /* HOOK_PREPARE that the hook itself has refused: the disks in the definition's file */
 } HookEvent;
 
-/* The result borrows from the event. */
+/* Describes the start that the event announces. The result borrows from the event. */
 static inline StartAttempt hook_event_get_start(const HookEvent *e)
 {
         return (StartAttempt) { e->name, e->uuid, e->xml ?: "", e->clock };

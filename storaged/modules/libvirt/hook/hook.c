@@ -41,9 +41,11 @@
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
-/* After that, the leases may no longer be those that the guest had when it was saved. */
+/* If an event is older than this, the leases may no longer be those that the guest had when it was saved. */
 #define FRESH_USEC (30 * USEC_PER_SEC)
-/* From libvirt's announcement of an incoming guest to its start. A source of 0.3.0 can't confirm that it is migrating.
+/*
+ * The longest time from libvirt's announcement of an incoming guest to its start. The shorter limit is for a source of
+ * 0.3.0, which can't confirm that it is migrating.
  */
 #define ANNOUNCED_USEC (600 * USEC_PER_SEC)
 #define UNCONFIRMED_USEC (30 * USEC_PER_SEC)
@@ -52,7 +54,7 @@ typedef struct Hook {
         Core *core;
         HookEvent event;
         Definition definition;
-        GuestVolumes volumes; /* those that begin and end with the guest */
+        GuestVolumes volumes; /* the volumes that are activated and released with the guest */
         Saved saved;
         Migration migration; /* zeroed unless `pvesm guest migrate` has the guest */
         json_object *warnings;
@@ -144,7 +146,7 @@ static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
                 call.form[0].value = NULL;
                 r = job_node_call(j, &call, NULL, err);
         }
-        /* One that was prepared by hand is enough. */
+        /* A ticket that was prepared by hand is enough. */
         return r < 0 && volume_is_migrating(records) && str_eq(records->ticket.target, h->core->node) ? 0 : r;
 }
 
@@ -170,9 +172,11 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
         bool has_ticket = records && volume_is_migrating(records);
         int r;
 
-        if (strlist_has(&h->migration.volumes, v->volid) ||
-            (records && saved_keeps(&h->saved, h->event.has_managed_save, records, here)) ||
-            (!has_ticket && is_kept_for_another(j, h, v)))
+        if (strlist_has(&h->migration.volumes, v->volid))
+                return 0;
+        if (records && saved_keeps(&h->saved, h->event.has_managed_save, records, here))
+                return 0;
+        if (!has_ticket && is_kept_for_another(j, h, v))
                 return 0;
         /* Older releases of libvirt give no reason. A source whose guest is gone has handed it over. */
         if (place == HELD_LEAVING || place == HELD_ARRIVING)
@@ -198,7 +202,7 @@ static int add_lease(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords 
         return records && saved_add_lease(&h->saved, records, h->core->node) < 0 ? error_oom(err) : 0;
 }
 
-/* The holder refuses if a guest uses the volume. */
+/* Asks the volume's holder to release it. The holder refuses if a guest uses the volume. */
 static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records,
                           struct storaged_error *err)
 {
@@ -209,10 +213,13 @@ static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
                                 .form = { { "volume", v->volid } } };
         const char *volname;
 
-        return call.node ? volid_split(v->volid, storage, &volname, err) ?: job_node_call(j, &call, NULL, err) : 0;
+        if (!call.node)
+                return 0;
+        TRY(volid_split(v->volid, storage, &volname, err));
+        return job_node_call(j, &call, NULL, err);
 }
 
-/* --- all of them */
+/* --- all volumes of the guest */
 
 static int with_records(Job *j, Hook *h, volume_fn *fn, const GuestVolume *v, struct storaged_error *err)
 {
@@ -231,7 +238,7 @@ static int for_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
         return r;
 }
 
-/* Continues after a failure. It is a warning, unless the hook should try again. */
+/* Calls `fn` for each volume, also after a failure. A failure becomes a warning, unless the hook should try again. */
 static int try_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
 {
         int r = 0;
@@ -250,7 +257,7 @@ static int try_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
 
 /* --- the events */
 
-/* A full disk must not keep the guest down. */
+/* Records whether the guest is being restored. A failure is ignored, since a full disk must not keep the guest down. */
 static void note_restore(Hook *h, bool is_restored)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -263,13 +270,11 @@ static void note_restore(Hook *h, bool is_restored)
 
 static int note_leases(Job *j, Hook *h, struct storaged_error *err)
 {
-        int r = try_all(j, h, activate_if_free, err); /* a disk may have been plugged in just now */
-
-        if (r < 0)
-                return r;
+        TRY(try_all(j, h, activate_if_free, err)); /* a disk may have been plugged in just now */
         if (saved_note_save(&h->saved, h->event.name, &h->event.fingerprint, 0) < 0)
                 return error_oom(err);
-        return for_all(j, h, add_lease, err) ?: saved_store(h->core, h->event.uuid, &h->saved, err);
+        TRY(for_all(j, h, add_lease, err));
+        return saved_store(h->core, h->event.uuid, &h->saved, err);
 }
 
 static bool is_fresh(const HookEvent *e)
@@ -284,22 +289,19 @@ static int on_stopped(Job *j, Hook *h, struct storaged_error *err)
 
 static int on_release(Job *j, Hook *h, struct storaged_error *err)
 {
-        int r = str_eq(h->event.reason, "saved") ? on_stopped(j, h, err) : 0;
-
-        if (r >= 0)
-                r = try_all(j, h, release, err);
-        if (r < 0)
-                return r;
+        if (str_eq(h->event.reason, "saved"))
+                TRY(on_stopped(j, h, err));
+        TRY(try_all(j, h, release, err));
         if (h->event.has_managed_save || !h->saved.has_run)
-                note_restore(h, false); /* if there was one, it has failed */
+                note_restore(h, false); /* if there was a restore, it has failed */
         else if (h->saved.is_restored)
                 return record_remove(&h->core->paths, &saved_guest_record_kind, h->event.uuid, NULL, err);
         return 0;
 }
 
 /*
- * libvirt also announces an offline migration, after which nothing starts. A ticket would stay open for any other
- * guest, so on_prepare() asks for it.
+ * Only notes the announcement; on_prepare() asks for the tickets. libvirt also announces an offline migration, after
+ * which nothing starts, and a ticket would then stay open for any other guest.
  */
 static int on_migrate(Job *j, Hook *h, struct storaged_error *err)
 {
@@ -319,17 +321,19 @@ static int ask_for_tickets(Job *j, Hook *h, struct storaged_error *err)
 
 static int on_restore(Job *j, Hook *h, struct storaged_error *err)
 {
-        int r = job_memory_check(j, &h->event, &h->saved, &h->volumes, err);
-
-        /* From now on the memory counts as saved here, so a restore that fails can be repeated. */
-        if (r == MEMORY_E_ELSEWHERE)
-                r = for_all(j, h, ask_to_release, err) ?: note_leases(j, h, err);
-        if (r >= 0)
-                note_restore(h, true);
-        return r;
+        if (TRY(job_memory_check(j, &h->event, &h->saved, &h->volumes, err)) == MEMORY_E_ELSEWHERE) {
+                TRY(for_all(j, h, ask_to_release, err));
+                /* From now on the memory counts as saved here, so a restore that fails can be repeated. */
+                TRY(note_leases(j, h, err));
+        }
+        note_restore(h, true);
+        return 0;
 }
 
-/* Autostart waits for quorum, which a guest on local volumes does not need. */
+/*
+ * Whether the guest has to wait for its turn of autostart. Autostart waits for quorum, which a guest on local volumes
+ * does not need.
+ */
 static bool has_to_queue(const Hook *h)
 {
         VEC_EACH (v, &h->volumes) {
@@ -374,14 +378,14 @@ static int check_start(Job *j, Hook *h, struct storaged_error *err)
 {
         const StartAttempt start = hook_event_get_start(&h->event);
         const Migration *m = &h->migration;
-        int r = job_ha_admit_domain(j, h->event.name, err) ?: job_definition_check(j, &h->definition, err) ?: (m->name ? 0 : job_conflicts_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
-
-        if (r >= 0 && is_plain_start(h))
-                r = job_unsaved_check_start(j, h->event.name, &h->definition.guest, err);
-        if (r >= 0 && !is_migrating(h))
-                r = outdated_check_start(h->core, &start, err);
-        if (r < 0)
-                return r;
+        TRY(job_ha_admit_domain(j, h->event.name, err));
+        TRY(job_definition_check(j, &h->definition, err));
+        if (!m->name)
+                TRY(job_conflicts_check(j, &h->definition.guest, get_usec_since_announcement(h) < ANNOUNCED_USEC, err));
+        if (is_plain_start(h))
+                TRY(job_unsaved_check_start(j, h->event.name, &h->definition.guest, err));
+        if (!is_migrating(h))
+                TRY(outdated_check_start(h->core, &start, err));
         if (m->name && !traces_show_arrival(h->core, m))
                 return error_set(err, -EBUSY, "it is being migrated from node %s to %s: see `pvesm work list`",
                                  m->source, m->target);
@@ -399,8 +403,10 @@ static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct stor
         AUTO(freep) VolumeRecords *records = NULL;
         int r = call_volume(j, VOLUME_ACTIVATE, v, err);
 
-        /* libvirt leaves such a disk out if it is missing. If it is not, its lease follows. */
-        if (r < 0 && r != -EBUSY && v->is_optional && job_read_lease(j, v->volid, &records, &why) >= 0 &&
+        /* libvirt leaves an optional disk out if it is missing. If the disk is there after all, it gets its lease
+         * later. */
+        const bool may_be_left_out = r < 0 && r != -EBUSY && v->is_optional;
+        if (may_be_left_out && job_read_lease(j, v->volid, &records, &why) >= 0 &&
             volume_get_place(records, h->core->node) != HELD_ELSEWHERE)
                 return warn(h, err->text, err);
         if (r != -EBUSY || !is_base_device(v))
@@ -410,10 +416,10 @@ static int activate_for_start(Job *j, Hook *h, const GuestVolume *v, struct stor
                          why.text, command_name_argument(v->volid, "VOLUME"));
 }
 
-/* A refused start leaves nothing active. */
+/* Activates all volumes, or none if the start is refused. */
 static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* libvirt sends `release`, too */
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* libvirt's `release` event repeats a failed undo */
         size_t n = 0;
         int r = 0;
 
@@ -428,10 +434,18 @@ static int activate_or_undo(Job *j, Hook *h, struct storaged_error *err)
         return r;
 }
 
+static int admit_start(Job *j, Hook *h, struct storaged_error *err)
+{
+        TRY(check_start(j, h, err));
+        TRY(ask_for_tickets(j, h, err));
+        TRY(activate_or_undo(j, h, err));
+        return job_definition_check_headers(j, &h->definition, err);
+}
+
 static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        int r = check_start(j, h, err) ?: ask_for_tickets(j, h, err) ?: activate_or_undo(j, h, err) ?: job_definition_check_headers(j, &h->definition, err);
+        int r = admit_start(j, h, err);
 
         if (r >= 0 && job_ceph_login_provide(j, h->event.xml ?: "", &why) < 0)
                 r = warn(h, why.text, err);
@@ -442,17 +456,17 @@ static int on_prepare(Job *j, Hook *h, struct storaged_error *err)
         return r;
 }
 
-/* Only while QEMU runs is it known which client of the storage it is. */
+/* Activates the volumes again once QEMU runs, since only then is it known which client of the storage QEMU is. */
 static int on_running(Job *j, Hook *h, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
-        /* If that can't be found out, modules/guest/follow.c tries again. */
+        /* If the guest's state can't be read, modules/guest/follow.c takes the leases later. */
         bool may_take = h->event.operation == HOOK_STARTED || job_domain_may_take_leases(j, h->event.name, &why) > 0;
 
         VEC_EACH (v, &h->volumes)
                 if (h->event.operation == HOOK_STARTED && v->lease == DISK_REF_LEASE_TAKE &&
-                    saved_note_change(h->core, v->volid, h->event.uuid, &why) < 0 && warn(h, why.text, err) < 0)
-                        return -ENOMEM;
+                    saved_note_change(h->core, v->volid, h->event.uuid, &why) < 0)
+                        TRY(warn(h, why.text, err));
         if (h->event.operation == HOOK_STARTED)
                 checkpoints_prune_soon(h->core, h->event.name);
         return try_all(j, h, may_take ? activate : activate_if_held, err);
@@ -464,19 +478,16 @@ static int (*const handlers[HOOK_OPERATION_MAX])(Job *j, Hook *h, struct storage
         [HOOK_RELEASE] = on_release,
 };
 
-/* Its device has to be activated on each node. */
-static int add_if_shared_disk(Job *j, Hook *h, const DiskRef *n, struct storaged_error *err)
+/* Adds a shared disk to the volumes, since its device has to be activated on each node. */
+static void add_if_shared_disk(Job *j, Hook *h, const DiskRef *n)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(freep) VolumeRecords *records = NULL;
 
-        if (h->event.operation != HOOK_PREPARE || !path_is_device(n->path ?: "") ||
-            job_read_records(j, n->volid, &records, &ignored) < 0 || !records->is_shared_disk)
-                return 0;
-        return VEC_PUSH(&h->volumes, ((GuestVolume) { .lease = DISK_REF_LEASE_TAKE })) < 0 ||
-                               str_set(&h->volumes.items[h->volumes.n - 1].volid, n->volid) < 0
-                       ? error_oom(err)
-                       : 0;
+        if (h->event.operation != HOOK_PREPARE || !path_is_device(n->path ?: ""))
+                return;
+        if (job_read_records(j, n->volid, &records, &ignored) >= 0 && records->is_shared_disk)
+                VEC_APPEND(&h->volumes, ((GuestVolume) { .volid = xstrdup(n->volid), .lease = DISK_REF_LEASE_TAKE }));
 }
 
 /* A volume that other guests may share counts only if this node has its lease. */
@@ -484,25 +495,29 @@ static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes all = { 0 };
         Guest *g = &h->definition.guest;
-        int r = job_guest_choose_volumes(j, g, err) ?: job_guest_volumes(j, g, &all, err);
+        TRY(job_guest_choose_volumes(j, g, err));
+        TRY(job_guest_volumes(j, g, &all, err));
+        GUEST_EACH_DISK_REF (n, g) {
+                bool is_shareable_volume = n->is_drive && n->is_shareable && n->volid;
 
-        GUEST_EACH_DISK_REF (n, g)
-                if (r >= 0 && n->is_drive && n->is_shareable && n->volid && !guest_volumes_find(&all, n->volid))
-                        r = add_if_shared_disk(j, h, n, err);
+                if (is_shareable_volume && !guest_volumes_find(&all, n->volid))
+                        add_if_shared_disk(j, h, n);
+        }
         VEC_EACH (v, &all) {
                 GuestVolumeState state = { .is_held = true };
 
-                if (r >= 0 && v->lease == DISK_REF_LEASE_KEEP)
-                        r = job_guest_volume_state(j, v->volid, &state, err);
+                if (v->lease == DISK_REF_LEASE_KEEP)
+                        TRY(job_guest_volume_state(j, v->volid, &state, err));
                 /* A golden image is active without a lease, and its lock would keep other nodes from writing to it. */
-                if (!state.is_held && state.is_contested && h->event.operation == HOOK_RELEASE && is_base_device(v))
+                const bool is_golden_image = !state.is_held && state.is_contested && is_base_device(v);
+                if (is_golden_image && h->event.operation == HOOK_RELEASE)
                         v->lease = DISK_REF_LEASE_READ;
-                else if (r < 0 || !state.is_held)
+                else if (!state.is_held)
                         continue;
                 VEC_APPEND(&h->volumes, *v);
                 *v = (GuestVolume) { 0 };
         }
-        return r;
+        return 0;
 }
 
 static int handle(Job *j, Hook *h, struct storaged_error *err)
@@ -512,18 +527,19 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
         const bool is_running = handlers[e->operation] == on_running;
         int r = hook_event_note(h->core, e, err);
 
-        if (r < 0 && is_running) /* its leases matter more */
+        if (r < 0 && is_running) /* a running guest must get its leases all the same */
                 r = warn(h, err->text, err);
         if (r < 0 || (e->operation == HOOK_STOPPED && !str_eq(e->job, "save")))
                 return r;
-        r = job_definition_read(j, e, &h->definition, err) ?: job_lock_leases(j, &h->definition.guest, &lock, err) ?: list_volumes(j, h, err);
-        if (r >= 0 && h->definition.warning)
-                r = warn(h, h->definition.warning, err);
-        if (r >= 0 && !is_running)
-                r = saved_load(h->core, e->uuid, &h->saved, err)
-                            ?: migration_find(h->core, e->name, &h->migration, err);
-        if (r < 0)
-                return r;
+        TRY(job_definition_read(j, e, &h->definition, err));
+        TRY(job_lock_leases(j, &h->definition.guest, &lock, err));
+        TRY(list_volumes(j, h, err));
+        if (h->definition.warning)
+                TRY(warn(h, h->definition.warning, err));
+        if (!is_running) {
+                TRY(saved_load(h->core, e->uuid, &h->saved, err));
+                TRY(migration_find(h->core, e->name, &h->migration, err));
+        }
         return handlers[e->operation](j, h, err);
 }
 
@@ -535,8 +551,9 @@ static void queue_start(const Hook *h, struct storaged_error *refusal)
 {
         const struct storaged_error why = *refusal;
 
-        if (membership_is_quorate(h->core->members) || !hook_error_may_pass(why.code) || !is_plain_start(h) ||
-            ha_agent_is_starting(h->core, h->event.name))
+        const bool has_lacked_quorum = !membership_is_quorate(h->core->members) && hook_error_may_pass(why.code);
+
+        if (!has_lacked_quorum || !is_plain_start(h) || ha_agent_is_starting(h->core, h->event.name))
                 return;
         if (autostart_enqueue(h->core, h->event.uuid, NULL) >= 0)
                 (void) error_set(
@@ -598,7 +615,7 @@ void hook_call(Core *c, const char *event, reply_fn fn, void *userdata)
                 return;
         }
         h->core = c;
-        background_task_schedule(c, &follow_background_task,
-                                 0); /* libvirt may have started after storaged, so that nothing watches it yet */
+        /* libvirt may have started after storaged, so that nothing watches its guests yet. */
+        background_task_schedule(c, &follow_background_task, 0);
         job_begin(c, &(JobSpec) { "hook", h->event.name, .run = run, .data = h, .free_data = hook_free }, fn, userdata);
 }

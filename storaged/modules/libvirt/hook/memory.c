@@ -38,7 +38,10 @@ static int refuse(const Core *c, const HookEvent *e, enum saved_verdict verdict,
                          volid, note);
 }
 
-/* `holder` NULL: any node may have saved it. `notes` keeps the answers for the guest's next volume. */
+/*
+ * Checks the record of `holder`, or of all nodes if that is NULL. `notes` keeps the answers for the guest's next
+ * volume.
+ */
 static int check_other_notes(Job *j, const HookEvent *e, const VolumeRecords *v, const char *holder, Answers *notes,
                              struct storaged_error *err)
 {

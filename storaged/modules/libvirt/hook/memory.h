@@ -4,8 +4,10 @@
 #include "modules/guest/volumes.h"
 #include "modules/libvirt/hook/event.h"
 
-enum { MEMORY_E_ELSEWHERE = 1 }; /* it does, but another node keeps the disks for it */
+enum { MEMORY_E_ELSEWHERE = 1 }; /* the memory matches, but another node keeps the disks for it */
 
-/* `own`: this node's note. -EBUSY says why it may not match. */
+/*
+ * Checks the memory by `own`, this node's record, and by those of other nodes. Fails with -EBUSY if it may not match.
+ */
 int job_memory_check(Job *j, const HookEvent *e, const Saved *own, const GuestVolumes *volumes,
                      struct storaged_error *err);
