@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The cluster's identity: how a tree gets one, and how strangers are kept out of a term.
+ * Gives the tree the cluster's identity, and keeps foreign and removed nodes out of a term.
  *
  * The first member proposes an identity when storaged has made the cluster's authority, and confirms it when all
- * configured nodes have stored it. Only a confirmed identity refuses anybody: a proposal that was lost in a split or a
+ * configured nodes have stored it. Only a confirmed identity refuses a node: a proposal that was lost in a split or a
  * crash must not lock a member out.
  */
 #include "clusterfs/engine/engine-parts.h"
@@ -31,7 +31,7 @@ void engine_add_identity(const Engine *e, MemberState *s)
                 removals_parse(removed->content->data, removed->content->size, &s->removed);
 }
 
-/* --- getting one */
+/* --- creating the identity */
 
 void engine_identity_on_change(Engine *e, const char *path)
 {
@@ -51,7 +51,7 @@ static bool is_proposer(const Engine *e)
 
 static bool is_stored_by_all(const Engine *e, uint64_t index)
 {
-        size_t n = 1; /* this node stores it no later than the confirmation */
+        size_t n = 1; /* counts this node, which stores the proposal no later than the confirmation */
 
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];
@@ -61,7 +61,10 @@ static bool is_stored_by_all(const Engine *e, uint64_t index)
         return n >= corosync_info(e->corosync)->nodes.n;
 }
 
-/* Not a Change, which would be sent again in the next term: another member may have proposed by then. */
+/*
+ * Sends the identity file to the group. A Change is not used, because it would be sent again in the next term, when
+ * another member may have made its own proposal.
+ */
 static void send_id(Engine *e, const Node *dir, const ClusterId *id)
 {
         char line[CLUSTER_ID_LINE_MAX];
@@ -75,7 +78,8 @@ static void send_id(Engine *e, const Node *dir, const ClusterId *id)
         StrBuf b = STRBUF_INIT;
 
         op_encode(&b, &op);
-        (void) engine_send(e, FRAME_CHANGE, FRAME_FLAG_ACK, 0, &b, false); /* else the next term does it */
+        /* after a failure, the next term tries again */
+        (void) engine_send(e, FRAME_CHANGE, FRAME_FLAG_ACK, 0, &b, false);
 }
 
 void engine_make_identity(Engine *e)
@@ -83,7 +87,9 @@ void engine_make_identity(Engine *e)
         const Node *authority, *file;
         ClusterId id;
 
-        if (!e->is_identity_due || e->phase != PHASE_ACTIVE || !e->is_open || engine_can_write(e) < 0)
+        if (!e->is_identity_due)
+                return;
+        if (e->phase != PHASE_ACTIVE || !e->is_open || engine_can_write(e) < 0)
                 return;
         authority = tree_resolve(e->tree, AUTHORITY_FILE);
         file = tree_resolve(e->tree, CLUSTER_ID_FILE);
@@ -102,7 +108,7 @@ void engine_make_identity(Engine *e)
         }
 }
 
-/* --- strangers */
+/* --- refusing foreign and removed nodes */
 
 static const char *const reasons[] = {
         [ORIGIN_FOREIGN] = "has the tree of another cluster", [ORIGIN_REMOVED] = "was removed from the cluster"
@@ -133,7 +139,7 @@ static void refuse(Engine *e, const MemberState *s, enum stranger why)
         corosync_restart(e->corosync);
 }
 
-/* False: no term can begin in this configuration. */
+/* Refuses the members that don't belong to the cluster. Returns false if no term can begin in this configuration. */
 bool engine_refuse_strangers(Engine *e)
 {
         AUTO(freep) MemberState *states = calloc(e->peers.n, sizeof(MemberState));
@@ -159,7 +165,10 @@ bool engine_refuse_strangers(Engine *e)
                 if (found[i] != ORIGIN_MEMBER)
                         refuse(e, &states[i], found[i]);
         }
-        /* The first release counts a stranger's state until it has left, and all must come to the same term. */
+        /*
+         * Ignore the refused nodes only if all members check identities. The first release counts a foreign node's
+         * state until that node has left, and all members must agree on the term.
+         */
         for (size_t i = 0; do_all_check && i < e->peers.n; i++)
                 e->peers.items[i].is_excused |= e->peers.items[i].is_stranger;
         return e->phase == PHASE_WAIT;

@@ -1,38 +1,44 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each member judges each other one by its own tree. A stranger's tree says that the others are the strangers, so the
+ * Each member judges the other members by its own tree. A foreign node's tree says that the others are foreign, so the
  * judgement that counts is that of the member whom the fewest refuse. The age of a tree is no proof: a node that ran
  * alone can have any term.
  */
 #include "clusterfs/engine/foreign-nodes.h"
 
-/* All members had stored a confirmed identity. A tree without it is older, and is replaced, or it is foreign. */
+/*
+ * Returns whether the tree of `b` belongs to another cluster than that of `a`. All members have stored a confirmed
+ * identity, so a tree that lacks the identity is either older, and gets replaced, or foreign.
+ */
 static bool is_foreign_to(const MemberState *a, const MemberState *b)
 {
         return a->id.is_confirmed && !str_eq(a->id.text, b->id.text) && (b->id.is_confirmed || sync_compare(b, a) > 0);
 }
 
-static enum stranger judge(const MemberState *by, const MemberState *s)
+static enum stranger classify_member(const MemberState *by, const MemberState *s)
 {
         if (!by->has_identity || !s->has_identity)
                 return ORIGIN_MEMBER;
         if (is_foreign_to(by, s) || is_foreign_to(s, by))
                 return ORIGIN_FOREIGN;
-        /* A node that joins anew has no history. */
+        /* A node that joins anew has no last term, and does not count as removed. */
         for (size_t i = 0; s->last.term > 0 && i < by->removed.n; i++)
                 if (by->removed.items[i].nodeid == s->nodeid && !removals_has(&s->removed, by->removed.items[i]))
                         return ORIGIN_REMOVED;
         return ORIGIN_MEMBER;
 }
 
-/* A member of the first release sends no identity. It sides with those that were in its last term. */
+/*
+ * Returns whether `by` refuses `s`. A member of the first release sends no identity, and sides with the members of its
+ * last term.
+ */
 static bool refuses(const MemberState *states, size_t n, const MemberState *by, const MemberState *s)
 {
         for (size_t i = 0; !by->has_identity && by->last.term > 0 && i < n; i++)
                 if (states[i].last.term == by->last.term && states[i].last.nonce == by->last.nonce &&
-                    judge(&states[i], s) != ORIGIN_MEMBER)
+                    classify_member(&states[i], s) != ORIGIN_MEMBER)
                         return true;
-        return judge(by, s) != ORIGIN_MEMBER;
+        return classify_member(by, s) != ORIGIN_MEMBER;
 }
 
 bool foreign_nodes_find(const MemberState *states, size_t n, enum stranger ret[static SYNC_MEMBERS_MAX])
@@ -44,7 +50,7 @@ bool foreign_nodes_find(const MemberState *states, size_t n, enum stranger ret[s
                 ret[i] = ORIGIN_MEMBER;
                 for (size_t k = 0; k < n; k++) {
                         refusals[i] += refuses(states, n, &states[k], &states[i]);
-                        is_judge[i] |= judge(&states[i], &states[k]) != ORIGIN_MEMBER;
+                        is_judge[i] |= classify_member(&states[i], &states[k]) != ORIGIN_MEMBER;
                 }
                 if (is_judge[i] && refusals[i] < fewest)
                         fewest = refusals[i];
@@ -52,7 +58,7 @@ bool foreign_nodes_find(const MemberState *states, size_t n, enum stranger ret[s
         for (size_t i = 0; i < n; i++)
                 for (size_t k = 0; is_judge[i] && refusals[i] == fewest && k < n; k++)
                         if (ret[k] == ORIGIN_MEMBER)
-                                ret[k] = judge(&states[i], &states[k]);
+                                ret[k] = classify_member(&states[i], &states[k]);
         for (size_t i = 0; i < n; i++)
                 if (is_judge[i] && refusals[i] == fewest && ret[i] != ORIGIN_MEMBER)
                         return false;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Reads /proc. None of these reads can end up at this file system. */
+/* Examines callers through /proc. None of these reads can cause a request to clusterfs itself. */
 #include "clusterfs/fuse/caller.h"
 
 #include <dirent.h>

@@ -28,9 +28,9 @@
 #define BUCKETS 4096u
 #define RENEW_USEC (LISTED_TIMEOUT * USEC_PER_SEC / 2)
 #define REPEAT_USEC (USEC_PER_MSEC / 2)
-/* The kernel needs nothing but the processor to finish a listing; this only rules out waiting for ever. */
+/* The longest wait for the kernel to process a listing. The kernel needs only CPU time, so this is a safety limit. */
 #define IN_FLIGHT_MAX_USEC (10 * USEC_PER_SEC)
-/* An alias makes open() slower, so a file that is listed in order to be opened gets none for this long. */
+/* How long a file gets no alias after it was opened through one, because an alias makes open() slower. */
 #define OPENED_USEC (30 * USEC_PER_SEC)
 
 typedef struct Alias Alias;
@@ -40,12 +40,12 @@ struct Alias {
         uint64_t id, dir; /* the kernel's ids */
         uint64_t ino;
         uint32_t generation;
-        uint64_t listed_usec, postponed_usec; /* postponed_usec 0: no invalidation is outstanding */
+        uint64_t listed_usec, postponed_usec; /* postponed_usec is 0 if no invalidation is outstanding */
         uint64_t opened_as;                   /* the file's own id, if it was opened without a name */
         uint64_t n_lookups;                   /* the kernel's references */
-        uint64_t marker;                      /* of the last answer that contained it */
-        bool is_known;                        /* as a marker: the kernel has had it */
-        bool is_gone;                         /* final, even if the file gets this name again */
+        uint64_t marker;                      /* the last alias of the latest answer that contained this alias */
+        bool is_known;                        /* for a marker: the kernel has received this alias */
+        bool is_gone;                         /* the file has lost this name; stays set even if the name returns */
         char name[];
 };
 
@@ -56,7 +56,7 @@ typedef struct HeldRequest {
 
 struct Listed {
         Alias *by_id[BUCKETS], *by_ino[BUCKETS], *postponed;
-        uint64_t no_alias_until[BUCKETS]; /* by file; a collision only costs speed */
+        uint64_t no_alias_until[BUCKETS]; /* indexed by a hash of the inode; a collision only costs speed */
         uint64_t n_issued;
         VEC(HeldRequest) held;
         sd_event_source *repeat;
@@ -76,7 +76,7 @@ static Alias *find(const Listed *l, uint64_t id)
         return a;
 }
 
-/* NULL: the file no longer has the name. */
+/* Returns the alias's file, or NULL if the file no longer has the alias's name. */
 static const Node *file_of(FuseFs *fs, Alias *a)
 {
         const Node *n = a->is_gone ? NULL : fusefs_named(fs, a->dir, a->name);
@@ -85,7 +85,7 @@ static const Node *file_of(FuseFs *fs, Alias *a)
         return a->is_gone ? NULL : n;
 }
 
-/* The kernel has taken in every answer that contains `a`. */
+/* Returns whether the kernel has processed every answer that contains `a`. */
 static bool has_arrived(FuseFs *fs, const Alias *a)
 {
         Alias *marker = find(fs->listed, a->marker);
@@ -123,7 +123,7 @@ static Alias *alias_new(FuseFs *fs, const Node *n)
         return a;
 }
 
-/* NULL: the kernel should not cache the file, or has it already. */
+/* Returns the alias to put into a listing, or NULL if the kernel should not cache the file or has it already. */
 static Alias *alias_to_list(FuseFs *fs, const Node *n, uint64_t now, bool is_marker)
 {
         Alias *a;
@@ -135,11 +135,13 @@ static Alias *alias_to_list(FuseFs *fs, const Node *n, uint64_t now, bool is_mar
                 return NULL;
         if (fusefs_is_open(fs, fusefs_id(fs, n))) /* the kernel would show the open file as deleted */
                 return NULL;
-        /* An alias detaches a mount that covers the file, as sandboxes have them to hide keys. */
+        /* Private files get no alias, because an alias would detach the mounts with which sandboxes hide keys. */
         if (node_is_private(n))
                 return NULL;
-        /* A new id makes the kernel replace its inode, which costs as much as a lookup. */
-        return a && !is_marker && !a->postponed_usec && has_arrived(fs, a) ? a : alias_new(fs, n);
+        /* Reuse the alias if possible. A new id makes the kernel replace its inode, which costs as much as a lookup. */
+        if (!a || is_marker || a->postponed_usec)
+                return alias_new(fs, n);
+        return has_arrived(fs, a) ? a : alias_new(fs, n);
 }
 
 void listed_add(FuseFs *fs, ListedEntry *entries, size_t n)
@@ -190,7 +192,7 @@ static void repeat_later(Listed *l)
         (void) sd_event_source_set_enabled(l->repeat, SD_EVENT_ONESHOT);
 }
 
-/* False: it has to be repeated. */
+/* Invalidates the alias's attributes. Returns false if the invalidation has to be repeated. */
 static bool try_invalidate(FuseFs *fs, const Alias *a)
 {
         bool is_final = has_arrived(fs, a);
@@ -280,7 +282,9 @@ uint64_t listed_resolve(FuseFs *fs, uint64_t id)
         Alias *a = find(fs->listed, id);
         const Node *n = a ? file_of(fs, a) : NULL;
 
-        return n ? fusefs_id(fs, n) : a && fusefs_is_open(fs, a->opened_as) ? a->opened_as : 0;
+        if (n)
+                return fusefs_id(fs, n);
+        return a && fusefs_is_open(fs, a->opened_as) ? a->opened_as : 0;
 }
 
 uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open)
@@ -296,7 +300,7 @@ uint64_t listed_use(fuse_req_t req, uint64_t id, bool to_open)
                 return a->opened_as;
         if (!w || w->pid == 0 || w->refused != id)
                 return 0;
-        /* The kernel is back without a lookup, so there is no name to look up: O_PATH, or a bind mount. */
+        /* The kernel has retried without a lookup, so it has no name to look up, as with O_PATH or a bind mount. */
         walk_end(w);
         a->opened_as = listed_resolve(fs, id);
         return a->opened_as;

@@ -13,7 +13,7 @@
 #include "clusterfs/fuse/fusefs-parts.h"
 
 #define WALKS_MAX 1024u
-/* Most lookups are never followed by open(); they must not keep removed files in memory. */
+/* How long a walk keeps a removed file in memory. The time is limited, as most lookups are never followed by open(). */
 #define KEEP_REMOVED_USEC (10 * USEC_PER_SEC)
 
 Walk *walk_of(FuseFs *fs, pid_t pid)
@@ -43,16 +43,19 @@ void walk_end(Walk *w)
         w->removed = content_unref(w->removed);
 }
 
-/*
- * The thread's entry, moved to the front; the least recently used one makes room. All threads outside our PID
- * namespace have the number 0, and get an entry for each file.
- */
+/* Matches a thread's entry. Threads outside our PID namespace all have the number 0, and get an entry for each file. */
+static bool walk_matches(const Walk *w, pid_t pid, uint64_t id)
+{
+        return w->pid == pid && (pid != 0 || w->id == id || w->id == 0);
+}
+
+/* Returns the thread's entry, moved to the front. If the list is full, the least recently used entry is reused. */
 static Walk *walk_get(FuseFs *fs, pid_t pid, uint64_t id)
 {
         Walk **at = &fs->walks, *w;
 
         for (unsigned n = 1; *at && n < WALKS_MAX; n++, at = &(*at)->next)
-                if ((*at)->pid == pid && (pid != 0 || (*at)->id == id || (*at)->id == 0))
+                if (walk_matches(*at, pid, id))
                         break;
         w = *at ? *at : calloc(1, sizeof(*w));
         if (!w)
@@ -66,6 +69,11 @@ static Walk *walk_get(FuseFs *fs, pid_t pid, uint64_t id)
         return w;
 }
 
+static bool walk_has_other_name(FuseFs *fs, const Walk *w, const Node *n)
+{
+        return w->id && (w->dir != fusefs_id(fs, n->parent) || !str_eq(w->name, n->name));
+}
+
 void walk_found(FuseFs *fs, pid_t pid, const Node *n)
 {
         uint64_t id = fusefs_id(fs, n);
@@ -73,8 +81,8 @@ void walk_found(FuseFs *fs, pid_t pid, const Node *n)
 
         if (!w)
                 return;
-        if (w->missed_usec || (w->id && (w->dir != fusefs_id(fs, n->parent) || !str_eq(w->name, n->name))))
-                walk_end(w); /* another system call */
+        if (w->missed_usec || walk_has_other_name(fs, w, n))
+                walk_end(w); /* this lookup belongs to a new system call */
         w->id = id;
         w->refused = 0;
         w->dir = fusefs_id(fs, n->parent);
@@ -91,7 +99,7 @@ void walk_not_found(FuseFs *fs, pid_t pid)
                 return;
         if (w->is_ordered)
                 w->missed_usec = now_usec();
-        w->is_ordered = false; /* no open() may follow, and it must not count for a later one */
+        w->is_ordered = false; /* if no open() follows, the flag must not apply to a later open() */
 }
 
 void walk_reply_error(fuse_req_t req, uint64_t id, int error)
@@ -129,7 +137,7 @@ Content *walk_recall(FuseFs *fs, const Walk *w, struct stat *ret)
                 *ret = w->attr;
                 return w->removed;
         }
-        /* The id went with a draft or with the whole tree. */
+        /* The id has vanished with a draft or with the whole tree, so a retry finds the file by its name. */
         n = w->is_retry ? fusefs_named(fs, w->dir, w->name) : NULL;
         if (!n || n->type != NODE_FILE)
                 return NULL;
