@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Inline, because plugins use it, too. */
+/* A helper for block devices. The function is inline, because plugins use it, too. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -8,7 +8,7 @@
 
 #include <storaged/cleanup.h>
 
-/* The kernel keeps this flag until the device is removed. */
+/* Sets or clears the device's read-only flag, which the kernel keeps until the device is removed. */
 static inline int blockdev_set_read_only(const char *device, bool is_read_only)
 {
         AUTO(closep) int fd = open(device, O_RDONLY | O_NONBLOCK | O_CLOEXEC);

@@ -4,5 +4,5 @@
 
 #define BOOT_ID_SIZE 40
 
-/* 0 or a negative errno. */
+/* Reads the boot id. Returns 0 or a negative errno. */
 int boot_id_read(char ret[static BOOT_ID_SIZE]);

@@ -59,7 +59,9 @@ void removals_parse(const void *text, size_t len, Removals *ret)
 
                 at += copy_line((const char *) text + at, len - at, line);
                 if (sscanf(line, "%11s %11s", first, second) != 2 || parse_u64(first, &nodeid) < 0 ||
-                    parse_u64(second, &token) < 0 || nodeid > UINT32_MAX || token > UINT32_MAX)
+                    parse_u64(second, &token) < 0)
+                        continue;
+                if (nodeid > UINT32_MAX || token > UINT32_MAX)
                         continue;
                 if (ret->n == CLUSTER_REMOVED_MAX)
                         memmove(ret->items, ret->items + 1, --ret->n * sizeof(Removal));

@@ -14,11 +14,11 @@
 #define CLUSTER_REMOVED_MAX 64u
 
 typedef struct ClusterId {
-        char text[CLUSTER_ID_LEN + 1]; /* hexadecimal; "": there is none */
-        bool is_confirmed;             /* all members have stored it */
+        char text[CLUSTER_ID_LEN + 1]; /* hexadecimal; empty if the cluster has no identity */
+        bool is_confirmed;             /* all members have stored the identity */
 } ClusterId;
 
-/* The token is random. A tree that has it is newer than the removal, so the node id can be used again. */
+/* The removal of a node. A tree that has the random token is newer than the removal, so the node id can be reused. */
 typedef struct Removal {
         uint32_t nodeid, token;
 } Removal;
@@ -28,13 +28,13 @@ typedef struct Removals {
         size_t n;
 } Removals;
 
-/* A new one, not confirmed. */
+/* Creates a new, unconfirmed identity. */
 int cluster_id_make(ClusterId *ret);
-/* An invalid text gives an empty id. */
+/* Parses the identity file. An invalid text gives an empty id. */
 ClusterId cluster_id_parse(const void *text, size_t len);
-/* Returns the length. */
+/* Formats the line of the identity file, and returns its length. */
 size_t cluster_id_format(const ClusterId *id, char ret[static CLUSTER_ID_LINE_MAX]);
 
-/* Keeps the newest ones, and skips invalid lines. */
+/* Parses the list of removed nodes. Keeps the newest CLUSTER_REMOVED_MAX entries, and skips invalid lines. */
 void removals_parse(const void *text, size_t len, Removals *ret);
 bool removals_has(const Removals *list, Removal r);

@@ -13,8 +13,9 @@
 static bool take_if_full(const char *name, const char *host, char ret[static HOSTNAME_SIZE])
 {
         size_t n = strlen(host);
+        bool is_qualified = strncasecmp(name, host, n) == 0 && name[n] == '.' && name[n + 1];
 
-        if (strncasecmp(name, host, n) != 0 || name[n] != '.' || !name[n + 1] || strlen(name) >= HOSTNAME_SIZE)
+        if (!is_qualified || strlen(name) >= HOSTNAME_SIZE)
                 return false;
         (void) memcpy(ret, name, strlen(name) + 1);
         return true;
@@ -44,9 +45,11 @@ void hostname_get_full(char ret[static HOSTNAME_SIZE])
 
         (void) gethostname(host, sizeof(host) - 1);
         (void) memcpy(ret, host, sizeof(host));
-        if (!host[0] || strchr(host, '.') || find_in_hosts(host, ret) || res_ninit(&resolver) < 0)
+        if (!host[0] || strchr(host, '.') || find_in_hosts(host, ret))
                 return;
-        /* The first search domain, as in Proxmox VE. */
+        if (res_ninit(&resolver) < 0)
+                return;
+        /* Append the first search domain, as Proxmox VE does. */
         (void) snprintf(searched, sizeof(searched), "%s.%s", host, resolver.defdname);
         if (resolver.defdname[0] != '.')
                 (void) take_if_full(searched, host, ret);

@@ -4,5 +4,8 @@
 
 #define HOSTNAME_SIZE 256
 
-/* Without a known domain it is the bare host name, and "" if there is none. Reads local files only. */
+/*
+ * Gets the fully qualified host name from local files only. The result is the bare host name if no domain is known, and
+ * "" if there is no host name.
+ */
 void hostname_get_full(char ret[static HOSTNAME_SIZE]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Like the log, the reports belong to the process: some files are read in threads that know nothing else of it. */
+/* The reports are global, like the log, because some files are read in threads that have no other context. */
 #include "base/ignored.h"
 
 #include <pthread.h>
@@ -55,7 +55,7 @@ static bool has_line(const IgnoredLines *list, const IgnoredLine *wanted)
         return false;
 }
 
-/* NULL: out of memory. */
+/* Finds or adds the file's report. Returns NULL if memory is short. */
 static Report *ensure_report(const char *file)
 {
         for (size_t i = 0; i < reports.n; i++)

@@ -1,29 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What storaged asks of clusterfs to remove a lock before it has expired. Only clusterfs knows who holds one. */
+/* The ioctls by which storaged asks clusterfs to remove a lock before it expires. Only clusterfs knows the holder. */
 #include <stdint.h>
 
 #include <sys/ioctl.h>
 
 /*
- * The request, on the open directory priv/lock. EBUSY: another node holds the lock, or its holder is a member of the
- * cluster. EAGAIN: it was just renewed. ENOTTY, ENOSYS: the file system can't do this.
+ * A request to break a lock, made on the open directory priv/lock. Fails with EBUSY if another node holds the lock or
+ * the holder is a member of the cluster, with EAGAIN if the lock was just renewed, and with ENOTTY or ENOSYS if the
+ * file system lacks the ioctl.
  */
 typedef struct LockBreak {
-        uint32_t holder;     /* a node id; 0: any */
-        uint32_t is_dry_run; /* only tell whether it would be removed */
-        uint32_t idle_s;     /* unless 0: the holder may be a member, if it has not renewed the lock for so long */
+        uint32_t holder;     /* the expected holder's node id, or 0 for any node */
+        uint32_t is_dry_run; /* only report whether the lock would be removed */
+        uint32_t idle_s;     /* if not 0, also break the lock of a member that has not renewed it for this long */
         char name[256];
 } LockBreak;
 
 #define LOCK_BREAK_IOCTL _IOW(0xcf, 3, LockBreak)
 
 /*
- * Removes a lock of this node that the caller knows to have no holder. EBUSY: it is not such a lock. ENOENT, which any
- * directory answers, also shows that this node's tree is current.
+ * A request to remove a lock of this node that the caller knows to have no holder. Fails with EBUSY for any other lock.
+ * ENOENT, which any directory answers, also shows that this node's tree is current.
  */
 typedef struct LockReclaim {
-        uint32_t must_be_inherited; /* it was neither taken nor renewed since clusterfs started */
+        uint32_t must_be_inherited; /* the lock must not have been taken or renewed since clusterfs started */
         char name[256];
 } LockReclaim;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Shorthands that every room needs. */
+/* Shorthands that every module needs. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +16,7 @@ static inline int error_oom(struct storaged_error *err)
         return -ENOMEM;
 }
 
-/* Replaces an owned string with a copy of `text`, which may be NULL. 0, or -ENOMEM and nothing has changed. */
+/* Replaces an owned string with a copy of `text`, which may be NULL. Returns 0, or -ENOMEM without a change. */
 static inline int str_set(char **member, const char *text)
 {
         char *copy = text ? strdup(text) : NULL;

@@ -5,7 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* The whole pages within `buf` are no longer local resource, and read as zeros. */
+/* Returns the whole pages within `buf` to the kernel. The pages then read as zeros. */
 static inline void pages_release(char *buf, size_t size)
 {
         size_t page = (size_t) getpagesize(), before = -(uintptr_t) buf % page;

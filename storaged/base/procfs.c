@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each `free` walks all descriptors of the node, so one of them costs one system call, with a path of one name. */
+/*
+ * Walks /proc. Freeing a volume walks all descriptors of the node, so each descriptor costs only one system call, with
+ * a path of one component.
+ */
 #include "base/procfs.h"
 
 #include <dirent.h>
@@ -15,11 +18,11 @@
 #include <storaged/cleanup.h>
 
 #define LINK_SIZE 64
-#define KERNEL_THREADS_MAX 4096 /* further ones are visited like processes */
+#define KERNEL_THREADS_MAX 4096 /* further kernel threads are visited like processes */
 
 DEFINE_CLEANUP(DIR *, closedir)
 
-/* 1 with the next name that is a number; 0 at the end. */
+/* Reads the next directory entry whose name is a number. Returns 1, or 0 at the end. */
 static int read_number(DIR *d, const char **ret)
 {
         const struct dirent *e;
@@ -48,7 +51,7 @@ static int compare_pids(const void *a, const void *b)
         return *(const pid_t *) a - *(const pid_t *) b;
 }
 
-/* Most entries of /proc are children of kthreadd. In a PID namespace, process 2 is something else. */
+/* Lists the children of kthreadd, which make up most of /proc. In a PID namespace, process 2 is not kthreadd. */
 static size_t list_kernel_threads(pid_t ret[static KERNEL_THREADS_MAX])
 {
         AUTO(fclosep) FILE *children = NULL;
@@ -137,7 +140,7 @@ bool open_file_is_written(const OpenFile *f)
 
 uint64_t open_file_get_inode(const OpenFile *f)
 {
-        static const char key[] = "\nino:"; /* the fourth line */
+        static const char key[] = "\nino:"; /* the fourth line of an fdinfo file */
         char path[LINK_SIZE], text[256];
         const char *line;
 

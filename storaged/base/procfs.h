@@ -16,16 +16,16 @@ typedef struct OpenFile {
 
 typedef int open_file_fn(void *userdata, const OpenFile *f);
 
-/* It may leave out the kernel's own threads and helpers. */
+/* Calls `fn` for each process. The kernel's own threads and helpers may be left out. */
 int procfs_each_process(int (*fn)(void *userdata, pid_t pid), void *userdata);
-/* Without sockets and pipes. A process that has ended has no files. */
+/* Calls `fn` for each open file of the process, except sockets and pipes. A process that has ended has no files. */
 int procfs_each_file_of(pid_t pid, open_file_fn *fn, void *userdata);
-/* Of all processes. Without CAP_SYS_PTRACE it sees only some. */
+/* Calls `fn` for each open file of all processes. Without CAP_SYS_PTRACE, only some processes are visible. */
 int procfs_each_file(open_file_fn *fn, void *userdata);
 
-/* These ask the kernel again, so look at the path first. */
+/* Returns whether the file is open for writing. This costs a system call, so check the path first. */
 bool open_file_is_written(const OpenFile *f);
-/* 0 if the kernel does not tell. */
+/* Asks the kernel for the file's inode number, so check the path first. Returns 0 if the number is unknown. */
 uint64_t open_file_get_inode(const OpenFile *f);
-/* The bytes in a line of /proc/meminfo, such as "Hugetlb:"; 0 if there is none. */
+/* Returns the bytes in a line of /proc/meminfo, such as "Hugetlb:", or 0 if there is no such line. */
 uint64_t procfs_get_memory(const char *key);

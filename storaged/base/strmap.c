@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Chained buckets, FNV-1a. The hash has no secret seed: don't use it for keys that an untrusted party can add. */
+/* The table uses chained buckets and FNV-1a. The hash has no secret seed, so an untrusted party must not add keys. */
 #include "base/strmap.h"
 
 #include <stdint.h>
@@ -34,7 +34,7 @@ static void grow(StrMap *m)
 
         larger.buckets = calloc(larger.n_buckets, sizeof(*larger.buckets));
         if (!larger.buckets)
-                return; /* the chains only get longer */
+                return; /* the table still works, with longer chains */
         insert_chain(&larger, m->first);
         for (size_t i = 0; i < m->n_buckets; i++)
                 insert_chain(&larger, m->buckets[i]);

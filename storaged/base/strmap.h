@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A hash table with string keys. Its entries are embedded in the values, so adding one can't fail. Zeroed is empty. */
+/*
+ * A hash table with string keys. The entries are embedded in the values, so adding can't fail. A zeroed map is empty.
+ */
 #include <stddef.h>
 
 typedef struct StrMapEntry {
@@ -15,10 +17,10 @@ typedef struct StrMap {
         size_t n, n_buckets;
 } StrMap;
 
-/* Does not touch the entries. */
+/* Frees the buckets, and does not touch the entries. */
 void strmap_deinit(StrMap *m);
-/* The key must be new. It is borrowed, like the entry, until it is removed. */
+/* Adds a value under a key that must be new. The key and the entry are borrowed until the entry is removed. */
 void strmap_add(StrMap *m, StrMapEntry *entry, const char *key, void *value);
 void strmap_remove(StrMap *m, StrMapEntry *entry);
-/* NULL if there is no such key, or if `key` is NULL. */
+/* Returns the key's value, or NULL if there is no such key or `key` is NULL. */
 void *strmap_get(const StrMap *m, const char *key);

@@ -13,15 +13,16 @@
 #include <string.h>
 
 #include "base/str.h"
+#include "base/try.h"
 #include "base/vec.h"
 
 #define NO_CONVERSION ((iconv_t) - 1)
-#define MARK "\xef\xbb\xbf"        /* U+FEFF */
-#define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD: replaces what can't be read */
+#define BYTE_ORDER_MARK "\xef\xbb\xbf" /* U+FEFF, the byte-order mark */
+#define REPLACEMENT "\xef\xbf\xbd"     /* U+FFFD: replaces what can't be read */
 
 typedef struct Reader {
         unsigned flags;
-        iconv_t legacy; /* opened when first needed */
+        iconv_t legacy; /* the converter from Windows-1252, opened when first needed */
         StrBuf text;
         VEC(TextLine) lines; /* `s` is set at the end, as the text moves while it grows */
         unsigned nul_line;
@@ -36,13 +37,13 @@ static void iconv_closep(iconv_t *cd)
 /* Appends `len` bytes, converted; an invalid character of `unit` bytes becomes U+FFFD. */
 static void convert(iconv_t cd, const char *bytes, size_t len, size_t unit, StrBuf *out)
 {
-        char *in = (char *) bytes; /* iconv() leaves it as it is */
+        char *in = (char *) bytes; /* iconv() does not change its input */
 
         while (len > 0) {
                 char buf[1024], *end = buf;
-                size_t room = sizeof(buf), skipped, r = iconv(cd, &in, &len, &end, &room);
+                size_t space = sizeof(buf), skipped, r = iconv(cd, &in, &len, &end, &space);
 
-                strbuf_add(out, buf, sizeof(buf) - room);
+                strbuf_add(out, buf, sizeof(buf) - space);
                 if (r != (size_t) -1 || errno == E2BIG)
                         continue;
                 strbuf_adds(out, REPLACEMENT);
@@ -58,7 +59,7 @@ static bool is_plain(unsigned char c)
         return (c >= 0x20 && c < 0x7f) || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* NULL: not UTF-16. */
+/* Detects UTF-16. Returns the name of the encoding, or NULL if the text is not UTF-16. */
 static const char *find_utf16(const unsigned char *p, size_t len)
 {
         size_t little = 0, big = 0;
@@ -71,7 +72,9 @@ static const char *find_utf16(const unsigned char *p, size_t len)
                 little += is_plain(p[i]) && p[i + 1] == 0;
                 big += p[i] == 0 && is_plain(p[i + 1]);
         }
-        return little > len / 4 ? "UTF-16LE" : big > len / 4 ? "UTF-16BE" : NULL;
+        if (little > len / 4)
+                return "UTF-16LE";
+        return big > len / 4 ? "UTF-16BE" : NULL;
 }
 
 static int add_legacy(Reader *r, const char *byte)
@@ -107,7 +110,7 @@ static size_t find_plain(const char *s, size_t len)
         return i;
 }
 
-/* `line` is set to its place in the file. */
+/* Converts one line and appends it. The caller has set the offset and the size in `line`. */
 static int add_line(Reader *r, const char *s, size_t len, TextLine line)
 {
         size_t start = r->text.len;
@@ -115,7 +118,6 @@ static int add_line(Reader *r, const char *s, size_t len, TextLine line)
         if (r->nul_line == 0 && memchr(s, '\0', len))
                 r->nul_line = (unsigned) r->lines.n + 1;
         for (size_t i = 0, n; i < len; i += n) {
-                int k;
 
                 n = find_plain(s + i, len - i);
                 if (n > 0) {
@@ -129,9 +131,7 @@ static int add_line(Reader *r, const char *s, size_t len, TextLine line)
                 }
                 n = 1;
                 line.is_legacy = true;
-                k = add_legacy(r, s + i);
-                if (k < 0)
-                        return k;
+                TRY(add_legacy(r, s + i));
         }
         trim(&r->text, start, r->flags & TEXTFILE_TRIM ? " \t\v\f\r" : "\r");
         line.len = r->text.len - start;
@@ -140,8 +140,9 @@ static int add_line(Reader *r, const char *s, size_t len, TextLine line)
 }
 
 /*
- * A lone CR ends lines only if nothing else does: in other files it is the trace of a line ending that was converted
- * twice. A byte-order mark is skipped at the beginning of any line, because files are joined with cat(1).
+ * Splits the bytes into lines. A lone CR ends lines only in a file without LF: in other files it is the trace of a line
+ * ending that was converted twice. A byte-order mark is skipped at the beginning of any line, because files are joined
+ * with cat(1).
  */
 static int add_lines(Reader *r, const char *bytes, size_t len)
 {
@@ -151,14 +152,11 @@ static int add_lines(Reader *r, const char *bytes, size_t len)
         while (p < end) {
                 const char *stop = memchr(p, newline, (size_t) (end - p));
                 const char *next = stop ? stop + 1 : end;
-                int k;
 
-                while (end - p >= 3 && memcmp(p, MARK, 3) == 0)
+                while (end - p >= 3 && memcmp(p, BYTE_ORDER_MARK, 3) == 0)
                         p += 3;
-                k = add_line(r, p, (size_t) ((stop ? stop : end) - p),
-                             (TextLine) { .offset = (size_t) (p - bytes), .size = (size_t) (next - p) });
-                if (k < 0)
-                        return k;
+                TRY(add_line(r, p, (size_t) ((stop ? stop : end) - p),
+                             (TextLine) { .offset = (size_t) (p - bytes), .size = (size_t) (next - p) }));
                 p = next;
         }
         return strbuf_error(&r->text);
@@ -187,9 +185,11 @@ int textfile_read(const void *bytes, size_t len, unsigned flags, TextFile *ret)
         *ret = (TextFile) { .len = r.text.len, .lines = r.lines.items, .n_lines = r.lines.n, .nul_line = r.nul_line };
         ret->encoding = utf16 ? utf16 : "UTF-8";
         ret->text = strbuf_take(&r.text);
-        if (k < 0 || !ret->text) {
+        if (k >= 0 && !ret->text)
+                k = -ENOMEM;
+        if (k < 0) {
                 textfile_deinit(ret);
-                return k < 0 ? k : -ENOMEM;
+                return k;
         }
         at = ret->text;
         for (size_t i = 0; i < ret->n_lines; i++) {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Text files as people save them, as UTF-8 lines: with or without a byte-order mark, in UTF-16, with CR LF or CR line
- * endings, without a final newline, with some bytes in Windows-1252 or Latin-1, with no-break spaces (which become
- * plain ones). Pure; fuzzed.
+ * Reads text files as people save them, and returns UTF-8 lines. Accepts a byte-order mark, UTF-16, CR LF or CR line
+ * endings, a missing final newline, some bytes in Windows-1252 or Latin-1, and no-break spaces (which become plain
+ * ones). The functions are pure, and are fuzzed.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,9 +13,9 @@
 typedef struct TextLine {
         const char *s;  /* UTF-8, up to the newline; may hold NUL bytes */
         size_t len;     /* without the newline; with TEXTFILE_TRIM also without trailing blanks */
-        size_t offset;  /* of the line in the file (for UTF-16: in `text`), after a byte-order mark */
-        size_t size;    /* in the file, newline included */
-        bool is_legacy; /* not UTF-8, read as Windows-1252: harmless in a comment, a guess elsewhere */
+        size_t offset;  /* where the line begins in the file (for UTF-16: in `text`), after a byte-order mark */
+        size_t size;    /* the line's bytes in the file, including the newline */
+        bool is_legacy; /* the line is not UTF-8 and was read as Windows-1252, which is only a guess */
 } TextLine;
 
 typedef struct TextFile {
@@ -33,7 +33,7 @@ enum {
         TEXTFILE_TRIM = 1 << 0, /* drops trailing blanks */
 };
 
-/* Accepts any bytes. 0, -ENOMEM, or -EOPNOTSUPP: the C library lacks its conversions (gconv). */
+/* Splits any bytes into lines. Returns 0, -ENOMEM, or -EOPNOTSUPP if the C library lacks its conversions (gconv). */
 int textfile_read(const void *bytes, size_t len, unsigned flags, TextFile *ret);
 void textfile_deinit(TextFile *t);
 /* The length of the no-break space at `s`, in UTF-8 or Latin-1, or 0. Text copied from web pages has them. */

@@ -13,7 +13,7 @@ void timer_arm(sd_event *event, sd_event_source **timer, uint64_t usec, sd_event
 
         if (!*timer) {
                 r = sd_event_add_time(event, timer, CLOCK_MONOTONIC, at, 5 * USEC_PER_MSEC, fn, userdata);
-                if (r < 0 && r != -ESTALE) /* the event loop has ended */
+                if (r < 0 && r != -ESTALE) /* -ESTALE means that the event loop has ended */
                         (void) log_error_errno(r, "can't create a timer");
                 return;
         }

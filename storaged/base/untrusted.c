@@ -11,7 +11,8 @@
 
 #include <storaged/cleanup.h>
 
-#define UNTRUSTED_ID 65533 /* Debian reserves it. Other services run as `nobody`, and could trace the program. */
+/* A user id that Debian reserves. `nobody` is not used, because its other services could trace the program. */
+#define UNTRUSTED_ID 65533
 #define ARGS_MAX 24
 #define N_PREFIX 7
 
@@ -43,7 +44,7 @@ static int launch(const Launch *l, bool is_unprivileged, const char *const *argv
         return l->host->proc_run(l->host->handle, &proc, ret, err);
 }
 
-/* It depends on the node and the file system, never on the file's content. */
+/* Tests whether the unprivileged user can read the input. The file's content has no influence on the result. */
 static bool can_be_unprivileged(const Launch *l, bool opens_file, const char *program)
 {
         const char *const argv[] = { "head", "-c0", opens_file ? UNTRUSTED_PATH : "-", NULL };
@@ -66,7 +67,7 @@ int untrusted_run(const struct storaged_host *host, const char *const *argv, int
                   struct storaged_proc_result *ret, struct storaged_error *err)
 {
         Launch l = { .host = host, .fd = fd, .group = UNTRUSTED_ID };
-        bool opens_file = false, is_lent;
+        bool opens_file = false, has_changed_group;
         struct stat st;
         int r;
 
@@ -74,11 +75,11 @@ int untrusted_run(const struct storaged_host *host, const char *const *argv, int
                 opens_file |= strcmp(argv[i], UNTRUSTED_PATH) == 0;
         if (fstat(fd, &st) < 0)
                 return error_set(err, -errno, "can't pass a file to %s: %m", argv[0]);
-        is_lent = opens_file && geteuid() == 0 && fchown(fd, (uid_t) -1, UNTRUSTED_ID) == 0;
-        if (opens_file && !is_lent && st.st_gid != 0) /* an NFS server that squashes root */
+        has_changed_group = opens_file && geteuid() == 0 && fchown(fd, (uid_t) -1, UNTRUSTED_ID) == 0;
+        if (opens_file && !has_changed_group && st.st_gid != 0) /* fchown() fails on an NFS server that squashes root */
                 l.group = st.st_gid;
         r = launch(&l, can_be_unprivileged(&l, opens_file, argv[0]), argv, out, ret, err);
-        if (is_lent && fchown(fd, (uid_t) -1, st.st_gid) < 0 && r >= 0)
+        if (has_changed_group && fchown(fd, (uid_t) -1, st.st_gid) < 0 && r >= 0)
                 return error_set(err, -errno, "can't restore the group of a file after %s: %m", argv[0]);
         return r;
 }
