@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libquorum reports only changes, and a Corosync that hangs reports nothing. So a thread sends messages to a process
- * group of its own. It may block for ever, and shares nothing with the event loop but a socket: it writes the beats
- * there, and ends when the other side is closed.
+ * Checks that Corosync still works. libquorum reports only changes, and a Corosync that hangs reports nothing. So a
+ * thread sends messages to a process group of its own. The thread may block for ever, and shares only a socket with the
+ * event loop: it writes its results there, and ends when the other side is closed.
  */
+#include "base/try.h"
 #include "cluster/quorum-check.h"
 
 #include <corosync/cpg.h>
@@ -64,8 +65,8 @@ static void close_cpg(const Sender *s)
         (void) pthread_mutex_unlock(&handles_lock);
 }
 
-/* False if the pulse has been freed. */
-static bool rest(const Sender *s, int ms)
+/* Sleeps for `ms`. Returns false if the quorum check has been freed. */
+static bool sender_sleep(const Sender *s, int ms)
 {
         return poll(&(struct pollfd) { .fd = s->fd, .events = POLLRDHUP }, 1, ms) <= 0;
 }
@@ -86,7 +87,7 @@ static cs_error_t multicast(const Sender *s, void *message, size_t len)
 
         do
                 r = cpg_mcast_joined(s->cpg, CPG_TYPE_AGREED, &(struct iovec) { message, len }, 1);
-        while (r == CS_ERR_TRY_AGAIN && rest(s, BUSY_MS));
+        while (r == CS_ERR_TRY_AGAIN && sender_sleep(s, BUSY_MS));
         return r;
 }
 
@@ -99,15 +100,20 @@ static bool round_trip(Sender *s)
         s->is_delivered = false;
         r = multicast(s, &byte, 1);
         while (r == CS_OK && !s->is_delivered) {
-                if ((poll(fds, 2, -1) < 0 && errno != EINTR) || fds[0].revents || (fds[1].revents & POLLHUP))
+                if (poll(fds, 2, -1) < 0 && errno != EINTR)
+                        return false;
+                if (fds[0].revents || (fds[1].revents & POLLHUP))
                         return false;
                 r = cpg_dispatch(s->cpg, CS_DISPATCH_ALL);
         }
         return r == CS_OK;
 }
 
-/* A Corosync that wakes up may deliver one message with the token that it held when it stopped, but not a second. */
-static bool beat(Sender *s)
+/*
+ * Makes two round trips, and reports the quorum to the event loop. A Corosync that wakes up may deliver one message
+ * with the token that it held when it stopped, but not a second.
+ */
+static bool send_heartbeat(Sender *s)
 {
         QuorumCheckResult b = { .usec = now_usec() };
         struct votequorum_info info;
@@ -123,19 +129,22 @@ static bool beat(Sender *s)
         b.votes = info.total_votes;
         b.threshold = info.quorum;
         b.expected = info.highest_expected;
-        (void) send(s->fd, &b, sizeof(b), MSG_NOSIGNAL | MSG_DONTWAIT); /* a later beat replaces a lost one */
+        (void) send(s->fd, &b, sizeof(b), MSG_NOSIGNAL | MSG_DONTWAIT); /* a later result replaces a lost one */
         return true;
 }
 
-/* A beat that Corosync has held up is old when it arrives, so the next one follows at once. */
-static bool heartbeat_and_rest(Sender *s)
+/*
+ * Sends a heartbeat, and sleeps for the rest of the interval. If Corosync has delayed the heartbeat, its result is
+ * already old, so the next heartbeat follows at once.
+ */
+static bool heartbeat_and_sleep(Sender *s)
 {
         uint64_t now, next = now_usec() + s->interval_usec;
 
-        if (!beat(s))
+        if (!send_heartbeat(s))
                 return false;
         now = now_usec();
-        return rest(s, next > now ? (int) ((next - now) / USEC_PER_MSEC) : 0);
+        return sender_sleep(s, next > now ? (int) ((next - now) / USEC_PER_MSEC) : 0);
 }
 
 static bool join_group(Sender *s, const struct cpg_name *group)
@@ -155,13 +164,13 @@ static bool join(Sender *s)
         return join_group(s, &group);
 }
 
-static void keep_beating(Sender *s)
+static void send_heartbeats(Sender *s)
 {
         if (!open_cpg(s, &(cpg_callbacks_t) { .cpg_deliver_fn = on_message }))
                 return;
         if (votequorum_initialize(&s->votequorum, NULL) == CS_OK) {
                 for (bool is_up = join(s); is_up;)
-                        is_up = heartbeat_and_rest(s);
+                        is_up = heartbeat_and_sleep(s);
                 (void) votequorum_finalize(s->votequorum);
         }
         close_cpg(s);
@@ -225,14 +234,14 @@ static void *sender_run(void *userdata)
 
         do
                 s->work(s);
-        while (rest(s, 2 * BUSY_MS));
+        while (sender_sleep(s, 2 * BUSY_MS));
         closep(&s->fd);
         return NULL;
 }
 
 /* --- on the event loop */
 
-/* Takes the descriptor if it succeeds. */
+/* Starts the thread. On success, the thread owns the descriptor. */
 static int sender_start(int *fd, void (*work)(Sender *s), uint64_t interval_usec)
 {
         AUTO(freep) Sender *s = calloc(1, sizeof(*s));
@@ -262,7 +271,7 @@ static void expect(QuorumCheck *p, uint64_t usec)
         (void) sd_event_source_set_enabled(p->timer, SD_EVENT_ONESHOT);
 }
 
-static int on_beat(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_heartbeat(sd_event_source *source, int fd, uint32_t events, void *userdata)
 {
         QuorumCheck *p = userdata;
         QuorumCheckResult b;
@@ -276,7 +285,7 @@ static int on_beat(sd_event_source *source, int fd, uint32_t events, void *userd
         return 0;
 }
 
-/* It may be this process that was stopped, so the thread gets some more time. */
+/* Reports that no result has come. The thread first gets more time, because this process may have been stopped. */
 static int on_silence(sd_event_source *source, uint64_t usec, void *userdata)
 {
         QuorumCheck *p = userdata;
@@ -298,7 +307,7 @@ int quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec,
 {
         AUTO(quorum_check_freep) QuorumCheck *p = malloc(sizeof(*p));
         AUTO(closep) int ours = -EBADF, theirs = -EBADF;
-        int r, pair[2];
+        int pair[2];
 
         if (!p)
                 return -ENOMEM;
@@ -307,17 +316,13 @@ int quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec,
                 return -errno;
         ours = pair[0];
         theirs = pair[1];
-        r = sd_event_add_io(event, &p->io, ours, EPOLLIN, on_beat, p);
-        if (r < 0)
-                return r;
+        TRY(sd_event_add_io(event, &p->io, ours, EPOLLIN, on_heartbeat, p));
         (void) sd_event_source_set_io_fd_own(p->io, true); /* can't fail for a source of this type */
         (void) TAKE_FD(ours);
-        r = sd_event_add_time(event, &p->timer, CLOCK_MONOTONIC, now_usec() + silence_usec, 0, on_silence, p);
-        if (r >= 0)
-                r = sender_start(&theirs, keep_beating, interval_usec);
-        if (r >= 0)
-                *ret = TAKE(p);
-        return r;
+        TRY(sd_event_add_time(event, &p->timer, CLOCK_MONOTONIC, now_usec() + silence_usec, 0, on_silence, p));
+        TRY(sender_start(&theirs, send_heartbeats, interval_usec));
+        *ret = TAKE(p);
+        return 0;
 }
 
 QuorumCheck *quorum_check_free(QuorumCheck *p)
@@ -339,5 +344,6 @@ int quorum_check_open_channel(void)
                 return -errno;
         ours = pair[0];
         theirs = pair[1];
-        return sender_start(&theirs, keep_relaying, 0) ?: TAKE_FD(ours);
+        TRY(sender_start(&theirs, keep_relaying, 0));
+        return TAKE_FD(ours);
 }

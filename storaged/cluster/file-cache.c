@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/guard.h"
 #include "base/macro.h"
@@ -26,8 +27,9 @@
 typedef struct Entry {
         StrMapEntry by_key;
         LIST_ENTRY(Entry) others;
-        char *key;  /* its path in the cluster directory; then SEEN_SUFFIX, or a slash for a listing */
-        char *data; /* NULL: it does not exist */
+        /* the path in the cluster directory, followed by SEEN_SUFFIX for an FsSeen or by "/" for a listing */
+        char *key;
+        char *data; /* NULL if the file does not exist */
         size_t len;
 } Entry;
 
@@ -35,7 +37,7 @@ static struct {
         pthread_mutex_t mutex;
         char *cluster, *socket;
         int fd;
-        bool is_subscribed; /* clusterfs has confirmed it */
+        bool is_subscribed; /* clusterfs has confirmed the subscription */
         uint64_t n_changes;
         StrMap by_key;
         LIST_HEAD(, Entry) all;
@@ -103,7 +105,10 @@ static void take_reports(void)
                 unsubscribe();
 }
 
-/* clusterfs reports nothing until it has accepted the connection. An older one never confirms that. */
+/*
+ * Subscribes to changes and asks for a confirmation, because clusterfs reports nothing until it has accepted the
+ * connection. An older clusterfs never confirms.
+ */
 static void subscribe(void)
 {
         static const char request[] = "{\"confirm\":true}";
@@ -119,12 +124,11 @@ static void subscribe(void)
 
 int file_cache_open(const char *cluster, const char *socket)
 {
-        int r;
-
         (void) pthread_mutex_lock(&cache.mutex);
-        r = str_set(&cache.cluster, cluster) ?: str_set(&cache.socket, socket);
+        str_assign(&cache.cluster, cluster);
+        str_assign(&cache.socket, socket);
         (void) pthread_mutex_unlock(&cache.mutex);
-        return r;
+        return 0;
 }
 
 void file_cache_close(void)
@@ -156,7 +160,7 @@ FileScan file_scan_begin_unchecked(void)
         return (FileScan) { true };
 }
 
-/* A clusterfs that hangs reports nothing either, so the scan reads one file. */
+/* Begins a scan by reading one file, because a clusterfs that hangs would look like one without changes. */
 FileScan file_scan_begin(void)
 {
         AUTO(freep) char *probe = NULL, *text = NULL;
@@ -165,8 +169,8 @@ FileScan file_scan_begin(void)
         if (!scan.is_outermost || this_scan != SCAN_CACHED)
                 return scan;
         (void) pthread_mutex_lock(&cache.mutex);
-        if (cache.cluster && str_printf(&probe, "%s/.version", cache.cluster) < 0)
-                probe = NULL;
+        if (cache.cluster)
+                probe = xasprintf("%s/.version", cache.cluster);
         (void) pthread_mutex_unlock(&cache.mutex);
         if (!probe || fs_read_file(probe, VERSION_MAX, &text, NULL) < 0)
                 this_scan = SCAN_DIRECT;
@@ -191,7 +195,7 @@ void file_scan_end(FileScan *scan)
 /* --- reading */
 
 typedef struct Lookup {
-        char *key; /* NULL: the cache is not used */
+        char *key; /* NULL if the cache is not used */
         uint64_t n_changes;
 } Lookup;
 
@@ -207,8 +211,8 @@ static char *copy_data(const char *data, size_t len)
         return copy && len > 0 ? memcpy(copy, data, len) : copy;
 }
 
-/* 0, -ENOENT or -ENOMEM; 1: it has to be read. */
-static int recall(const char *path, const char *suffix, Lookup *l, char **ret, size_t *ret_len)
+/* Copies an entry from the cache. Returns 0, -ENOENT, -ENOMEM, or 1 if the file has to be read. */
+static int cache_get(const char *path, const char *suffix, Lookup *l, char **ret, size_t *ret_len)
 {
         const char *name;
         const Entry *e;
@@ -218,20 +222,25 @@ static int recall(const char *path, const char *suffix, Lookup *l, char **ret, s
                 return r;
         (void) pthread_mutex_lock(&cache.mutex);
         name = cache.is_subscribed ? str_skip(path, cache.cluster) : NULL;
-        if (name && name[0] == '/' && str_printf(&l->key, "%s%s", name + 1, suffix) < 0)
-                r = -ENOMEM;
+        if (name && name[0] == '/')
+                l->key = xasprintf("%s%s", name + 1, suffix);
         l->n_changes = cache.n_changes;
         e = strmap_get(&cache.by_key, l->key);
         if (e) {
                 *ret_len = e->len;
-                r = !e->data ? -ENOENT : (*ret = copy_data(e->data, e->len)) ? 0 : -ENOMEM;
+                if (e->data) {
+                        *ret = copy_data(e->data, e->len);
+                        r = *ret ? 0 : -ENOMEM;
+                } else {
+                        r = -ENOENT;
+                }
         }
         (void) pthread_mutex_unlock(&cache.mutex);
         return r;
 }
 
-/* If another thread has taken a report meanwhile, it may have been about this file. */
-static void remember(Lookup *l, int result, const char *data, size_t len)
+/* Caches the result of a read, unless another thread has meanwhile taken a report that may concern this file. */
+static void cache_put(Lookup *l, int result, const char *data, size_t len)
 {
         Entry *e;
 
@@ -254,11 +263,11 @@ int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len)
         AUTO(lookup_deinit) Lookup l = { 0 };
         AUTO(freep) char *text = NULL;
         size_t len = 0;
-        int r = recall(path, "", &l, &text, &len);
+        int r = cache_get(path, "", &l, &text, &len);
 
         if (r > 0) {
                 r = fs_read_file(path, max, &text, &len);
-                remember(&l, r, text, len);
+                cache_put(&l, r, text, len);
         }
         if (r < 0 || len > max) {
                 if (r < 0)
@@ -277,7 +286,7 @@ static int list(int (*list_dir)(const char *path, StrList *ret), const char *pat
         AUTO(lookup_deinit) Lookup l = { 0 };
         AUTO(freep) char *names = NULL;
         size_t len = 0, first = ret->n;
-        int r = recall(path, "/", &l, &names, &len);
+        int r = cache_get(path, "/", &l, &names, &len);
 
         for (size_t at = 0; r == 0 && at < len; at += strlen(names + at) + 1)
                 r = strlist_adds(ret, names + at);
@@ -286,7 +295,7 @@ static int list(int (*list_dir)(const char *path, StrList *ret), const char *pat
         r = list_dir(path, ret);
         for (size_t i = first; l.key && i < ret->n; i++)
                 strbuf_add(&joined, ret->items[i], strlen(ret->items[i]) + 1);
-        remember(&l, strbuf_error(&joined) ?: r, joined.data, joined.len);
+        cache_put(&l, strbuf_error(&joined) ?: r, joined.data, joined.len);
         return r;
 }
 
@@ -308,13 +317,13 @@ int file_cache_glance(const char *path, FsSeen *ret)
         AUTO(lookup_deinit) Lookup l = { 0 };
         AUTO(freep) char *seen = NULL;
         size_t len = 0;
-        int r = recall(path, SEEN_SUFFIX, &l, &seen, &len);
+        int r = cache_get(path, SEEN_SUFFIX, &l, &seen, &len);
 
         if (r == 0)
                 (void) memcpy(ret, seen, sizeof(*ret));
         if (r <= 0)
                 return r;
         r = fs_glance(path, ret);
-        remember(&l, r, (const char *) ret, sizeof(*ret));
+        cache_put(&l, r, (const char *) ret, sizeof(*ret));
         return r;
 }

@@ -10,31 +10,36 @@
 
 #include "base/fs.h"
 
-/* `socket`: where clusterfs listens, if it runs. Both are copied. */
+/* Enables the cache for the directory `cluster`. clusterfs, if it runs, listens on `socket`. Both paths are copied. */
 int file_cache_open(const char *cluster, const char *socket);
 void file_cache_close(void);
-/* Takes the reports that have come, so that they don't pile up between scans. It does not block. */
+/* Processes the pending change reports without blocking, so that they don't pile up between scans. */
 void file_cache_follow(void);
 
 /*
+ * A scan makes file_cache_read() and file_cache_list() use the cache in this thread. A scan blocks, so it must not span
+ * a job's wait. Usage:
+ *
  * AUTO(file_scan_end) FileScan scan = file_scan_begin();
- * Until its end, the two functions below use the cache in this thread. A scan blocks, so it must not span a job's wait.
  */
 typedef struct FileScan {
         bool is_outermost;
 } FileScan;
 
 FileScan file_scan_begin(void);
-/* It does not notice that clusterfs hangs: for a caller that has just read a file there, or that decides nothing. */
+/*
+ * Begins a scan without checking whether clusterfs hangs. Use it only after reading a file there, or if no decision
+ * depends on the result.
+ */
 FileScan file_scan_begin_unchecked(void);
-/* The scans within this one read the files. */
+/* Begins a scan that bypasses the cache, as do the scans nested in it. */
 FileScan file_scan_begin_uncached(void);
 void file_scan_end(FileScan *scan);
 
-/* As fs_read_file() and fs_list_dir(). */
+/* Cached versions of fs_read_file() and fs_list_dir(). */
 int file_cache_read(const char *path, size_t max, char **ret, size_t *ret_len);
 int file_cache_list(const char *path, StrList *ret);
 
-/* As fs_glance() of a file, and fs_glance_dir(). Each is an unchecked scan of its own. */
+/* Cached versions of fs_glance() for a file, and of fs_glance_dir(). Each call is an unchecked scan of its own. */
 int file_cache_glance(const char *path, FsSeen *ret);
 int file_cache_glance_dir(const char *path, StrList *ret);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * This is not the certificate by which nodes recognise each other: browsers need addresses in it and a short life, and
- * the port must work without quorum and without the cluster file system. A single node writes nothing there, so it has
- * nothing to lose when it joins a cluster.
+ * Manages the HTTPS certificate, which is separate from the certificate by which nodes recognise each other: browsers
+ * need addresses in it and a short life, and the port must work without quorum and without the cluster file system. A
+ * single node writes nothing to that file system, so it has nothing to lose when it joins a cluster.
  */
 #include "cluster/https-files.h"
 
@@ -84,7 +84,7 @@ static bool is_valid_for(gnutls_x509_crt_t cert, time_t seconds)
                gnutls_x509_crt_get_expiration_time(cert) > now + seconds;
 }
 
-/* --- the administrator's */
+/* --- the administrator's certificate */
 
 static int check_chain(const char *pem, struct storaged_error *err)
 {
@@ -110,7 +110,7 @@ int https_files_set_custom(const char *dir, const char *chain, const char *key, 
         unsigned bits = 0;
         int r;
 
-        /* One file may hold both, as for HAProxy. */
+        /* One file may hold both the chain and the key, as for HAProxy. */
         f.pem = xasprintf("%s\n%s\n", chain, str_eq(key, chain) ? "" : key);
         TRY(check_chain(f.pem, err));
         if (file_parse(&f) < 0 || !f.pair.key)
@@ -130,9 +130,9 @@ int https_files_set_custom(const char *dir, const char *chain, const char *key, 
         return write_text(dir, HTTPS_CUSTOM, f.pem, err);
 }
 
-/* --- the node's own */
+/* --- the node's own certificate */
 
-/* The key may be NULL. */
+/* Writes the certificate and its key, which may be NULL, to one PEM file. */
 static int write_pair(const char *dir, const char *name, const X509Pair *p, struct storaged_error *err)
 {
         gnutls_datum_t cert = { 0 }, key = { 0 };
@@ -153,9 +153,10 @@ static int write_pair(const char *dir, const char *name, const X509Pair *p, stru
 static bool read_shared_ca(HttpsFile *ca, const char *shared)
 {
         AUTO(wipe_free) char *key = NULL;
+        bool has_files =
+                https_file_read(ca, shared, "ca.crt") >= 0 && !ca->pair.key && read_text(shared, "ca.key", &key) >= 0;
 
-        if (https_file_read(ca, shared, "ca.crt") >= 0 && !ca->pair.key && read_text(shared, "ca.key", &key) >= 0 &&
-            x509_read_key(key, &ca->pair.key) >= 0 && x509_is_pair(&ca->pair))
+        if (has_files && x509_read_key(key, &ca->pair.key) >= 0 && x509_is_pair(&ca->pair))
                 return true;
         https_file_deinit(ca);
         return false;
@@ -178,7 +179,10 @@ static int add_name(StrList *names, const char *name)
         return names->n >= NAMES_MAX || strlist_has(names, name) ? 0 : strlist_adds(names, name);
 }
 
-/* These come and go, so a change does not cause a new certificate: clients may have pinned its fingerprint. */
+/*
+ * Adds the machine's current names and addresses. They come and go, so a change does not cause a new certificate:
+ * clients may have pinned its fingerprint.
+ */
 static int add_machine_names(StrList *names)
 {
         char text[HOSTNAME_SIZE];
@@ -226,14 +230,13 @@ int https_files_renew(const char *dir, const char *shared, const StrList *names,
         bool is_good = https_file_read(&own, dir, HTTPS_OWN) >= 0 && x509_is_pair(&own.pair) &&
                        is_valid_for(own.pair.cert, RENEW_SEC) &&
                        (!is_shared || x509_is_signed(own.pair.cert, ca.pair.cert));
-        int r;
 
         for (size_t i = 0; is_good && i < names->n; i++)
                 is_good = gnutls_x509_crt_check_hostname(own.pair.cert, names->items[i]);
         if (is_good)
                 return is_shared;
-        r = is_shared ? 0 : get_own_ca(&ca, dir, err);
-        if (r >= 0)
-                r = make_own(dir, &ca.pair, names, err);
-        return r < 0 ? r : is_shared;
+        if (!is_shared)
+                TRY(get_own_ca(&ca, dir, err));
+        TRY(make_own(dir, &ca.pair, names, err));
+        return is_shared;
 }

@@ -9,8 +9,8 @@
 #include "cluster/x509.h"
 
 #define HTTPS_OWN "node.pem"
-#define HTTPS_CUSTOM "custom.pem" /* the administrator's; it has priority */
-#define HTTPS_CA "ca.crt"         /* who has signed HTTPS_OWN */
+#define HTTPS_CUSTOM "custom.pem" /* the administrator's certificate, which has priority */
+#define HTTPS_CA "ca.crt"         /* the authority that has signed HTTPS_OWN */
 #define HTTPS_CHAIN_MAX 8u
 #define HTTPS_PEM_MAX (64u << 10)
 #define HTTPS_FINGERPRINT_SIZE 96u
@@ -22,7 +22,10 @@ typedef struct HttpsFile {
 } HttpsFile;
 
 void https_file_deinit(HttpsFile *f);
-/* `f` must be empty, and needs https_file_deinit() in any case. -ENOENT; -EINVAL: it has no certificate. */
+/*
+ * Reads a PEM file. `f` must be empty, and needs https_file_deinit() in any case. Returns -ENOENT if the file is
+ * missing, and -EINVAL if it has no certificate.
+ */
 int https_file_read(HttpsFile *f, const char *dir, const char *name);
 /* Checks that clients could use the chain and key, and stores them as HTTPS_CUSTOM. */
 int https_files_set_custom(const char *dir, const char *chain, const char *key, struct storaged_error *err);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * DLM would take a connection for that of its peer, and a relay for its migration. So the handshake is never completed:
- * a filter on the socket drops the answer to our SYN, and the kernel's count of drops shows that there was one.
+ * Tests a port without completing the handshake, because DLM would mistake a connection for its peer's, and a relay for
+ * its migration's. A filter on the socket drops the answer to our SYN, and the kernel's count of drops shows that an
+ * answer came.
  */
 #include "cluster/knock.h"
 
@@ -18,11 +19,11 @@
 #include "base/str.h"
 
 #define WAIT_MS 1500 /* a lost SYN is repeated after a second */
-#define PAUSE_MS 5   /* a drop wakes nobody */
+#define PAUSE_MS 5   /* the polling interval, as a dropped packet causes no event */
 
 /*
- * Recent kernels allow a filter for TCP only with CAP_NET_ADMIN, which the unit lacks. Demanding the highest TTL has
- * the same effect, unless the nodes are set to send that.
+ * Makes the socket drop incoming packets. Recent kernels allow a filter for TCP only with CAP_NET_ADMIN, which the unit
+ * lacks. Demanding the highest TTL has the same effect, unless the nodes are set to send that TTL.
  */
 static bool drop_answers(int fd, bool is_ipv6)
 {
@@ -38,7 +39,7 @@ static bool drop_answers(int fd, bool is_ipv6)
         return setsockopt(fd, level, is_ipv6 ? IPV6_MINHOPCOUNT : IP_MINTTL, &highest, sizeof(highest)) == 0;
 }
 
-static int begin(const char *ip, unsigned port, int type)
+static int start_connection(const char *ip, unsigned port, int type)
 {
         const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = type };
         AUTO(closep) int fd = -EBADF;
@@ -60,7 +61,7 @@ static int begin(const char *ip, unsigned port, int type)
         return TAKE_FD(fd);
 }
 
-static void look(Knock *k)
+static void poll_knock(Knock *k)
 {
         unsigned counts[SK_MEMINFO_VARS] = { 0 };
         socklen_t size = sizeof(counts);
@@ -76,7 +77,7 @@ void knock_all(Knock *knocks, size_t n)
         bool is_waiting = true;
 
         for (Knock *k = knocks; k < knocks + n; k++) {
-                k->fd = begin(k->ip, k->port, SOCK_STREAM);
+                k->fd = start_connection(k->ip, k->port, SOCK_STREAM);
                 k->result = k->fd >= 0 || k->fd == -EHOSTUNREACH ? KNOCK_BLOCKED : KNOCK_UNKNOWN;
         }
         for (int ms = 0; is_waiting && ms < WAIT_MS; ms += PAUSE_MS) {
@@ -84,7 +85,7 @@ void knock_all(Knock *knocks, size_t n)
                 is_waiting = false;
                 for (Knock *k = knocks; k < knocks + n; k++)
                         if (k->fd >= 0 && k->result == KNOCK_BLOCKED) {
-                                look(k);
+                                poll_knock(k);
                                 is_waiting |= k->result == KNOCK_BLOCKED;
                         }
         }
@@ -94,7 +95,7 @@ void knock_all(Knock *knocks, size_t n)
 
 bool knock_leaves_from(const char *to, const char *from)
 {
-        AUTO(closep) int fd = begin(to, 9, SOCK_DGRAM);
+        AUTO(closep) int fd = start_connection(to, 9, SOCK_DGRAM);
         struct sockaddr_storage own;
         socklen_t size = sizeof(own);
         char text[64];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Whether a firewall lets TCP reach a port of another node. No server notices that, and none has to listen. */
+/* Tests whether a firewall lets TCP reach a port of another node. No server has to listen, or notices the test. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -8,10 +8,10 @@ typedef struct Knock {
         char ip[64];
         unsigned port;
         enum { KNOCK_UNKNOWN, KNOCK_BLOCKED, KNOCK_ANSWERED } result;
-        int fd; /* only while it waits */
+        int fd; /* the socket, open only during the test */
 } Knock;
 
-/* Tries all at once. Blocks for up to 1.5 s. */
+/* Tests all ports at once. Blocks for up to 1.5 s. */
 void knock_all(Knock *knocks, size_t n);
 /* Whether this node's packets to the numeric address `to` leave from its address `from`. Sends nothing. */
 bool knock_leaves_from(const char *to, const char *from);

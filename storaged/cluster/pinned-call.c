@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/try.h"
 #include "wire/protocol/http-answer.h"
 
 #define CONNECT_S 10
@@ -37,10 +38,10 @@ static int connect_to(const struct addrinfo *a)
 {
         const struct timeval patience = { .tv_sec = CONNECT_S }, tick = { .tv_usec = TICK_USEC };
         AUTO(closep) int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        bool has_timeouts = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) >= 0 &&
+                            setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &tick, sizeof(tick)) >= 0;
 
-        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) < 0 ||
-            setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &tick, sizeof(tick)) < 0 ||
-            connect(fd, a->ai_addr, a->ai_addrlen) < 0)
+        if (!has_timeouts || connect(fd, a->ai_addr, a->ai_addrlen) < 0)
                 return errno == EINPROGRESS ? -ETIMEDOUT : -errno;
         return TAKE_FD(fd);
 }
@@ -48,6 +49,14 @@ static int connect_to(const struct addrinfo *a)
 static bool is_again(const Connection *c, ssize_t r)
 {
         return (r == GNUTLS_E_AGAIN || r == GNUTLS_E_INTERRUPTED) && !*c->is_ending && now_usec() < c->end_usec;
+}
+
+static int create_session(Connection *c)
+{
+        TRY(gnutls_certificate_allocate_credentials(&c->credentials));
+        TRY(gnutls_init(&c->session, GNUTLS_CLIENT | GNUTLS_NO_SIGNAL | GNUTLS_NONBLOCK));
+        TRY(gnutls_set_default_priority(c->session));
+        return gnutls_credentials_set(c->session, GNUTLS_CRD_CERTIFICATE, c->credentials);
 }
 
 static int shake_hands(Connection *c, PinnedCall *call)
@@ -58,10 +67,7 @@ static int shake_hands(Connection *c, PinnedCall *call)
         unsigned n = 0;
         int r;
 
-        if (gnutls_certificate_allocate_credentials(&c->credentials) < 0 ||
-            gnutls_init(&c->session, GNUTLS_CLIENT | GNUTLS_NO_SIGNAL | GNUTLS_NONBLOCK) < 0 ||
-            gnutls_set_default_priority(c->session) < 0 ||
-            gnutls_credentials_set(c->session, GNUTLS_CRD_CERTIFICATE, c->credentials) < 0)
+        if (create_session(c) < 0)
                 return GNUTLS_E_MEMORY_ERROR;
         gnutls_transport_set_int(c->session, c->fd);
         c->end_usec = now_usec() + HANDSHAKE_USEC;

@@ -12,19 +12,22 @@ typedef struct QuorumCheck QuorumCheck;
 typedef struct QuorumCheckResult {
         uint64_t usec; /* CLOCK_MONOTONIC; when the message was sent */
         bool is_quorate;
-        uint32_t votes;     /* of this side, with those that the quorum device has given to it */
+        uint32_t votes;     /* the votes of this partition, including those from the quorum device */
         uint32_t threshold; /* the votes that make a quorum now */
         uint32_t expected;  /* the expected votes that are in effect; 0: unknown */
 } QuorumCheckResult;
 
-/* With auto_tie_breaker, half of the votes are quorate although the threshold is more than half. */
-static inline bool quorum_check_is_majority(const QuorumCheckResult *beat, uint64_t majority)
+/*
+ * Returns whether this partition has a quorum that rests on a majority. The threshold counts, too, because with
+ * auto_tie_breaker half of the votes are quorate although the threshold is more than half.
+ */
+static inline bool quorum_check_is_majority(const QuorumCheckResult *result, uint64_t majority)
 {
-        return beat && beat->is_quorate && (beat->votes >= majority || beat->threshold >= majority);
+        return result && result->is_quorate && (result->votes >= majority || result->threshold >= majority);
 }
 
-/* `beat` NULL: there has been none for the time that quorum_check_new() was given. It may free the pulse. */
-typedef void (*quorum_check_fn)(void *userdata, const QuorumCheckResult *beat);
+/* Receives each result, or NULL if none has come for `silence_usec`. The callback may free the quorum check. */
+typedef void (*quorum_check_fn)(void *userdata, const QuorumCheckResult *result);
 
 int quorum_check_new(QuorumCheck **ret, sd_event *event, uint64_t interval_usec, uint64_t silence_usec,
                      quorum_check_fn fn, void *userdata);
@@ -34,7 +37,8 @@ QuorumCheck *quorum_check_free(QuorumCheck *p);
 #define QUORUM_CHECK_MESSAGE_MAX (128u << 10)
 
 /*
- * A socket, or -errno. Each packet that is sent to it arrives at those of all nodes, this one included, unless the
- * cluster is split. QUORUM_CHECK_GAP arrives when one of them has joined, or has ended while its node lives on.
+ * Opens a broadcast channel, and returns its socket or -errno. Each packet that is sent arrives at the sockets of all
+ * nodes, this node included, unless the cluster is split. QUORUM_CHECK_GAP arrives when a participant has joined, or
+ * has ended while its node lives on.
  */
 int quorum_check_open_channel(void);

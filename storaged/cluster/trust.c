@@ -31,7 +31,7 @@
 /* What nodes/<node>.crt contained when it was last read. */
 typedef struct Known {
         char node[CERTS_NODE_MAX];
-        FsSeen seen; /* all 0: it never existed */
+        FsSeen seen; /* the file's status; zeroed if the file never existed */
         unsigned char id[X509_ID_SIZE];
 } Known;
 
@@ -87,8 +87,9 @@ static int get_name(gnutls_x509_crt_t cert, char *ret, size_t size)
         char name[CERTS_NODE_MAX] = "";
         size_t len = sizeof(name);
 
-        if (gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len) < 0 || len >= size ||
-            len == 0 || strlen(name) != len)
+        if (gnutls_x509_crt_get_dn_by_oid(cert, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len) < 0)
+                return -EACCES;
+        if (len >= size || len == 0 || strlen(name) != len)
                 return -EACCES;
         (void) memcpy(ret, name, len + 1);
         return 0;
@@ -107,7 +108,7 @@ int trust_get_name(gnutls_session_t session, char *ret, size_t size)
 
 /* --- the cluster's files */
 
-/* All 0 for a certificate that can't be parsed. */
+/* Reads the key id of a certificate file. The id is zeroed if the certificate can't be parsed. */
 static int read_id(const char *path, unsigned char ret[static X509_ID_SIZE])
 {
         AUTO(freep) char *pem = NULL;
@@ -153,45 +154,57 @@ static bool has_key_of(Trust *t, gnutls_x509_crt_t cert, const char *node)
         AUTO(freep) char *path = NULL;
         Known *k = find(t, node);
         FsSeen now;
+        bool has_changed;
         int r;
 
-        if (!k || x509_get_id(cert, shown) < 0 || str_printf(&path, "%s/nodes/%s.crt", t->dir, node) < 0)
+        if (!k || x509_get_id(cert, shown) < 0)
                 return false;
-        /* A key that is not the known one may be new: that is worth waiting for. */
+        path = xasprintf("%s/nodes/%s.crt", t->dir, node);
+        /* An unknown key may be new, so in that case bypass the cache and wait for the file system. */
         r = memcmp(k->id, shown, sizeof(shown)) != 0 ? fs_look(path, &now) : file_cache_glance(path, &now);
-        if (r == 0 && now.inode != 0 && memcmp(&now, &k->seen, sizeof(now)) != 0 && read_id(path, next) == 0) {
+        has_changed = r == 0 && now.inode != 0 && memcmp(&now, &k->seen, sizeof(now)) != 0;
+        if (has_changed && read_id(path, next) == 0) {
                 k->seen = now;
                 (void) memcpy(k->id, next, sizeof(next));
         }
         return memcmp(k->id, none, sizeof(none)) != 0 && memcmp(k->id, shown, sizeof(shown)) == 0;
 }
 
-/* While a node changes its key, nodes/<node>.keys has the ids of both. */
+/* Returns whether the key is in nodes/<node>.keys, which has the old and the new id while a node changes its key. */
 static bool has_announced_key(const Trust *t, gnutls_x509_crt_t cert, const char *node)
 {
-        AUTO(freep) char *path = NULL, *ids = NULL;
+        AUTO(freep) char *path = xasprintf("%s/nodes/%s.keys", t->dir, node), *ids = NULL;
         unsigned char shown[X509_ID_SIZE];
         size_t len = 0;
 
-        if (x509_get_id(cert, shown) < 0 || str_printf(&path, "%s/nodes/%s.keys", t->dir, node) < 0 ||
-            fs_read_file(path, PEM_MAX, &ids, &len) < 0 || len != 2 * sizeof(shown))
+        if (x509_get_id(cert, shown) < 0 || fs_read_file(path, PEM_MAX, &ids, &len) < 0 || len != 2 * sizeof(shown))
                 return false;
         return memcmp(ids, shown, sizeof(shown)) == 0 || memcmp(ids + sizeof(shown), shown, sizeof(shown)) == 0;
 }
 
-/* True for a daemon of release 0.1.0, or one that is about to get its own key. */
+/*
+ * Returns whether the authority has signed the certificate of a node whose key is still in the shared directory. Such a
+ * node runs release 0.1.0, or is about to get its own key.
+ */
 static bool is_signed_for_previous(const Trust *t, gnutls_x509_crt_t cert, const char *node)
 {
-        AUTO(freep) char *key = NULL, *path = NULL, *pem = NULL;
+        AUTO(freep) char *key = xasprintf("%s/nodes/%s.key", t->dir, node);
+        AUTO(freep) char *path = xasprintf("%s/ca.crt", t->dir), *pem = NULL;
         gnutls_x509_crt_t ca = NULL;
         bool is_good;
 
-        if (str_printf(&key, "%s/nodes/%s.key", t->dir, node) < 0 || str_printf(&path, "%s/ca.crt", t->dir) < 0 ||
-            fs_exists(key) <= 0 || fs_read_file(path, PEM_MAX, &pem, NULL) < 0 || x509_read_cert(pem, &ca) < 0)
+        if (fs_exists(key) <= 0 || fs_read_file(path, PEM_MAX, &pem, NULL) < 0 || x509_read_cert(pem, &ca) < 0)
                 return false;
         is_good = x509_is_signed(cert, ca);
         gnutls_x509_crt_deinit(ca);
         return is_good;
+}
+
+static bool is_certificate_of(Trust *t, gnutls_x509_crt_t cert, const char *node, const char *purpose)
+{
+        if (!gnutls_x509_crt_check_key_purpose(cert, purpose, 0))
+                return false;
+        return has_key_of(t, cert, node) || has_announced_key(t, cert, node) || is_signed_for_previous(t, cert, node);
 }
 
 int trust_check(Trust *t, gnutls_session_t session, const char *node, enum trust_role role)
@@ -203,9 +216,7 @@ int trust_check(Trust *t, gnutls_session_t session, const char *node, enum trust
 
         TRY(get_cert(session, &cert));
         r = get_name(cert, name, sizeof(name));
-        if (r == 0 && (!str_eq(name, node) || !gnutls_x509_crt_check_key_purpose(cert, purpose, 0) ||
-                       (!has_key_of(t, cert, node) && !has_announced_key(t, cert, node) &&
-                        !is_signed_for_previous(t, cert, node))))
+        if (r == 0 && (!str_eq(name, node) || !is_certificate_of(t, cert, node, purpose)))
                 r = -EACCES;
         gnutls_x509_crt_deinit(cert);
         return r;

@@ -17,7 +17,7 @@
 #define VALID_DAYS (20 * 365)
 #define SERVER_DAYS 730                  /* Apple's systems refuse more than 825 */
 #define VALID_FROM ((time_t) 1577836800) /* 2020-01-01 */
-#define NOT_BEFORE ((time_t) 1767225600) /* 2026-01-01: an earlier time is wrong */
+#define NOT_BEFORE ((time_t) 1767225600) /* 2026-01-01; a clock that shows an earlier time is wrong */
 #define NO_TIMES (GNUTLS_VERIFY_DISABLE_TIME_CHECKS | GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS)
 #define SERIAL_BYTES 16
 
@@ -38,10 +38,12 @@ int x509_read_cert(const char *pem, gnutls_x509_crt_t *ret)
 
         if (r >= 0)
                 r = gnutls_x509_crt_import(cert, &d, GNUTLS_X509_FMT_PEM);
-        if (r < 0 && cert)
-                gnutls_x509_crt_deinit(cert);
-        if (r >= 0)
-                *ret = cert;
+        if (r < 0) {
+                if (cert)
+                        gnutls_x509_crt_deinit(cert);
+                return r;
+        }
+        *ret = cert;
         return r;
 }
 
@@ -53,10 +55,12 @@ int x509_read_key(const char *pem, gnutls_x509_privkey_t *ret)
 
         if (r >= 0)
                 r = gnutls_x509_privkey_import(key, &d, GNUTLS_X509_FMT_PEM);
-        if (r < 0 && key)
-                gnutls_x509_privkey_deinit(key);
-        if (r >= 0)
-                *ret = key;
+        if (r < 0) {
+                if (key)
+                        gnutls_x509_privkey_deinit(key);
+                return r;
+        }
+        *ret = key;
         return r;
 }
 
@@ -91,7 +95,7 @@ bool x509_is_signed(gnutls_x509_crt_t cert, gnutls_x509_crt_t ca)
         return gnutls_x509_crt_verify(cert, &ca, 1, NO_TIMES, &status) >= 0 && status == 0;
 }
 
-/* --- making them */
+/* --- making keys and certificates */
 
 int x509_make_key(gnutls_x509_privkey_t *ret)
 {
@@ -101,10 +105,12 @@ int x509_make_key(gnutls_x509_privkey_t *ret)
         if (r >= 0)
                 r = gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1),
                                                  0);
-        if (r < 0 && key)
-                gnutls_x509_privkey_deinit(key);
-        if (r >= 0)
-                *ret = key;
+        if (r < 0) {
+                if (key)
+                        gnutls_x509_privkey_deinit(key);
+                return r;
+        }
+        *ret = key;
         return r;
 }
 
@@ -124,32 +130,20 @@ static int set_times(gnutls_x509_crt_t cert)
 static int cert_begin(X509Pair *p, const char *name)
 {
         unsigned char serial[SERIAL_BYTES] = { 0 }, id[X509_ID_SIZE];
-        int r;
 
         if (p->cert)
                 gnutls_x509_crt_deinit(p->cert);
         p->cert = NULL;
-        r = gnutls_x509_crt_init(&p->cert);
-        if (r >= 0)
-                r = gnutls_rnd(GNUTLS_RND_NONCE, serial, sizeof(serial));
-        serial[0] &= 0x7f; /* a positive number */
-        if (r >= 0)
-                r = gnutls_x509_crt_set_version(p->cert, 3);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_serial(p->cert, serial, sizeof(serial));
-        if (r >= 0)
-                r = set_times(p->cert);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_dn_by_oid(p->cert, GNUTLS_OID_X520_ORGANIZATION_NAME, 0, "storaged", 8);
-        if (r >= 0)
-                r = gnutls_x509_crt_set_dn_by_oid(p->cert, GNUTLS_OID_X520_COMMON_NAME, 0, name,
-                                                  (unsigned) strlen(name));
-        if (r >= 0)
-                r = gnutls_x509_crt_set_key(p->cert, p->key);
-        if (r >= 0)
-                r = x509_get_id(p->cert, id);
-        if (r < 0)
-                return r;
+        TRY(gnutls_x509_crt_init(&p->cert));
+        TRY(gnutls_rnd(GNUTLS_RND_NONCE, serial, sizeof(serial)));
+        serial[0] &= 0x7f; /* the serial number must be positive */
+        TRY(gnutls_x509_crt_set_version(p->cert, 3));
+        TRY(gnutls_x509_crt_set_serial(p->cert, serial, sizeof(serial)));
+        TRY(set_times(p->cert));
+        TRY(gnutls_x509_crt_set_dn_by_oid(p->cert, GNUTLS_OID_X520_ORGANIZATION_NAME, 0, "storaged", 8));
+        TRY(gnutls_x509_crt_set_dn_by_oid(p->cert, GNUTLS_OID_X520_COMMON_NAME, 0, name, (unsigned) strlen(name)));
+        TRY(gnutls_x509_crt_set_key(p->cert, p->key));
+        TRY(x509_get_id(p->cert, id));
         return gnutls_x509_crt_set_subject_key_id(p->cert, id, sizeof(id));
 }
 
@@ -179,8 +173,12 @@ int x509_make_node(X509Pair *ret, const X509Pair *ca, const char *node)
 static int add_name(gnutls_x509_crt_t cert, const char *name)
 {
         struct in6_addr ip;
-        unsigned size = inet_pton(AF_INET, name, &ip) == 1 ? 4 : inet_pton(AF_INET6, name, &ip) == 1 ? 16 : 0;
+        unsigned size = 0;
 
+        if (inet_pton(AF_INET, name, &ip) == 1)
+                size = 4;
+        else if (inet_pton(AF_INET6, name, &ip) == 1)
+                size = 16;
         if (size > 0)
                 return gnutls_x509_crt_set_subject_alt_name(cert, GNUTLS_SAN_IPADDRESS, &ip, size, GNUTLS_FSAN_APPEND);
         return gnutls_x509_crt_set_subject_alt_name(cert, GNUTLS_SAN_DNSNAME, name, (unsigned) strlen(name),
@@ -198,7 +196,8 @@ int x509_make_server(X509Pair *ret, const X509Pair *ca, const StrList *names)
         TRY(gnutls_x509_crt_set_activation_time(ret->cert, time(NULL) - DAY_SEC));
         TRY(gnutls_x509_crt_set_expiration_time(ret->cert, time(NULL) + (time_t) SERVER_DAYS * DAY_SEC));
         if (gnutls_x509_crt_get_subject_key_id(ca->cert, id, &id_size, NULL) >= 0)
-                TRY(gnutls_x509_crt_set_authority_key_id(ret->cert, id, id_size)); /* Python 3.13 requires it */
+                /* Python 3.13 requires the authority's key id. */
+                TRY(gnutls_x509_crt_set_authority_key_id(ret->cert, id, id_size));
         TRY(gnutls_x509_crt_set_basic_constraints(ret->cert, 0, -1));
         TRY(gnutls_x509_crt_set_key_usage(ret->cert, GNUTLS_KEY_DIGITAL_SIGNATURE));
         TRY(gnutls_x509_crt_set_key_purpose_oid(ret->cert, GNUTLS_KP_TLS_WWW_SERVER, 0));
