@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The file has a line "PID START" for each worker. The start time tells it from a later process with the same id. */
+/* The state file has a line "PID START" for each abandoned worker. The start time detects a reused process id. */
 #include "host/abandoned.h"
 
 #include <errno.h>
@@ -15,7 +15,10 @@
 /* Fields 3 (state), 20 (threads) and 22 (start time) of proc_pid_stat(5). */
 #define STAT_FORMAT ") %c %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %u %*s %llu"
 
-/* False if the process has ended. It already looks like a zombie while one of its threads hangs. */
+/*
+ * Formats the line "PID START". Returns false if the process has ended. A zombie with several threads has not ended,
+ * because one of them hangs.
+ */
 static bool describe_process(long pid, char ret[static LINE_SIZE])
 {
         AUTO(freep) char *text = NULL;
@@ -51,7 +54,7 @@ int abandoned_count_all(const WorkerPool *pool, const char *run_dir)
                         strbuf_addf(&text, "%s\n", line);
                         n++;
                 }
-        /* If this fails, only the next daemon's count is too low. */
+        /* Update the file. A failure only makes the next daemon's count too low. */
         if (n == 0 && old)
                 (void) fs_unlink(path);
         else if (n > 0 && strbuf_error(&text) >= 0 && !str_eq(text.data, old))

@@ -7,11 +7,13 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "base/alloc.h"
 #include "base/boot-id.h"
 #include "base/fs.h"
 #include "base/parse.h"
 #include "base/procfs.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
@@ -88,7 +90,7 @@ bool guest_process_is_qemu(pid_t pid)
                str_eq(name, "/kvm (deleted)");
 }
 
-/* What a worker has started, such as qemu-nbd, may take a moment to end. */
+/* Walks up the ancestors, because a worker's child, such as qemu-nbd, may take a moment to end and is not foreign. */
 const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size)
 {
         for (pid_t at = pid; at > 1 || at == pid;) {
@@ -107,7 +109,10 @@ const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size)
         return buf;
 }
 
-/* The name comes first, because the command line of a process that hangs may block its reader. */
+/*
+ * Returns whether the process is a Proxmox VE task whose title contains `part`. The name is checked first, because
+ * reading the command line of a hung process may block.
+ */
 static int is_task(void *part, pid_t pid)
 {
         AUTO(freep) char *name = NULL, *title = NULL;
@@ -150,27 +155,33 @@ static bool belongs_to(pid_t pid, json_object *args, const char *root)
         return false;
 }
 
+static int read_qemu(pid_t pid, char **ret_start, json_object **ret_args)
+{
+        AUTO(freep) char *cmdline = NULL;
+        size_t len = 0;
+
+        TRY(guest_process_get_start(pid, ret_start));
+        TRY(read_proc(pid, "cmdline", &cmdline, &len));
+        return qemu_args_parse(cmdline, len, ret_args);
+}
+
 static int add_process(pid_t pid, const char *root, json_object *rows)
 {
-        AUTO(freep) char *cmdline = NULL, *start = NULL;
+        AUTO(freep) char *start = NULL;
         AUTO_JSON *row = NULL;
-        size_t len = 0;
-        int r = guest_process_get_start(pid, &start);
+        int r = read_qemu(pid, &start, &row);
 
-        if (r >= 0)
-                r = read_proc(pid, "cmdline", &cmdline, &len);
-        if (r >= 0)
-                r = qemu_args_parse(cmdline, len, &row);
-        if (r < 0 || !belongs_to(pid, row, root))
-                return r >= 0 || r == -ESRCH ? 0 : r;
-        if (json_add_int(row, "pid", pid) < 0 || json_add_string(row, "started", start) < 0)
-                return -ENOMEM;
+        if (r < 0)
+                return r == -ESRCH ? 0 : r;
+        if (!belongs_to(pid, row, root))
+                return 0;
+        JSON_SET(row, J_INT("pid", pid), J_STRING("started", start));
         return json_push(rows, TAKE(row));
 }
 
 typedef struct Listing {
         const char *root;
-        json_object *rows; /* NULL: the first QEMU ends the walk */
+        json_object *rows; /* the result; if NULL, the first QEMU ends the walk */
 } Listing;
 
 static int add_if_qemu(void *listing, pid_t pid)
@@ -194,7 +205,7 @@ bool guest_process_any_qemu(const char *root)
         return procfs_each_process(add_if_qemu, &(Listing) { root, rows }) != 0 || json_count_rows(rows) > 0;
 }
 
-/* `end` follows the columns "Type St Inode" of a line in /proc/net/unix. */
+/* Returns whether a line of /proc/net/unix is a connected socket. `end` points after the columns "Type St Inode". */
 static bool is_connection(const char *text, const char *end)
 {
         while (end > text && end[-1] != ' ')
@@ -210,12 +221,10 @@ static bool is_connection(const char *text, const char *end)
  */
 int guest_process_list_containers(const char *root, json_object *vmids)
 {
-        AUTO(freep) char *sockets = NULL, *prefix = NULL;
-        int r = str_printf(&prefix, " @%s/var/lib/lxc/", root);
+        AUTO(freep) char *sockets = NULL, *prefix = xasprintf(" @%s/var/lib/lxc/", root);
 
-        if (r >= 0)
-                r = fs_read_file("/proc/net/unix", FILE_MAX, &sockets, NULL);
-        for (const char *at = sockets; r >= 0 && (at = strstr(at, prefix));) {
+        TRY(fs_read_file("/proc/net/unix", FILE_MAX, &sockets, NULL));
+        for (const char *at = sockets; (at = strstr(at, prefix));) {
                 bool is_server = !is_connection(sockets, at);
                 uint32_t vmid;
                 size_t len;
@@ -223,9 +232,9 @@ int guest_process_list_containers(const char *root, json_object *vmids)
                 at += strlen(prefix);
                 len = strcspn(at, "/");
                 if (is_server && str_skip(at + len, "/command") && parse_vmid(at, len, &vmid) >= 0)
-                        r = json_push(vmids, json_object_new_int64(vmid));
+                        TRY(json_push(vmids, json_object_new_int64(vmid)));
         }
-        return r;
+        return 0;
 }
 
 bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE])

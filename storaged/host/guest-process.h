@@ -10,23 +10,26 @@
  * monitor or pid file below it, or STORAGED_ROOT=root in their environment.
  */
 int guest_process_list_qemu(const char *root, json_object *rows);
-/* The "started" of a process, which tells it from a later one with the same id. -ESRCH: it has ended. */
+/* Gets a process's "started", which distinguishes it from a later one with its id. Returns -ESRCH if it has ended. */
 int guest_process_get_start(pid_t pid, char **ret);
 /* Whether a process with this "started" began after the calling one. */
 bool guest_process_is_younger(const char *started);
-/* The bytes that it has written to storage, including those still in the page cache; 0: unknown. */
+/* Returns the bytes that the process has written to storage, including the page cache, or 0 if that is unknown. */
 uint64_t guest_process_get_written(pid_t pid);
 bool guest_process_is_qemu(pid_t pid);
-/* Writes "process PID (NAME)" and returns `buf`. NULL: it has ended, or is storaged or was started by it. */
+/*
+ * Writes "process PID (NAME)" and returns `buf`. Returns NULL if the process has ended, or is storaged or a descendant
+ * of storaged.
+ */
 const char *guest_process_describe_foreign(pid_t pid, char *buf, size_t size);
-/* Whether there may be a QEMU. On the real system (root ""), it reads nothing that a hung process could block. */
+/* Returns whether a QEMU may be running. On the real system (root ""), no hung process can block this check. */
 bool guest_process_any_qemu(const char *root);
 /* Whether a task of Proxmox VE, such as "qmsnapshot", may be running for this guest. */
 bool guest_process_has_task(unsigned vmid, const char *type);
 /* Appends the VMIDs of Proxmox VE's running containers. */
 int guest_process_list_containers(const char *root, json_object *vmids);
 #define GUEST_DEVICE_SIZE 24
-/* The number of the block device at that path, as text; false: it is none. This does touch the file. */
+/* Formats the number of the block device at `path`, and accesses the file for that. Returns false for other files. */
 bool guest_process_name_device(const char *path, char ret[static GUEST_DEVICE_SIZE]);
 /* Whether the process with this "pid" and "started" has certainly ended, now or within `wait_ms`. */
 bool guest_process_has_ended(json_object *process, int wait_ms);

@@ -14,8 +14,11 @@
 int pinned_open(const char *path)
 {
         AUTO(closep) int fd = open(path, O_PATH | O_CLOEXEC);
-        int r = fd < 0 ? fd : fcntl(fd, F_DUPFD_CLOEXEC, PINNED_FD_MIN);
+        int r;
 
+        if (fd < 0)
+                return -errno;
+        r = fcntl(fd, F_DUPFD_CLOEXEC, PINNED_FD_MIN);
         return r < 0 ? -errno : r;
 }
 

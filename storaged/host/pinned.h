@@ -6,10 +6,10 @@
  */
 #define PINNED_PATH_MAX 32
 
-/* A descriptor above those that a worker inherits, or a negative errno. */
+/* Opens the file, and returns a descriptor above those that a worker inherits, or a negative errno. */
 int pinned_open(const char *path);
 /*
- * A path of the file that `fd` has open. That is `path` unless it was replaced or removed, so that ps and debuggers
- * normally show the real name; also if `fd` is negative.
+ * Returns a path of the file that `fd` has open. The result is `path` if the file is still there or `fd` is negative,
+ * so that ps and debuggers normally show the real name.
  */
 const char *pinned_get_path(int fd, const char *path, char buf[static PINNED_PATH_MAX]);

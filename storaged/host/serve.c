@@ -12,7 +12,7 @@
 
 #define SOCKET_FD 3
 
-/* The arguments of a call that comes with a file are in that file. */
+/* Reads a call's arguments from the file that came with the call. */
 static int read_args(int fd, json_object *call)
 {
         AUTO(freep) char *text = NULL;
@@ -55,7 +55,8 @@ static int answer(const Frame *f, serve_fn fn)
         jsonw_int(&b, r);
         jsonw_add_string(&b, "text", err.text[0] ? err.text : strerror(-r));
         jsonw_object_end(&b);
-        return strbuf_error(&b) ?: frame_send(SOCKET_FD, FRAME_ERROR, f->call, b.data, b.len, -1);
+        TRY(strbuf_error(&b));
+        return frame_send(SOCKET_FD, FRAME_ERROR, f->call, b.data, b.len, -1);
 }
 
 int serve_calls(const char *program, serve_fn fn)

@@ -4,7 +4,7 @@
 #include <json-c/json.h>
 #include <storaged/error.h>
 
-/* *ret is a new reference; if it stays NULL, the answer is {}. */
+/* Handles one call. *ret is a new reference; if it stays NULL, the answer is {}. */
 typedef int (*serve_fn)(const char *op, json_object *args, json_object **ret, struct storaged_error *err);
 
 /* Answers calls until storaged closes the socket. Returns the exit status. */

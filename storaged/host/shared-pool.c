@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Who gets which worker (docs/decisions/0042). The storages of a pooled plugin take turns in POOL_SIZE workers. A
+ * Assigns workers to clients (docs/decisions/0042). The storages of a pooled plugin take turns in POOL_SIZE workers. A
  * worker whose call takes long stops counting, so another is started in its place: a storage that hangs keeps its
  * process, and nobody queues behind it. Other plugins get a process for each storage. At the limit on workers, an idle
- * one is ended to make room.
+ * worker is ended.
  *
- * Invariants: a borrower has a worker exactly while it is on a `busy` or `idle` list. Only idle workers are taken away.
+ * Invariants: a client has a worker exactly while it is on a `busy` or `idle` list. Only idle workers are taken away.
  * `served` is called from the event loop only.
  */
 #include "host/shared-pool.h"
@@ -19,18 +19,19 @@
 #define POOL_SIZE 8u
 #define STALL_USEC (20 * USEC_PER_MSEC)
 #define BACKGROUND_STALL_USEC (250 * USEC_PER_MSEC)
-#define MOVING_STALL_USEC (2 * USEC_PER_SEC) /* for background work, while other calls still end */
+/* when a call counts as stalled for background work, while other calls still finish */
+#define MOVING_STALL_USEC (2 * USEC_PER_SEC)
 #define RECHECK_USEC (5 * USEC_PER_MSEC)
-#define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* in a queue that does not move */
+#define WAIT_MAX_USEC (5 * USEC_PER_SEC) /* the longest wait in a queue that does not move */
 
-/* The borrowers of one plugin. */
+/* The clients of one plugin. */
 struct SharedPoolGroup {
         SharedPoolGroup *next;
         SharedPool *shared_pool;
         const char *plugin_path;
         bool is_pooled;
-        PoolClientList urgent, background; /* waiting */
-        PoolClientList busy, idle;         /* the first idle one loses its worker first */
+        PoolClientList urgent, background; /* the clients that wait for a worker */
+        PoolClientList busy, idle;         /* the clients with a worker; the first idle client loses its worker first */
         unsigned n_idle;
         uint64_t served_usec, returned_usec;
 };
@@ -41,7 +42,7 @@ struct SharedPool {
         sd_event_source *soon, *recheck;
 };
 
-/* `list` NULL: only takes it off its list. */
+/* Moves the client to `list`. If `list` is NULL, the client only leaves its current list. */
 static void move_to(PoolClient *b, PoolClientList *list)
 {
         SharedPoolGroup *g = b->group;
@@ -94,7 +95,7 @@ static void schedule(void *userdata)
                 (void) sd_event_source_set_enabled(l->soon, SD_EVENT_ONESHOT); /* fails only after the loop's end */
 }
 
-/* Busy workers of suspects, or of the others, whose call has run for less than `usec`. */
+/* Counts the busy clients whose call has run for less than `usec`: either those with BORROW_SUSPECT, or the others. */
 static unsigned count_busy(const SharedPoolGroup *g, bool suspects, uint64_t usec)
 {
         unsigned n = 0;
@@ -104,7 +105,10 @@ static unsigned count_busy(const SharedPoolGroup *g, bool suspects, uint64_t use
         return n;
 }
 
-/* Background work and suspects each get a part of the limit only, so that there is room for requests. */
+/*
+ * Returns whether background work, or the calls that are likely to hang, have used up their share of the workers. The
+ * other workers are reserved for requests.
+ */
 static bool is_share_used(const SharedPoolGroup *g, bool suspects)
 {
         unsigned n = count_busy(g, suspects, UINT64_MAX);
@@ -112,7 +116,10 @@ static bool is_share_used(const SharedPoolGroup *g, bool suspects)
         return n >= POOL_SIZE && n >= worker_pool_get_limits(g->shared_pool->pool).max_workers / 4;
 }
 
-/* On a busy machine all calls are slow, and more processes make it worse. So only a request is impatient. */
+/*
+ * Returns whether the client's group needs no further worker. On a busy machine all calls are slow, and more processes
+ * make that worse. So only a request treats a call as stalled after a short time.
+ */
 static bool has_enough_workers(const PoolClient *b)
 {
         const SharedPoolGroup *g = b->group;
@@ -127,7 +134,7 @@ static bool has_enough_workers(const PoolClient *b)
         return g->n_idle + count_busy(g, false, stall) >= POOL_SIZE;
 }
 
-static void make_room(SharedPool *l)
+static void free_worker_slot(SharedPool *l)
 {
         while (!worker_pool_will_have_room(l->pool)) {
                 PoolClient *oldest = NULL;
@@ -166,8 +173,9 @@ static int find_worker(PoolClient *b, struct storaged_error *err)
         SharedPool *l = b->group->shared_pool;
         bool shares = b->is_pooled && !(b->flags & BORROW_SUSPECT);
         bool is_complete = shares && has_enough_workers(b);
+        bool is_background_retry = b->is_pooled && !shares && !(b->flags & BORROW_URGENT);
 
-        if (b->is_pooled && !shares && !(b->flags & BORROW_URGENT) && is_share_used(b->group, true))
+        if (is_background_retry && is_share_used(b->group, true))
                 return error_set(err, -EAGAIN,
                                  "%s: too many unresponsive storages are being retried; this one is retried later",
                                  b->spec.label);
@@ -175,12 +183,12 @@ static int find_worker(PoolClient *b, struct storaged_error *err)
                 if (shares && take_over_idle(b))
                         return 0;
                 if (!is_complete)
-                        make_room(l);
+                        free_worker_slot(l);
                 if (!is_overdue(b))
                         return POOL_CLIENT_E_WAITING;
         }
         b->spec.is_essential = shares; /* storages that hang may have taken all shared workers with them */
-        return worker_new(l->pool, &b->spec, &b->worker, err); /* at the limit, this names it */
+        return worker_new(l->pool, &b->spec, &b->worker, err); /* at the limit on workers, the error names the limit */
 }
 
 static int try_serve(PoolClient *b, struct storaged_error *err)
@@ -219,7 +227,7 @@ static int on_soon(sd_event_source *source, void *userdata)
                 while (has_surplus(g))
                         (void) worker_free(evict(TAILQ_FIRST(&g->idle)));
         }
-        /* No event tells us that a call has stalled. */
+        /* Poll again soon, because no event reports that a call has stalled. */
         (void) sd_event_source_set_time_relative(l->recheck, RECHECK_USEC);
         (void) sd_event_source_set_enabled(l->recheck, has_work(l) ? SD_EVENT_ONESHOT : SD_EVENT_OFF);
         return 0;

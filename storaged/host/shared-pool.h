@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Lends workers to storages, so that there can be more storages than processes. A borrower has its worker to itself
- * while it makes calls. Afterwards it keeps the worker until somebody else needs it, or needs its place in the pool.
+ * Shares workers between storages, so that there can be more storages than processes. A client has its worker to itself
+ * while it makes calls. Afterwards it keeps the worker until another client needs that worker, or its place in the
+ * pool.
  */
 #include <sys/queue.h>
 
@@ -12,21 +13,23 @@ typedef struct SharedPool SharedPool;
 typedef struct SharedPoolGroup SharedPoolGroup;
 typedef TAILQ_HEAD(PoolClientList, PoolClient) PoolClientList;
 
-/* Embedded in its owner, who fills in the first part. The callbacks get spec.userdata. */
+/*
+ * A user of the pool. The struct is embedded in its owner, which fills in the first part. Callbacks get spec.userdata.
+ */
 typedef struct PoolClient {
         WorkerSpec spec; /* `gone` must call pool_client_drop() */
         bool is_pooled;  /* the plugin has STORAGED_PLUGIN_POOLED */
-        /* The wait is over: there is a worker now, or `err` says why not. */
+        /* Called when the wait is over: the client has a worker now, or `err` says why not. */
         void (*served)(void *userdata, const struct storaged_error *err);
-        /* The idle worker was taken away. Must not call the lender. May be NULL. */
+        /* Called when the idle worker was taken away. The callback must not call the pool, and may be NULL. */
         void (*evicted)(void *userdata);
 
-        Worker *worker; /* or NULL */
+        Worker *worker; /* NULL while the client has no worker */
         SharedPoolGroup *group;
-        PoolClientList *list; /* the one that it is on, or NULL */
+        PoolClientList *list; /* the list that the client is on, or NULL */
         TAILQ_ENTRY(PoolClient) link;
         unsigned flags;
-        uint64_t since_usec; /* on that list */
+        uint64_t since_usec; /* when the client was put on `list` */
 } PoolClient;
 
 enum {
@@ -37,15 +40,15 @@ enum {
 enum { POOL_CLIENT_E_WAITING = 1 };
 
 int shared_pool_new(SharedPool **ret, WorkerPool *pool, sd_event *event);
-/* All borrowers must have been dropped. */
+/* Frees the pool. All clients must have been dropped. */
 SharedPool *shared_pool_free(SharedPool *l);
 
 /*
- * 0: b->worker is the caller's until pool_client_rest(). POOL_CLIENT_E_WAITING: `served` is called later; asking again
- * meanwhile is fine. Else -errno with `err`.
+ * Gets a worker. Returns 0 if b->worker is the caller's until pool_client_rest(). Returns POOL_CLIENT_E_WAITING if
+ * `served` will be called later; asking again meanwhile is fine. Otherwise returns -errno and sets `err`.
  */
 int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct storaged_error *err);
-/* There is nothing more to do: stops waiting, or lets others have the worker. */
+/* Marks the client as idle: it stops waiting, or lets other clients have its worker. */
 void pool_client_rest(PoolClient *b);
-/* Stops waiting, or frees the worker. The borrower can be used again, or freed. */
+/* Stops waiting, or frees the worker. The client can then be used again, or freed. */
 void pool_client_drop(PoolClient *b);

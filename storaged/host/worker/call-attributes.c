@@ -5,6 +5,8 @@
  * of that, and a disk works without, so it is only reported. In a container's directory, attributes are data, and all
  * must be kept. tar copies only some, because it runs without CAP_SYS_ADMIN, and it merely warns if it can't.
  */
+#include "base/alloc.h"
+#include "base/try.h"
 #include "host/worker/call.h"
 
 #include <dirent.h>
@@ -17,13 +19,14 @@
 
 #include "wire/backup-name.h"
 
-#define LIBVIRT_OWNER "trusted.libvirt.security.dac" /* while a guest has the file: whom it belongs to otherwise */
+/* the attribute in which libvirt saves a file's original owner while a guest uses the file */
+#define LIBVIRT_OWNER "trusted.libvirt.security.dac"
 
 DEFINE_CLEANUP(DIR *, closedir)
 
 typedef struct Attributes {
         char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX], other[XATTR_SIZE_MAX];
-        size_t len; /* of `names` */
+        size_t len; /* the bytes used in `names` */
 } Attributes;
 
 #define EACH_NAME(name, a) for (const char *name = (a)->names; name < (a)->names + (a)->len; name += strlen(name) + 1)
@@ -36,7 +39,9 @@ static int list_names(Attributes *a, const char *path)
         return n >= 0 || errno == EOPNOTSUPP ? 0 : -errno;
 }
 
-/* The others belong to the file system, to the host's security modules, or to libvirt. */
+/*
+ * Returns whether to copy an attribute. Attributes of the file system, of security modules and of libvirt are skipped.
+ */
 static bool is_portable(const char *name)
 {
         if (str_skip(name, "system."))
@@ -75,7 +80,7 @@ static int copy_to_entry(Call *c, Attributes *a, int from_dir, int to_dir, const
         return 0;
 }
 
-/* Like tar, it leaves out sockets and other file systems. */
+/* Copies the attributes of a directory tree. Sockets and other file systems are left out, as by tar. */
 static int copy_to_directory(Call *c, Attributes *a, int from_parent, const char *from, int to_parent, const char *to,
                              dev_t device)
 {
@@ -130,7 +135,10 @@ static void copy_xattrs(Call *c, Attributes *a, const char *from, int to)
         {
                 ssize_t n;
 
-                /* Like the set-user-ID bit, capabilities would make a program of it that more users can reach. */
+                /*
+                 * Skip file capabilities: like set-user-ID, they would make a privileged program that more users can
+                 * reach.
+                 */
                 if (!is_portable(name) || str_eq(name, "security.capability"))
                         continue;
                 n = lgetxattr(from, name, a->value, sizeof(a->value));
@@ -146,7 +154,7 @@ static void read_libvirt_owner(const char *path, struct stat *st)
 
         if (lgetxattr(path, LIBVIRT_OWNER, text, sizeof(text) - 1) <= 0)
                 return;
-        uid = strtoul(text, &end, 10); /* +UID:+GID */
+        uid = strtoul(text, &end, 10); /* the format is +UID:+GID */
         if (*end != ':')
                 return;
         st->st_uid = (uid_t) uid;
@@ -161,7 +169,7 @@ static int copy_to_file(Call *c, Attributes *a, const char *from, struct stat so
         if (fd < 0 || fstat(fd, &st) < 0)
                 return error_set(c->err, -errno, "can't open %s: %m", to);
         if (!S_ISREG(st.st_mode))
-                return 0; /* udev decides about devices */
+                return 0; /* udev sets the owner and mode of devices */
         read_libvirt_owner(from, &source);
         copy_xattrs(c, a, from, fd);
         /* Some shares accept a change and ignore it, so only the result counts. */
@@ -181,7 +189,7 @@ static int copy_to_file(Call *c, Attributes *a, const char *from, struct stat so
         return 0;
 }
 
-/* Archives of one backup in several formats share their log, so it may be there already. */
+/* Copies a backup's log, unless the target exists: archives of one backup in several formats share their log. */
 static int copy_log(Call *c, const char *from_archive, const char *to_archive)
 {
         AUTO(closep) int in = -EBADF, out = -EBADF;
@@ -204,25 +212,28 @@ static int copy_log(Call *c, const char *from_archive, const char *to_archive)
         return 0;
 }
 
+static int copy_to_tree(Call *c, Attributes *a, const char *from, const char *to, dev_t device)
+{
+        TRY(copy_to_directory(c, a, AT_FDCWD, from, AT_FDCWD, to, device));
+        return flush_tree(c, to);
+}
+
 int call_copy_attributes(Call *c)
 {
-        AUTO(freep) Attributes *a = malloc(sizeof(*a));
+        AUTO(freep) Attributes *a = xcalloc(1, sizeof(*a));
         const char *from = NULL, *to = NULL;
         struct storaged_volname vol;
         struct stat st;
-        int r = a ? call_volume(c, &vol) : error_set(c->err, -ENOMEM, "out of memory");
+        int r = 0;
 
-        if (r >= 0)
-                r = args_absolute_path(c->args, "from", &from, c->err);
-        if (r >= 0)
-                r = args_absolute_path(c->args, "to", &to, c->err);
-        if (r < 0)
-                return r;
+        TRY(call_volume(c, &vol));
+        TRY(args_absolute_path(c->args, "from", &from, c->err));
+        TRY(args_absolute_path(c->args, "to", &to, c->err));
         if (stat(from, &st) < 0)
                 return error_set(c->err, -errno, "can't read the attributes of %s: %m", from);
         jsonw_array_begin(c->reply);
         if (S_ISDIR(st.st_mode))
-                r = copy_to_directory(c, a, AT_FDCWD, from, AT_FDCWD, to, st.st_dev) ?: flush_tree(c, to);
+                r = copy_to_tree(c, a, from, to, st.st_dev);
         else if (S_ISREG(st.st_mode))
                 r = copy_to_file(c, a, from, st, to, vol.content);
         if (r >= 0 && vol.content == STORAGED_CONTENT_BACKUP)

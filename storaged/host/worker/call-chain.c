@@ -65,8 +65,11 @@ static int check_names(Call *c, const struct storaged_chain_spec *spec)
         if (is_rename && str_eq(spec->image, STORAGED_CHAIN_TOP))
                 return error_set_param(c->err, -EINVAL, "snapname",
                                        "only snapshots can be renamed; use the step 'add'");
-        if ((!is_rename && spec->step != STORAGED_CHAIN_ADD) || (name && snapshot_name_is_valid(name)) ||
-            (is_rename && str_eq(name, STORAGED_CHAIN_TOP)))
+        if (!is_rename && spec->step != STORAGED_CHAIN_ADD)
+                return 0;
+        if (name && snapshot_name_is_valid(name))
+                return 0;
+        if (is_rename && str_eq(name, STORAGED_CHAIN_TOP))
                 return 0;
         return error_set_param(
                 c->err, -EINVAL, is_rename ? "target" : "snapname",
@@ -77,15 +80,12 @@ int call_step_chain(Call *c)
 {
         struct storaged_chain_spec spec = { .size = sizeof(spec), .target = json_get_string(c->args, "target") };
         struct storaged_volname vol;
-        int r = call_volume(c, &vol);
 
-        if (r >= 0)
-                r = get_step(c, &spec.step);
-        if (r >= 0)
-                r = args_snapshot(c->args, true, &spec.image, c->err);
-        if (r >= 0 && spec.step == STORAGED_CHAIN_RESIZE)
-                r = args_size(c->args, false, 1024, &spec.bytes, c->err);
-        if (r >= 0)
-                r = check_names(c, &spec);
-        return r < 0 ? r : c->ops->step_chain(c->self, &vol, &spec, c->err);
+        TRY(call_volume(c, &vol));
+        TRY(get_step(c, &spec.step));
+        TRY(args_snapshot(c->args, true, &spec.image, c->err));
+        if (spec.step == STORAGED_CHAIN_RESIZE)
+                TRY(args_size(c->args, false, 1024, &spec.bytes, c->err));
+        TRY(check_names(c, &spec));
+        return c->ops->step_chain(c->self, &vol, &spec, c->err);
 }

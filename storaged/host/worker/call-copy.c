@@ -34,7 +34,7 @@ void call_add_sums(StrBuf *b, const CopySum *sum, const CopySum *read_back)
         jsonw_object_end(b);
 }
 
-/* `own` is that side as its plugin has opened it, or NULL. */
+/* Opens the source or the target. `own` is the disk as its plugin has opened it, or NULL to open it by its path. */
 static int open_side(Call *c, json_object *side, const struct storaged_disk *own, bool is_writable, Disk *ret)
 {
         const char *path = NULL, *format = NULL;
@@ -51,9 +51,12 @@ static int open_target(Call *c, json_object *side, const struct storaged_disk *o
         const char *contains = json_get_string(side, "contains");
         int r = open_side(c, side, own, true, copy->target);
 
-        copy->content = str_eq(contains, "zeroes")    ? COPY_TO_ZEROES
-                        : str_eq(contains, "earlier") ? COPY_TO_EARLIER
-                                                      : COPY_TO_ANYTHING;
+        if (str_eq(contains, "zeroes"))
+                copy->content = COPY_TO_ZEROES;
+        else if (str_eq(contains, "earlier"))
+                copy->content = COPY_TO_EARLIER;
+        else
+                copy->content = COPY_TO_ANYTHING;
         /* A thin pool may leave old data in the unwritten part of its own blocks. */
         if (copy->target->is_device && copy->content == COPY_TO_ZEROES)
                 copy->grain = DISK_CHUNK;
@@ -75,7 +78,9 @@ static int copy_stream(Call *c, struct storaged_stream *stream, Copy *copy)
         return r >= 0 && stream->received < stream->bytes ? error_set(c->err, -EPIPE, "the stream ended too early") : r;
 }
 
-/* A new qemu-nbd has none of the target's tables in memory. */
+/*
+ * Computes the checksum of the target's changed blocks. The target is reopened, so that qemu-nbd has no cached tables.
+ */
 static int read_changes_back(Call *c, json_object *side, const Copy *written, CopySum *ret)
 {
         Copy copy = { .source = written->target,
@@ -94,7 +99,9 @@ static int read_changes_back(Call *c, json_object *side, const Copy *written, Co
         return r;
 }
 
-/* `own` is the target, or else the source; or NULL. */
+/*
+ * Runs the copy. `own` is NULL or the disk that the plugin has opened: the target if there is one, or else the source.
+ */
 static int run_copy(void *userdata, const struct storaged_disk *own)
 {
         Call *c = userdata;
@@ -112,27 +119,23 @@ static int run_copy(void *userdata, const struct storaged_disk *own)
                       .wants_read_back = json_get_bool(c->args, "read-back", false),
                       .sum = { json_get_uint(resume, "offset", 0),
                                strtoull(json_get_string(resume, "checksum") ?: "0", NULL, 16) } };
-        int r;
 
         c->target->transfer->since = json_get_string(c->args, "since");
         c->target->transfer->since_snapshot = json_get_string(c->args, "since-snapshot");
         source.is_shared = target.is_shared = live_size > 0;
-        r = from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream);
-        if (r >= 0 && !from && stream.bytes > json_get_uint(c->args, "most", UINT64_MAX))
+        TRY(from ? open_side(c, from, to ? NULL : own, false, &source) : open_stream(c, &stream));
+        if (!from && stream.bytes > json_get_uint(c->args, "most", UINT64_MAX))
                 return error_set(c->err, -ERANGE,
                                  "the source is larger than its storage has reported: enlarge it to %" PRIu64
                                  " bytes with `pvesm resize` first",
                                  stream.bytes);
         if (live_size > 0)
                 source.size = MIN(source.size, live_size);
-        if (r >= 0 && to)
-                r = open_target(c, to, own, &copy);
-        if (r >= 0)
-                r = from ? transfer_run(c->target->transfer, &copy, c->err) : copy_stream(c, &stream, &copy);
-        if (r >= 0 && copy.changed && copy.wants_read_back)
-                r = read_changes_back(c, to, &copy, &found);
-        if (r < 0)
-                return r;
+        if (to)
+                TRY(open_target(c, to, own, &copy));
+        TRY(from ? transfer_run(c->target->transfer, &copy, c->err) : copy_stream(c, &stream, &copy));
+        if (copy.changed && copy.wants_read_back)
+                TRY(read_changes_back(c, to, &copy, &found));
         jsonw_object_begin(c->reply);
         call_add_text(c->reply, "layers", c->target->transfer->offer.layers);
         if (copy.changed && copy.wants_read_back)
@@ -166,19 +169,18 @@ int call_clear(Call *c)
         return copy_run(&copy, c->err);
 }
 
-/* Archives of equal directories differ in their order, so tar compares the tar+size stream with the directory. */
+/* Lets tar compare a tar+size stream with a directory. Checksums can't be used, as the order in archives varies. */
 int call_compare_tree(Call *c)
 {
         const char *argv[] = { "tar", "-C", NULL, "--compare", "--numeric-owner", "-f", "-", NULL };
         struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = c->fd, .stdout_fd = -1 };
         struct storaged_proc_result result = { .size = sizeof(result) };
         struct storaged_stream stream;
-        int r = args_absolute_path(c->args, "path", &argv[2], c->err);
+        int r;
 
-        if (r >= 0)
-                r = open_stream(c, &stream);
-        if (r >= 0)
-                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        TRY(args_absolute_path(c->args, "path", &argv[2], c->err));
+        TRY(open_stream(c, &stream));
+        r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
         if (r >= 0 && result.status != 0)
                 r = error_set(c->err, -EIO, "the copy in %s differs from its source: %.200s", argv[2],
                               result.out_len > 0 ? result.out : result.last_error);

@@ -7,10 +7,12 @@
 #include "base/try.h"
 #include "base/untrusted.h"
 #include "host/worker/partial.h"
+#include "wire/json-literal.h"
 
 static void on_progress(void *userdata, const char *line)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* storaged-fetch has compared the size with the room */
+        /* storaged-fetch has already compared the size with the free space. */
+        struct storaged_error ignored = STORAGED_ERROR_INIT;
         Partial *p = userdata;
         const struct storaged_host *host = p->call->target->host;
         unsigned long long done, total;
@@ -23,7 +25,7 @@ static void on_progress(void *userdata, const char *line)
         (void) host->progress(host->handle, done, total); /* proc_run() sees a cancellation itself */
 }
 
-/* `r`: what running it has returned. */
+/* Turns a program's exit status into an error, and frees its output. `r` is the result of running the program. */
 static int check_program(Partial *p, int r, struct storaged_proc_result *result, const char *action)
 {
         free(result->out);
@@ -33,28 +35,33 @@ static int check_program(Partial *p, int r, struct storaged_proc_result *result,
                          p->spec.filename, result->last_error[0] ? result->last_error : "the program was killed");
 }
 
+/* Runs storaged-fetch with the call's arguments as its standard input. */
+static int run_fetch(Call *c, struct storaged_proc proc, struct storaged_proc_result *result)
+{
+        const char *argv[2] = { NULL };
+        const char *order = json_text(c->args);
+        AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
+
+        if (input < 0)
+                return input;
+        TRY(args_string(c->args, "program", &argv[0], c->err));
+        proc.argv = argv;
+        proc.stdin_fd = input;
+        return c->target->host->proc_run(c->target->host->handle, &proc, result, c->err);
+}
+
 static int download(Partial *p)
 {
         Call *c = p->call;
-        const char *argv[2] = { NULL };
-        const char *order =
-                json_add_int(c->args, "fd", p->fd) < 0 || json_add_uint(c->args, "max", p->bytes + p->room) < 0
-                        ? NULL
-                        : json_text(c->args);
-        AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
         const int keep[] = { p->fd, p->lock_fd, -1 }; /* the file stays locked as long as anybody can write to it */
-        struct storaged_proc proc = { .size = sizeof(proc),
-                                      .argv = argv,
-                                      .stdin_fd = input,
-                                      .stdout_fd = -1,
-                                      .keep_fds = keep,
-                                      .progress = on_progress,
-                                      .userdata = p };
+        struct storaged_proc proc = {
+                .size = sizeof(proc), .stdout_fd = -1, .keep_fds = keep, .progress = on_progress, .userdata = p
+        };
         struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
+        int r;
 
-        if (r >= 0)
-                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        JSON_SET(c->args, J_INT("fd", p->fd), J_UINT("max", p->bytes + p->free_space));
+        r = run_fetch(c, proc, &result);
         return check_program(p, r, &result, "download");
 }
 
@@ -74,6 +81,14 @@ static int decompress(Partial *from, Partial *to, const char *compression)
         return check_program(to, r, &result, "decompress");
 }
 
+static int publish_decompressed(Partial *p, Partial *plain, const char *compression)
+{
+        TRY(partial_open(plain, STORAGED_PARTIAL_CREATE));
+        TRY(partial_reserve(plain, 0, p->call->err));
+        TRY(decompress(p, plain, compression));
+        return partial_publish(plain, STORAGED_PARTIAL_PUBLISH);
+}
+
 static int publish(Partial *p)
 {
         const char *compression = json_get_string(p->call->args, "compression");
@@ -83,19 +98,17 @@ static int publish(Partial *p)
         if (!compression)
                 return partial_publish(p, STORAGED_PARTIAL_PUBLISH);
         TRY(partial_init(&plain, p->call, "decompressed"));
-        TRY(partial_step(&plain, STORAGED_PARTIAL_DISCARD, p->call->err)); /* of an attempt that was killed */
-        r = partial_open(&plain, STORAGED_PARTIAL_CREATE);
-        if (r >= 0)
-                r = partial_reserve(&plain, 0, p->call->err);
-        if (r >= 0)
-                r = decompress(p, &plain, compression);
-        if (r >= 0)
-                r = partial_publish(&plain, STORAGED_PARTIAL_PUBLISH);
+        /* Remove the file that a killed attempt may have left. */
+        TRY(partial_step(&plain, STORAGED_PARTIAL_DISCARD, p->call->err));
+        r = publish_decompressed(p, &plain, compression);
         partial_discard(&plain);
         return r;
 }
 
-/* As in Proxmox VE, down to the words, which Terraform's provider looks for. */
+/*
+ * Accepts an existing file only if its checksum matches. The error has the wording of Proxmox VE, because Terraform's
+ * provider looks for those words.
+ */
 static int keep_existing(Partial *p)
 {
         int r = json_get(p->call->args, "checksum") ? partial_verify(p) : -EBADMSG;
@@ -123,7 +136,8 @@ int call_fetch(Call *c)
         r = partial_reserve(&p, 0, c->err);
         if (r >= 0)
                 r = download(&p);
-        if (r == -EIO && checksum && lseek(p.fd, 0, SEEK_END) > 0) /* -ENOSPC: give the space back */
+        /* Keep the data to resume later. After -ENOSPC, the space is freed instead. */
+        if (r == -EIO && checksum && lseek(p.fd, 0, SEEK_END) > 0)
                 return r;
         if (r >= 0)
                 r = partial_verify(&p);
@@ -135,14 +149,8 @@ int call_fetch(Call *c)
 
 int call_query_url(Call *c)
 {
-        const char *argv[2] = { NULL };
-        const char *order = json_add_bool01(c->args, "query", true) < 0 ? NULL : json_text(c->args);
-        AUTO(closep) int input = order ? fs_open_memory(order, strlen(order)) : -ENOMEM;
-        struct storaged_proc proc = { .size = sizeof(proc), .argv = argv, .stdin_fd = input, .stdout_fd = -1 };
+        struct storaged_proc proc = { .size = sizeof(proc), .stdout_fd = -1 };
         struct storaged_proc_result result = { .size = sizeof(result) };
-        int r = input < 0 ? input : args_string(c->args, "program", &argv[0], c->err);
-
-        if (r >= 0)
-                r = c->target->host->proc_run(c->target->host->handle, &proc, &result, c->err);
+        int r = json_add_bool01(c->args, "query", true) < 0 ? -ENOMEM : run_fetch(c, proc, &result);
         return call_reply_output(c, r, &result, "query the URL");
 }

@@ -15,7 +15,7 @@
 #include "host/worker/upload-source.h"
 
 #define CHECKPOINT_BYTES (16u << 20)
-#define BLOCK_BYTES (1u << 20) /* divides the above */
+#define BLOCK_BYTES (1u << 20) /* must divide CHECKPOINT_BYTES */
 
 static uint64_t last_checkpoint(const Partial *p)
 {
@@ -37,14 +37,18 @@ static int write_piece(Partial *p, int from)
                 return -errno;
         r = fs_write_all(p->fd, data, (size_t) piece.st_size);
         (void) munmap(data, (size_t) piece.st_size);
-        if (r >= 0 && fdatasync(p->fd) < 0) /* NFS reports a full server only now */
-                r = -errno;
-        if (r >= 0)
-                p->bytes += (uint64_t) piece.st_size;
+        if (r < 0)
+                return r;
+        if (fdatasync(p->fd) < 0) /* NFS reports a full server only now */
+                return -errno;
+        p->bytes += (uint64_t) piece.st_size;
         return r;
 }
 
-/* Each piece asks again, because guests fill the storage, too. A file that can't even begin leaves nothing. */
+/*
+ * Checks the free space before each piece, because guests fill the storage, too. If the first piece is refused, the
+ * partial file is removed.
+ */
 static int reserve(Partial *p)
 {
         uint64_t size = json_get_uint(p->call->args, "size", 0);
@@ -58,9 +62,9 @@ static int reserve(Partial *p)
                                     (unsigned long long) size, p->spec.filename);
         else
                 r = partial_reserve(p, size, p->call->err);
-        if (r >= 0 && (uint64_t) piece.st_size > p->room)
+        if (r >= 0 && (uint64_t) piece.st_size > p->free_space)
                 r = error_set(p->call->err, -ENOSPC, "No space for more of '%s' on storage '%s': %llu bytes are left",
-                              p->spec.filename, p->call->target->storage, (unsigned long long) p->room);
+                              p->spec.filename, p->call->target->storage, (unsigned long long) p->free_space);
         if (r < 0 && p->bytes == 0)
                 partial_discard(p);
         return r;
@@ -94,21 +98,19 @@ static int append(Partial *p, uint64_t offset)
         return fail_to_write(p, r);
 }
 
-/* Without a descriptor it only reports the size. */
+/* Appends a piece to an upload. A call without a descriptor only reports the size. */
 int call_partial_append(Call *c)
 {
         AUTO(partial_deinit) Partial p = PARTIAL_INIT;
         uint64_t offset = json_get_uint(c->args, "offset", 0);
-        int r = partial_init(&p, c, "upload");
 
-        if (r >= 0)
-                r = partial_open(&p, c->fd >= 0 && offset == 0 ? STORAGED_PARTIAL_CREATE : STORAGED_PARTIAL_OPEN);
-        if (r >= 0 && c->fd >= 0)
-                r = append(&p, offset);
-        if (r >= 0)
-                strbuf_addf(c->reply, "{\"offset\":%llu,\"checkpoint\":%llu}", (unsigned long long) p.bytes,
-                            (unsigned long long) last_checkpoint(&p));
-        return r;
+        TRY(partial_init(&p, c, "upload"));
+        TRY(partial_open(&p, c->fd >= 0 && offset == 0 ? STORAGED_PARTIAL_CREATE : STORAGED_PARTIAL_OPEN));
+        if (c->fd >= 0)
+                TRY(append(&p, offset));
+        strbuf_addf(c->reply, "{\"offset\":%llu,\"checkpoint\":%llu}", (unsigned long long) p.bytes,
+                    (unsigned long long) last_checkpoint(&p));
+        return 0;
 }
 
 static int finish(Partial *p, uint64_t size)
@@ -141,7 +143,7 @@ int call_partial_finish(Call *c)
 
 /* --- the rest of the file as one stream */
 
-/* Writing out begins with each block, so that a checkpoint hardly keeps the sender waiting. */
+/* Appends data to the file. Writeback starts after each block, so that a checkpoint hardly keeps the sender waiting. */
 static int store(Partial *p, const char *data, size_t n, uint64_t size)
 {
         int r;

@@ -24,7 +24,7 @@ static int place_secret(Call *c, json_object *to, const char *key, const char *t
         int r = fd < 0 ? -errno : fs_write_all(fd, text, strlen(text));
         char path[64];
 
-        /* Not /proc/self: programs that the plugin runs read it, too. */
+        /* The path avoids /proc/self, because programs that the plugin runs read the secret, too. */
         (void) snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int) getpid(), fd);
         if (r >= 0)
                 r = json_add_string(to, key, path);

@@ -5,7 +5,7 @@
 
 static int try_started(Call *c, void *self, const struct storaged_identify_spec *spec)
 {
-        const struct storaged_identify_spec no_mark = { .size = sizeof(no_mark) };
+        const struct storaged_identify_spec no_probe_file = { .size = sizeof(no_probe_file) };
         struct storaged_identity id = { .size = sizeof(id) };
         struct storaged_trial trial = { .size = sizeof(trial) };
         const char *tried = "read";
@@ -13,7 +13,7 @@ static int try_started(Call *c, void *self, const struct storaged_identify_spec 
         if (c->ops->try_storage)
                 TRY(c->ops->try_storage(self, spec, &trial, &id, c->err));
         else if (c->ops->identify) /* the only other operation that works without an activation */
-                TRY(c->ops->identify(self, &no_mark, &id, c->err));
+                TRY(c->ops->identify(self, &no_probe_file, &id, c->err));
         else
                 tried = "config";
         trial.warning[sizeof(trial.warning) - 1] = '\0';

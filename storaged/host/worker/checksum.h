@@ -21,7 +21,7 @@ static inline bool bytes_are_zero(const uint8_t *p, size_t n)
         return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
 }
 
-/* The share of a range of whole blocks. */
+/* Returns what a range of whole blocks contributes to the disk's checksum. */
 static inline uint64_t checksum_range(const uint8_t *data, size_t n, uint64_t offset)
 {
         uint64_t sum = 0;

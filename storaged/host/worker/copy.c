@@ -47,8 +47,8 @@ typedef struct Piece {
 typedef struct Thread {
         Pass *pass;
         pthread_t id;
-        pthread_cond_t is_first; /* no piece before its own is in flight */
-        uint64_t offset;         /* of its piece, or IDLE */
+        pthread_cond_t is_first; /* signalled when no earlier piece is in flight */
+        uint64_t offset;         /* the offset of the thread's piece, or IDLE */
         uint8_t *data, *old;
 } Thread;
 
@@ -59,34 +59,35 @@ struct Pass {
         Thread threads[THREADS];
         size_t n_threads;
 
-        pthread_mutex_t take_mutex; /* for these and for reading a stream; taken before the engine's */
+        /* protects the next members and the reading of a stream; taken before the engine's mutex */
+        pthread_mutex_t take_mutex;
         DiskRun source_run, target_run;
         uint64_t change_end;
 
-        /* changed with both mutexes */
+        /* Changing these members needs both take_mutex and the engine's mutex. */
         uint64_t next, end;
 
-        /* changed with the engine's mutex */
+        /* Changing these members needs the engine's mutex. */
         uint64_t done, checksum;
 };
 
 struct Engine {
         Copy *copy;
         Pass write, check;
-        size_t unit; /* pieces begin at its multiples */
+        size_t unit; /* pieces begin at multiples of this size */
         _Atomic int result;
         _Atomic Offload offload;
         _Atomic bool has_offloaded;
 
-        pthread_mutex_t mutex;     /* for the rest, the results in `copy`, and its control */
+        pthread_mutex_t mutex;     /* protects the members below, and the results and the control in `copy` */
         pthread_cond_t check_goes; /* enough was written for a flush, or the first pass has ended */
         uint64_t unflushed;
         bool is_written;
         Pace pace;
-        uint64_t room; /* that the target was asked for */
-        struct storaged_error no_room;
+        uint64_t requested_space; /* the bytes of space that were requested from the target */
+        struct storaged_error space_error;
 
-        Pace check_pace; /* with check.take_mutex */
+        Pace check_pace; /* limits the rate of reading back; protected by check.take_mutex */
 };
 
 /* --- the state that threads share */
@@ -126,7 +127,7 @@ static uint64_t get_rate(const Engine *e)
         return e->copy->control.rate ? *e->copy->control.rate : 0;
 }
 
-/* Called with the mutex. */
+/* Reports the progress, and returns -ECANCELED if the copy was cancelled. The caller holds the engine's mutex. */
 static int report(const Engine *e)
 {
         const Copy *c = e->copy;
@@ -151,9 +152,10 @@ static int find_hole_end(const Pass *p, Disk *d, DiskRun *run, uint64_t offset, 
                 *run = (DiskRun) { .end = offset < p->change_end ? MIN(p->change_end, d->size) : d->size };
                 r = d->ops->find_run ? d->ops->find_run(d, offset, run) : 0;
         }
-        *ret = offset >= d->size || (run->is_hole && run->end >= d->size) ? UINT64_MAX
-               : run->is_hole                                             ? run->end
-                                                                          : offset;
+        if (offset >= d->size || (run->is_hole && run->end >= d->size))
+                *ret = UINT64_MAX;
+        else
+                *ret = run->is_hole ? run->end : offset;
         return fail(p->engine, r, d, false, offset);
 }
 
@@ -167,7 +169,7 @@ static int find_target_zeroes(Pass *p, uint64_t offset, uint64_t *ret)
         return 0;
 }
 
-/* Data ends at the first unit that is a hole. A stream can't be asked beyond its next record. */
+/* Finds the end of the data, which is the first unit that is a hole. A stream can't be asked beyond its next record. */
 static int find_data_end(Pass *p, uint64_t offset, uint64_t limit, uint64_t *ret)
 {
         size_t unit = p->engine->unit;
@@ -192,7 +194,7 @@ static bool is_changed(const Copy *c, uint64_t offset)
         return !c->changed || offset >= c->mapped || (c->changed[block / NBBY] >> block % NBBY & 1);
 }
 
-/* How far the blocks are like the one at `offset`. Called with take_mutex. */
+/* Returns where the run of changed or unchanged blocks at `offset` ends. The caller holds take_mutex. */
 static uint64_t find_change_end(Pass *p, uint64_t offset)
 {
         const Copy *c = p->engine->copy;
@@ -213,18 +215,16 @@ static int cut_piece(Pass *p, Piece *k)
         uint64_t most = is_offloaded && e->has_offloaded && get_rate(e) == 0 ? OFFLOAD_MAX : DISK_CHUNK;
         uint64_t at = p->next, end, hole_end, zeroes_end = 0, chunk_end = at - at % DISK_CHUNK + DISK_CHUNK;
         uint64_t limit = MIN(find_change_end(p, at), p->end);
-        int r;
+        int r = 0;
 
         if (!is_changed(e->copy, at)) {
                 *k = (Piece) { PIECE_SKIPPED, at, limit - at };
                 return 0;
         }
-        r = find_hole_end(p, p->source, &p->source_run, at, &hole_end);
-        /* For data that is known to be new, that question would only read the tables of all the target's layers. */
-        if (r >= 0 && (hole_end > at || at >= p->change_end))
-                r = find_target_zeroes(p, at, &zeroes_end);
-        if (r < 0)
-                return r;
+        TRY(find_hole_end(p, p->source, &p->source_run, at, &hole_end));
+        /* Don't look for zeroes under data that is known to be new: that would read the tables of all target layers. */
+        if (hole_end > at || at >= p->change_end)
+                TRY(find_target_zeroes(p, at, &zeroes_end));
         hole_end -= hole_end % e->unit;
         zeroes_end -= zeroes_end % e->unit;
         *k = (Piece) { .offset = at };
@@ -241,7 +241,7 @@ static int cut_piece(Pass *p, Piece *k)
         return r;
 }
 
-/* Fills the buffer up to a whole block. */
+/* Reads from the source into the thread's buffer, and pads the data with zeroes to a whole block. */
 static int read_source(Thread *t, size_t n, uint64_t offset)
 {
         Pass *p = t->pass;
@@ -249,7 +249,7 @@ static int read_source(Thread *t, size_t n, uint64_t offset)
         size_t part = part_of(d, n, offset);
         int r;
 
-        /* For a check. Some file systems accept O_DIRECT, and use the cache all the same. */
+        /* A verification must read from the storage, but some file systems use the cache despite O_DIRECT. */
         if (!p->target && (d->is_file || d->is_device))
                 disk_drop_cache(d, roundup(n, COPY_BLOCK), offset);
         r = part > 0 ? d->ops->read(d, t->data, part, offset) : 0;
@@ -259,7 +259,12 @@ static int read_source(Thread *t, size_t n, uint64_t offset)
         return fail(p->engine, r, d, false, offset);
 }
 
-/* Waits until there is something to read back, and makes it durable first. False: the pass ends instead. */
+static bool is_writing(const Engine *e)
+{
+        return !e->is_written && e->result >= 0;
+}
+
+/* Waits until there is data to read back, and flushes that data. Returns false if the pass ends instead. */
 static bool wait_for_flushed(Engine *e)
 {
         Pass *p = &e->check;
@@ -268,9 +273,9 @@ static bool wait_for_flushed(Engine *e)
         bool goes_on;
 
         (void) pthread_mutex_lock(&e->mutex);
-        while (p->next >= p->end && e->unflushed < FLUSH_EVERY && !e->is_written && e->result >= 0)
+        while (p->next >= p->end && e->unflushed < FLUSH_EVERY && is_writing(e))
                 (void) pthread_cond_wait(&e->check_goes, &e->mutex);
-        goes_on = !e->is_written && e->result >= 0;
+        goes_on = is_writing(e);
         first = find_first(&e->write);
         written = first ? first->offset : e->write.next;
         if (p->next >= p->end)
@@ -279,11 +284,11 @@ static bool wait_for_flushed(Engine *e)
         if (!goes_on || p->next < p->end)
                 return goes_on;
         p->end = MIN(written, p->source->size) / e->unit * e->unit;
-        p->source_run.end = 0; /* it was found while the rest was still a hole */
+        p->source_run.end = 0; /* forget the cached run, which was found while the rest was still a hole */
         return fail(e, p->source->ops->flush(p->source), p->source, true, written) >= 0;
 }
 
-/* Reading back has a rate of its own, as large as that of the copy. */
+/* Waits until a piece may be read back. Reading back has its own rate limit, which equals that of the copy. */
 static bool may_read_back(Engine *e)
 {
         do
@@ -293,22 +298,19 @@ static bool may_read_back(Engine *e)
         return true;
 }
 
-/* 1: the thread has a piece; 0: there is none left. */
+/* Assigns the next piece to the thread. Returns 1, or 0 if no piece is left. */
 static int take_piece(Thread *t, Piece *k)
 {
         Pass *p = t->pass;
         Engine *e = p->engine;
         uint64_t size = p->source->size;
-        int r;
 
         if (e->result < 0 || (p == &e->check ? !may_read_back(e) : p->next >= p->end))
                 return 0;
-        r = cut_piece(p, k);
+        TRY(cut_piece(p, k));
         k->is_read = p->source->is_sequential && k->kind == PIECE_DATA;
-        if (r >= 0 && k->is_read)
-                r = read_source(t, k->n, k->offset);
-        if (r < 0)
-                return r;
+        if (k->is_read)
+                TRY(read_source(t, k->n, k->offset));
         if (p == &e->check && k->kind == PIECE_DATA)
                 e->check_pace.ahead += (double) k->n;
         (void) pthread_mutex_lock(&e->mutex);
@@ -324,7 +326,9 @@ static int take_piece(Thread *t, Piece *k)
 
 /* --- the work on a piece */
 
-/* Where it is known what has changed, comparing would cost more than it saves. */
+/*
+ * Returns whether the target is compared before a write. If the changes are known, comparing costs more than it saves.
+ */
 static bool is_compared(const Copy *c)
 {
         return c->content == COPY_TO_EARLIER && !c->changed;
@@ -339,16 +343,24 @@ static bool grain_differs(const Thread *t, const Piece *k, size_t n, size_t at)
         return !is_compared(c) || memcmp(t->data + at, t->old + at, n) != 0;
 }
 
-/* With the mutex, because the plugin talks to the daemon on the socket that also carries the progress. */
-static int make_room(Engine *e, const Disk *d, size_t n)
+/*
+ * Asks the target's plugin for n more bytes of space. The mutex is held meanwhile, because the plugin talks to the
+ * daemon on the socket that also carries the progress.
+ */
+static int request_space(Engine *e, const Disk *d, size_t n)
 {
         int r;
 
         if (!d->needs_room)
                 return 0;
         (void) pthread_mutex_lock(&e->mutex);
-        e->room += roundup(n, COPY_BLOCK);
-        r = e->result ?: e->no_room.code ?: d->plugin->make_room(d->plugin->self, e->room, &e->no_room);
+        e->requested_space += roundup(n, COPY_BLOCK);
+        if (e->result != 0)
+                r = e->result;
+        else if (e->space_error.code != 0)
+                r = e->space_error.code;
+        else
+                r = d->plugin->make_room(d->plugin->self, e->requested_space, &e->space_error);
         (void) pthread_mutex_unlock(&e->mutex);
         return r;
 }
@@ -357,10 +369,10 @@ static int write_range(Engine *e, Disk *d, const uint8_t *data, size_t n, uint64
 {
         if (d->ops->zero && bytes_are_zero(data, n) && d->ops->zero(d, n, offset) >= 0)
                 return 0;
-        return make_room(e, d, n) ?: d->ops->write(d, data, n, offset);
+        return request_space(e, d, n) ?: d->ops->write(d, data, n, offset);
 }
 
-/* In runs of zeroes and of data, so that the zeroes take no space. */
+/* Writes the runs of zeroes and of data separately, so that the zeroes take no space. */
 static int write_sparsely(Engine *e, Disk *d, const uint8_t *data, size_t n, uint64_t offset)
 {
         size_t grain = e->copy->grain;
@@ -399,7 +411,7 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
                 return fail(e, -EFBIG, NULL, true, offset);
         if (is_compared(e->copy) && !k->is_target_zero)
                 r = d->ops->read(d, t->old, part, offset);
-        /* The end comes last, so that a growing file does not look complete before it is. */
+        /* The last piece is written last, so that a growing file does not look complete too early. */
         if (r >= 0 && (d->is_sequential || offset + n >= d->size))
                 r = wait_for_turn(t);
         for (size_t at = 0, end; r >= 0 && at < part; at = end + grain) {
@@ -415,25 +427,24 @@ static int write_target(Thread *t, const Piece *k, size_t n, uint64_t offset)
 static int copy_piece(Thread *t, Piece *k)
 {
         Pass *p = t->pass;
-        int r = 0;
 
         k->checksum = 0;
-        for (uint64_t at = k->offset, end = at + k->n; r >= 0 && at < end; at += DISK_CHUNK) {
+        for (uint64_t at = k->offset, end = at + k->n; at < end; at += DISK_CHUNK) {
                 size_t n = (size_t) MIN(DISK_CHUNK, end - at);
 
                 if (k->kind == PIECE_ZEROES)
                         memset(t->data, 0, n);
                 else if (!k->is_read)
-                        r = read_source(t, n, at);
-                if (r >= 0 && p->wants_checksum && k->kind != PIECE_ZEROES)
+                        TRY(read_source(t, n, at));
+                if (p->wants_checksum && k->kind != PIECE_ZEROES)
                         k->checksum ^= checksum_range(t->data, roundup(n, COPY_BLOCK), at);
-                if (r >= 0 && p->target)
-                        r = write_target(t, k, n, at);
+                if (p->target)
+                        TRY(write_target(t, k, n, at));
         }
-        return r;
+        return 0;
 }
 
-/* A source that is read for its checksum also shows which blocks needn't be copied. */
+/* Reads a piece for its checksum, and notes which blocks are zero and need not be copied. */
 static int hash_piece(Thread *t, Piece *k, bool is_zero[static OFFLOAD_MAX / COPY_BLOCK])
 {
         for (size_t at = 0; at < k->n; at += DISK_CHUNK) {
@@ -447,7 +458,10 @@ static int hash_piece(Thread *t, Piece *k, bool is_zero[static OFFLOAD_MAX / COP
         return 0;
 }
 
-/* Whatever the storage refuses is copied in the ordinary way, which also finds the reason if it is a real failure. */
+/*
+ * Lets the storage copy a piece. If the storage refuses, the piece is copied in the ordinary way, which also finds the
+ * reason of a real failure.
+ */
 static int offload_piece(Thread *t, Piece *k)
 {
         Pass *p = t->pass;
@@ -475,7 +489,20 @@ static int offload_piece(Thread *t, Piece *k)
         return r;
 }
 
-/* It waits for the rate with the mutex, which holds all threads back. */
+/* Reports the progress until the rate limit allows more. The caller holds the mutex, which holds all threads back. */
+static int report_and_throttle(Engine *e)
+{
+        if (e->result < 0)
+                return e->result;
+        if (e->copy->fault)
+                TRY(fault_point(e->copy->fault));
+        do
+                TRY(report(e));
+        while (pace_wait(&e->pace, get_rate(e)));
+        return 0;
+}
+
+/* Adds a finished piece to the totals, and wakes the threads that wait for it. */
 static int count_piece(Thread *t, const Piece *k)
 {
         Pass *p = t->pass;
@@ -493,18 +520,20 @@ static int count_piece(Thread *t, const Piece *k)
                 c->offloaded += k->offloaded;
                 e->unflushed += is_free ? 0 : k->n;
                 e->pace.ahead += is_free ? 0 : (double) k->n;
-                r = e->result < 0 ? e->result : c->fault ? fault_point(c->fault) : 0;
-                do
-                        r = r < 0 ? r : report(e);
-                while (r >= 0 && pace_wait(&e->pace, get_rate(e)));
+                r = report_and_throttle(e);
         }
-        t->offset = r < 0 ? t->offset : IDLE; /* after a failure nobody gets a turn */
+        t->offset = r < 0 ? t->offset : IDLE; /* a failed piece stays in flight, so that no later piece gets its turn */
         if ((first = find_first(p)))
                 (void) pthread_cond_signal(&first->is_first);
         if (e->unflushed >= FLUSH_EVERY)
                 (void) pthread_cond_signal(&e->check_goes);
         (void) pthread_mutex_unlock(&e->mutex);
         return fail(e, r, NULL, false, k->offset);
+}
+
+static bool needs_eviction(const Disk *target, const Piece *k)
+{
+        return k->kind != PIECE_SKIPPED && k->n > 0 && target && target->ops->evict;
 }
 
 static void *thread_run(void *userdata)
@@ -525,7 +554,7 @@ static void *thread_run(void *userdata)
                         r = (k.kind == PIECE_OFFLOADED ? offload_piece : copy_piece)(t, &k);
                 if (r >= 0)
                         r = count_piece(t, &k);
-                if (r >= 0 && k.kind != PIECE_SKIPPED && k.n > 0 && target && target->ops->evict)
+                if (r >= 0 && needs_eviction(target, &k))
                         r = fail(p->engine, target->ops->evict(target, k.n, k.offset, true), target, true, k.offset);
         }
         return NULL;
@@ -540,7 +569,7 @@ static void pass_init(Pass *p, Engine *e, Disk *source, Disk *target)
                 p->threads[i] = (Thread) { .pass = p, .is_first = PTHREAD_COND_INITIALIZER, .offset = IDLE };
 }
 
-/* In a huge page, a request is one segment for the device instead of 512, and is not split. */
+/* Allocates a buffer in a huge page, where a request is one segment for the device instead of 512, and is not split. */
 static uint8_t *buffer_new(void)
 {
         uint8_t *buffer = aligned_alloc(DISK_CHUNK, DISK_CHUNK);
@@ -560,7 +589,9 @@ static void pass_start(Pass *p, size_t n)
 
                 t->data = buffer_new();
                 t->old = needs_old ? buffer_new() : NULL;
-                if (!t->data || (needs_old && !t->old) || pthread_create(&t->id, NULL, thread_run, t) != 0)
+                if (!t->data || (needs_old && !t->old))
+                        break;
+                if (pthread_create(&t->id, NULL, thread_run, t) != 0)
                         break;
         }
 }
@@ -589,6 +620,18 @@ static int explain(const Copy *c, int r, struct storaged_error *err)
         return error_set(err, r, "the copy stopped at byte %" PRIu64 ": %s", c->failed_at, strerror(-r));
 }
 
+static bool reads_back_while_writing(const Copy *c)
+{
+        const Disk *target = c->target;
+
+        if (!c->wants_read_back || c->changed || !target)
+                return false;
+        /* For an image, QEMU would answer from the tables in its memory, and not from those on the storage. */
+        if (target->has_metadata)
+                return false;
+        return target->ops->flush && target->size > FLUSH_EVERY && target->size < DISK_ENDLESS;
+}
+
 static void engine_run(Engine *e)
 {
         Copy *c = e->copy;
@@ -596,9 +639,7 @@ static void engine_run(Engine *e)
         pass_start(&e->write, is_compared(c) ? THREADS / 2 : THREADS);
         if (e->write.n_threads == 0)
                 (void) fail(e, -ENOMEM, NULL, false, 0);
-        /* QEMU would answer from the tables in its memory, and not from those on the storage. */
-        if (c->wants_read_back && !c->changed && c->target && c->target->ops->flush && !c->target->has_metadata &&
-            c->target->size > FLUSH_EVERY && c->target->size < DISK_ENDLESS)
+        if (reads_back_while_writing(c))
                 pass_start(&e->check, THREADS_READING_BACK);
         pass_join(&e->write);
         (void) pthread_mutex_lock(&e->mutex);
@@ -614,11 +655,11 @@ int copy_run(Copy *c, struct storaged_error *err)
 {
         Engine e = { .copy = c,
                      .unit = MAX(c->grain, COPY_BLOCK),
-                     .no_room = STORAGED_ERROR_INIT,
+                     .space_error = STORAGED_ERROR_INIT,
                      .mutex = PTHREAD_MUTEX_INITIALIZER,
                      .check_goes = PTHREAD_COND_INITIALIZER };
 
-        if (c->target && c->target->needs_room) /* or a cluster could be counted twice */
+        if (c->target && c->target->needs_room) /* with a smaller grain, a cluster could be counted twice */
                 c->grain = e.unit;
         pass_init(&e.write, &e, c->source, c->target);
         pass_init(&e.check, &e, c->target, NULL);
@@ -635,7 +676,7 @@ int copy_run(Copy *c, struct storaged_error *err)
         c->source->failure = NULL;
         c->sum = (CopySum) { e.write.end, e.write.checksum };
         c->read_back = (CopySum) { e.check.next, e.check.checksum };
-        if (e.no_room.code < 0)
-                return error_set(err, e.no_room.code, "%s", e.no_room.text);
+        if (e.space_error.code < 0)
+                return error_set(err, e.space_error.code, "%s", e.space_error.text);
         return e.result < 0 ? explain(c, e.result, err) : 0;
 }

@@ -12,12 +12,12 @@ typedef enum CopyContent {
         COPY_TO_EARLIER, /* only what differs is written, so a snapshot or a linked clone takes no more space */
 } CopyContent;
 
-/* Whom a copy answers to. */
+/* The progress callback and the rate limit of a copy. */
 typedef struct CopyControl {
-        /* Reports progress, and does not wait for the rate. Non-zero: cancelled. One thread calls it at a time. */
+        /* Reports progress without waiting for the rate limit. Returns non-zero to cancel. Calls never overlap. */
         int (*report)(void *handle, uint64_t done, uint64_t total);
         void *handle;
-        const PaceRate *rate; /* or NULL. Holes that are skipped don't count */
+        const PaceRate *rate; /* the rate limit, or NULL; skipped holes don't count */
 } CopyControl;
 
 /* The checksum of a disk before `offset`. */
@@ -26,20 +26,22 @@ typedef struct CopySum {
 } CopySum;
 
 typedef struct Copy {
-        Disk *source, *target; /* target NULL: only read */
+        Disk *source, *target; /* without a target, the source is only read */
         CopyContent content;
-        size_t grain; /* written or skipped as a whole; a power of two up to DISK_CHUNK */
+        size_t grain; /* the unit that is written or skipped as a whole; a power of two up to DISK_CHUNK */
         CopyControl control;
-        uint64_t total;       /* for the progress, if the source is endless */
+        uint64_t total;       /* the size to report as progress if the source is DISK_ENDLESS */
         const char *fault;    /* a fault point after each request; or NULL */
         bool skips_zeroes;    /* zeroes from a plain stream don't count for the rate unless they are written */
-        bool wants_checksum;  /* of the source, into `sum` */
-        bool wants_read_back; /* of the target, as far as that is possible while it is written */
-        /* Or NULL. A bit for each COPY_BLOCK of the first `mapped` bytes: without it, the block is neither read nor
-         * summed. */
+        bool wants_checksum;  /* compute the source's checksum into `sum` */
+        bool wants_read_back; /* read the target back, as far as possible while it is written */
+        /*
+         * An optional bitmap with a bit for each COPY_BLOCK of the first `mapped` bytes. A block whose bit is clear is
+         * neither read nor summed.
+         */
         const uint8_t *changed;
         uint64_t mapped;
-        CopySum sum; /* the copy begins at its offset; with a checksum, that is a multiple of COPY_BLOCK */
+        CopySum sum; /* the copy begins at sum.offset, which must be a multiple of COPY_BLOCK for a checksum */
 
         /* results */
         CopySum read_back;

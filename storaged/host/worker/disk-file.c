@@ -3,6 +3,7 @@
  * Raw files and devices. A copy must not evict the data of guests, and a check must read from the storage, so they are
  * accessed with O_DIRECT. Where that is not possible, pages are written back and dropped as the copy advances.
  */
+#include "base/try.h"
 #include "host/worker/disk.h"
 
 #include <errno.h>
@@ -21,9 +22,9 @@
 
 #define QEMU_LOCK_WRITER 101     /* QEMU and its tools lock this byte while they may write */
 #define QEMU_LOCK_NO_WRITERS 201 /* QEMU does not open an image for writing while this byte is locked */
-#define EVICT_LAG (16u << 20)    /* other threads may still need the pages before a range */
+#define EVICT_LAG (16u << 20)    /* how far eviction stays behind, as other threads may still need those pages */
 
-/* All but an unaligned end goes past the cache. */
+/* Reads or writes a range. Everything but an unaligned end bypasses the page cache. */
 static int transfer(Disk *d, char *buf, size_t n, uint64_t offset, bool is_write)
 {
         for (offset += d->base; n > 0;) {
@@ -33,7 +34,7 @@ static int transfer(Disk *d, char *buf, size_t n, uint64_t offset, bool is_write
                 int fd = is_direct ? d->direct_fd : d->fd;
                 ssize_t k = is_write ? pwrite(fd, buf, part, (off_t) offset) : pread(fd, buf, part, (off_t) offset);
 
-                if (k < 0 && errno == EINVAL && is_direct) { /* some file systems only refuse it now */
+                if (k < 0 && errno == EINVAL && is_direct) { /* some file systems refuse O_DIRECT only at I/O */
                         d->is_direct = false;
                         continue;
                 }
@@ -48,13 +49,15 @@ static int transfer(Disk *d, char *buf, size_t n, uint64_t offset, bool is_write
         return 0;
 }
 
-/* The data of an exported file begins at byte 8. Moving it in memory costs less than the page cache would. */
+/*
+ * Reads a range. The data of an exported file begins at byte 8, so it is read from an aligned offset and moved in
+ * memory, which costs less than the page cache would.
+ */
 static int file_read(Disk *d, void *buf, size_t n, uint64_t offset)
 {
         size_t shift = (d->base + offset) % DISK_ALIGNMENT, most = n - n % DISK_ALIGNMENT, done = 0;
-        ssize_t k = shift > 0 && d->is_direct && most > 0 && (uintptr_t) buf % DISK_ALIGNMENT == 0
-                            ? pread(d->direct_fd, buf, most, (off_t) (d->base + offset - shift))
-                            : 0;
+        bool reads_shifted = shift > 0 && d->is_direct && most > 0 && (uintptr_t) buf % DISK_ALIGNMENT == 0;
+        ssize_t k = reads_shifted ? pread(d->direct_fd, buf, most, (off_t) (d->base + offset - shift)) : 0;
 
         if (k < 0 && errno == EINVAL)
                 d->is_direct = false;
@@ -65,7 +68,7 @@ static int file_read(Disk *d, void *buf, size_t n, uint64_t offset)
         return transfer(d, (char *) buf + done, n - done, offset + done, false);
 }
 
-/* The kernel lets only one thread write to a file's pages, and the others would spin. */
+/* Writes a range. Buffered writes to a file take a mutex: the kernel admits one thread, and the others would spin. */
 static int file_write(Disk *d, const void *buf, size_t n, uint64_t offset)
 {
         int r;
@@ -90,17 +93,23 @@ static int file_flush(Disk *d)
         return fsync(d->fd) < 0 ? -errno : 0;
 }
 
+static bool is_fully_allocated(int fd, off_t at)
+{
+        struct stat st;
+
+        return fstat(fd, &st) == 0 && st.st_size > at && st.st_blocks * 512 >= st.st_size;
+}
+
 static int file_find_run(Disk *d, uint64_t offset, DiskRun *run)
 {
         off_t at = (off_t) (d->base + offset), next;
         struct stat st;
 
-        /* tmpfs looks at every page to find a hole. */
-        if (d->is_device ||
-            (d->is_in_memory && fstat(d->fd, &st) == 0 && st.st_size > at && st.st_blocks * 512 >= st.st_size))
+        /* Don't search a file without holes on tmpfs, which would examine every page. */
+        if (d->is_device || (d->is_in_memory && is_fully_allocated(d->fd, at)))
                 return 0;
         next = lseek(d->fd, at, SEEK_DATA);
-        /* The end of a file that was truncated meanwhile is no hole: reading it fails. */
+        /* If the file was truncated meanwhile, its missing end must not count as a hole, so that reading it fails. */
         if (next < 0 && errno == ENXIO)
                 run->is_hole = fstat(d->fd, &st) == 0 && (uint64_t) st.st_size >= d->base + d->size;
         else if (next > at)
@@ -124,10 +133,11 @@ static int file_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
 
         if (d->is_direct || d->is_in_memory)
                 return 0;
-        /* An error that is reported here is not reported by fsync() again. */
-        if (is_written && sync_file_range(d->fd, (off_t) (d->base + offset), (off_t) n, flags) < 0 && errno != ENOSYS &&
-            errno != EINVAL)
-                return -errno;
+        /* A write error must be returned here, because fsync() would not report it again. */
+        if (is_written && sync_file_range(d->fd, (off_t) (d->base + offset), (off_t) n, flags) < 0) {
+                if (errno != ENOSYS && errno != EINVAL)
+                        return -errno;
+        }
         if (offset > EVICT_LAG)
                 disk_drop_cache(d, offset - EVICT_LAG, 0);
         return 0;
@@ -146,7 +156,7 @@ static long get_fs_type(int fd)
         return fstatfs(fd, &fs) == 0 ? (long) fs.f_type : 0;
 }
 
-/* Fills in the rest once d->fd is open, or has failed to open. */
+/* Fills in the disk from d->fd. If d->fd is negative, reports errno as the failure to open the disk. */
 static int describe(Disk *d, struct storaged_error *err)
 {
         static const DiskOps ops = {
@@ -155,8 +165,9 @@ static int describe(Disk *d, struct storaged_error *err)
         char again[32];
         struct stat st;
         uint64_t end;
+        bool is_open = d->fd >= 0 && fstat(d->fd, &st) >= 0;
 
-        if (d->fd < 0 || fstat(d->fd, &st) < 0 || (S_ISBLK(st.st_mode) && ioctl(d->fd, BLKGETSIZE64, &end) < 0))
+        if (!is_open || (S_ISBLK(st.st_mode) && ioctl(d->fd, BLKGETSIZE64, &end) < 0))
                 return error_set(err, -errno, "can't open %s: %m", d->name);
         d->ops = &ops;
         d->is_device = S_ISBLK(st.st_mode);
@@ -169,7 +180,8 @@ static int describe(Disk *d, struct storaged_error *err)
         if (!d->is_in_memory && (d->base % DISK_ALIGNMENT == 0 || (fcntl(d->fd, F_GETFL) & O_ACCMODE) == O_RDONLY))
                 d->direct_fd = open(again, (fcntl(d->fd, F_GETFL) & O_ACCMODE) | O_DIRECT | O_CLOEXEC);
         d->is_direct = d->direct_fd >= 0;
-        if (d->is_direct && d->base % DISK_ALIGNMENT != 0) /* only the last bytes of each request pass the cache */
+        /* Turn readahead off, because only the last bytes of each request go through the cache. */
+        if (d->is_direct && d->base % DISK_ALIGNMENT != 0)
                 (void) posix_fadvise(d->fd, 0, 0, POSIX_FADV_RANDOM);
         return 0;
 }
@@ -196,12 +208,12 @@ int disk_lock_out_writers(const Disk *d, struct storaged_error *err)
 
 int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err)
 {
-        int r;
+        int mode = is_writable ? O_RDWR : O_RDONLY;
 
         d->name = path;
-        d->fd = open(path, (is_writable ? O_RDWR : O_RDONLY) | O_CLOEXEC | (str_skip(path, "/dev/") ? 0 : O_NOFOLLOW));
-        r = describe(d, err);
-        return r < 0 || d->is_shared ? r : disk_lock_out_writers(d, err);
+        d->fd = open(path, mode | O_CLOEXEC | (str_skip(path, "/dev/") ? 0 : O_NOFOLLOW));
+        TRY(describe(d, err));
+        return d->is_shared ? 0 : disk_lock_out_writers(d, err);
 }
 
 /* --- copies by the storage */
@@ -216,10 +228,12 @@ static bool has_server(const Disk *d)
 
 Offload disk_choose_offload(const Disk *from, const Disk *to)
 {
+        bool are_whole_files = from->is_file && to->is_file && from->base == 0 && to->base == 0;
         struct stat st;
 
-        if (!from->is_file || !to->is_file || from->base > 0 || to->base > 0 || from->is_shared ||
-            get_fs_type(from->fd) != get_fs_type(to->fd) || fstat(to->fd, &st) < 0)
+        if (!are_whole_files || from->is_shared)
+                return OFFLOAD_NONE;
+        if (get_fs_type(from->fd) != get_fs_type(to->fd) || fstat(to->fd, &st) < 0)
                 return OFFLOAD_NONE;
         /* Sharing blocks would give up the space of a preallocated file. A server may share them, too. */
         return (uint64_t) st.st_blocks * 512 > to->size / 2 ? OFFLOAD_NONE : OFFLOAD_REFLINK;
@@ -237,7 +251,10 @@ static bool is_cached(const Disk *d, uint64_t offset)
         return state & 1;
 }
 
-/* If the server can't copy, the kernel silently does it through the page cache, and more slowly than we do. */
+/*
+ * Asks the file server to copy a range. If the server can't, the kernel silently copies through the page cache, and
+ * more slowly than we do. So a cached page in the target ends the offloading.
+ */
 static bool copy_on_server(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *way)
 {
         off_t in = (off_t) offset, out = in, end = (off_t) (offset + n);

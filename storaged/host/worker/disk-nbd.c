@@ -4,6 +4,7 @@
  * directory. A call of libnbd occupies its connection, so there are several; one process serves them all, and one
  * flush covers them. qemu-nbd exits when the last one ends, also if this process is killed.
  */
+#include "base/try.h"
 #include "host/worker/disk.h"
 
 #include <errno.h>
@@ -21,9 +22,9 @@
 
 #define EXTENT_MAX (1ull << 31)
 #define EVICT_EVERY (16u << 20)
-/* qemu-nbd allocates a buffer for each request. By default, getting fresh pages for it takes half of its time. */
+/* Makes qemu-nbd reuse its buffers. By default, getting fresh pages for each request takes half of its time. */
 #define KEEP_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=4194304:glibc.malloc.trim_threshold=16777216"
-/* But with librbd's buffers, which fragment its heap, it would keep over 80 MiB. */
+/* Makes qemu-nbd release its buffers. librbd's buffers fragment its heap, so it would otherwise keep over 80 MiB. */
 #define FREE_BUFFERS "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=262144"
 
 static int nbd_result(int r)
@@ -77,7 +78,10 @@ static int image_find_run(Disk *d, uint64_t offset, DiskRun *run)
         return 0;
 }
 
-/* d->fd is only open if QEMU uses the page cache. Where the range is in the file is not known. */
+/*
+ * Drops the whole file from the page cache at intervals, because the range's place in the file is unknown. d->fd is
+ * only open if QEMU uses the page cache.
+ */
 static int image_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
 {
         (void) is_written;
@@ -86,7 +90,7 @@ static int image_evict(Disk *d, uint64_t n, uint64_t offset, bool is_written)
         return 0;
 }
 
-/* The first connection comes last: closing it waits for qemu-nbd. */
+/* Closes the connections in reverse order, because closing the first one waits for qemu-nbd to exit. */
 static void image_close(Disk *d)
 {
         while (d->n_handles > 0) {
@@ -118,7 +122,8 @@ static int add_connection(Disk *d, const char **argv, const char *socket, struct
                         nbd.close(h);
                 return -EIO;
         }
-        (void) setsockopt(nbd.aio_get_fd(h), SOL_SOCKET, SO_SNDBUF, &(int) { DISK_CHUNK }, sizeof(int)); /* for speed */
+        /* A larger send buffer only improves the speed, so a failure is ignored. */
+        (void) setsockopt(nbd.aio_get_fd(h), SOL_SOCKET, SO_SNDBUF, &(int) { DISK_CHUNK }, sizeof(int));
         d->ops = &ops;
         d->size = (uint64_t) size;
         d->handles[d->n_handles++] = h;
@@ -150,7 +155,7 @@ static void mark_range(void *userdata, uint64_t offset, uint64_t end)
                 m->bits[at / NBBY] |= (uint8_t) (1u << at % NBBY);
 }
 
-/* The depth is 1 in the top layer, and 0 where no layer has anything. */
+/* Marks the extents of the top layer, whose depth is 1. The depth is 0 where no layer has data. */
 static int on_depths(void *userdata, const char *context, uint64_t offset, uint32_t *entries, size_t n, int *error)
 {
         LayerMap *m = userdata;
@@ -195,7 +200,7 @@ static ssize_t read_file(void *fd, void *buf, size_t n, uint64_t offset)
         return k < 0 ? -errno : k;
 }
 
-/* QEMU or another node may have written past the page cache. */
+/* Drops the file's cached pages before reading, because QEMU or another node may have written past the page cache. */
 uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block)
 {
         AUTO(closep) int fd = open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -208,7 +213,7 @@ uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_
         return image_qcow2_changes(read_file, &fd, from, to, mark_range, &m) < 0 ? NULL : TAKE(bits);
 }
 
-/* One connection is enough to work with. */
+/* Opens further connections for parallel requests. Failures are ignored, as one connection is enough. */
 static void add_connections(Disk *d)
 {
         char socket[DISK_SOCKET_MAX];
@@ -230,7 +235,7 @@ int disk_open_socket(Disk *d, const char *name, const char *socket, struct stora
         return r;
 }
 
-/* QEMU fails if it is told to bypass a cache that can't be bypassed. d->name is the image's own file. */
+/* Returns whether the image's file, d->name, allows O_DIRECT. QEMU fails if told to bypass a cache that it can't. */
 static bool can_bypass_cache(Disk *d, bool drops_cache)
 {
         AUTO(disk_close) Disk file = DISK_INIT;
@@ -249,10 +254,10 @@ static bool can_bypass_cache(Disk *d, bool drops_cache)
 
 typedef struct SnapshotSize {
         const char *name;
-        uint64_t bytes; /* 0: the image does not say */
+        uint64_t bytes; /* the snapshot's size, or 0 if the image does not record it */
 } SnapshotSize;
 
-/* Of two snapshots with one name, QEMU takes the first. */
+/* Records the size of the first snapshot with the wanted name, which is also the one that QEMU takes. */
 static int note_size(void *wanted, const ImageSnapshot *s)
 {
         SnapshotSize *w = wanted;
@@ -262,7 +267,10 @@ static int note_size(void *wanted, const ImageSnapshot *s)
         return 0;
 }
 
-/* QEMU gives an internal snapshot the present size of its image, and so cuts off one that is larger. */
+/*
+ * Sets the disk's size to that of an internal snapshot. QEMU gives a snapshot the present size of its image, and so
+ * would cut off a larger snapshot.
+ */
 static int fit_to_snapshot(Disk *d, const char *snapshot, struct storaged_error *err)
 {
         AUTO(closep) int fd = open(d->name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -291,12 +299,13 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
                                  is_writable ? "--discard=unmap" : "--read-only" };
         char load[256];
         size_t n = 6;
-        int r = libnbd_load(err);
 
         _Static_assert(2 * DISK_CONNECTIONS + 1 <= 9, "two workers may be connected, and one may map the image");
-        if (r < 0)
-                return r;
-        /* It may be opened for a check. What a plugin exports may be a template in the cache of running guests. */
+        TRY(libnbd_load(err));
+        /*
+         * Drop the cached pages, as the image may be opened for verification. But a disk that a plugin exports keeps
+         * them, because it may be a template that running guests use.
+         */
         argv[n++] = can_bypass_cache(d, !d->plugin) ? "--cache=none" : "--cache=writeback";
         if (format) {
                 argv[n++] = "--format";
@@ -309,8 +318,7 @@ int disk_open_image(Disk *d, const char *file, const char *format, const char *s
         argv[n++] = "--";
         argv[n] = file;
         d->has_metadata = !str_eq(format, "raw");
-        r = add_connection(d, argv, NULL, err);
-        if (r >= 0)
-                add_connections(d);
-        return r < 0 || !snapshot ? r : fit_to_snapshot(d, snapshot, err);
+        TRY(add_connection(d, argv, NULL, err));
+        add_connections(d);
+        return snapshot ? fit_to_snapshot(d, snapshot, err) : 0;
 }

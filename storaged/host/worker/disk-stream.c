@@ -20,7 +20,7 @@ typedef struct Record {
         uint64_t offset, length;
 } Record;
 
-/* Fewer than n bytes only at the end of the stream. */
+/* Reads n bytes from the stream. Returns fewer only at the end of the stream. */
 static ssize_t receive(const Disk *d, void *buf, size_t n)
 {
         size_t done = 0;
@@ -69,7 +69,7 @@ static int receive_all(const Disk *d, void *buf, size_t n)
         return (size_t) k < n ? -EPIPE : 0;
 }
 
-/* Afterwards the next data is from d->position to d->record_end. */
+/* Reads the next record's header if needed. Afterwards, the next data lies from d->position to d->record_end. */
 static int next_record(Disk *d)
 {
         Record record = { 0 };

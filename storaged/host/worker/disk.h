@@ -11,11 +11,11 @@
 
 #include <storaged/plugin.h>
 
-#define DISK_ALIGNMENT 4096u  /* of buffers */
+#define DISK_ALIGNMENT 4096u  /* the alignment of I/O buffers */
 #define DISK_CHUNK (2u << 20) /* the largest request */
 #define DISK_CONNECTIONS 4
 #define DISK_SOCKET_MAX 108
-#define DISK_ENDLESS ((uint64_t) INT64_MAX) /* the size of what ends with a stream */
+#define DISK_ENDLESS ((uint64_t) INT64_MAX) /* the size of a disk that ends when its stream ends */
 
 typedef struct Disk Disk;
 
@@ -25,15 +25,15 @@ typedef struct DiskRun {
         bool is_hole;
 } DiskRun;
 
-/* They return 0 or -errno. Only read and write are required. */
+/* The operations on a disk, which return 0 or -errno. Only read and write are required. */
 typedef struct DiskOps {
         /* A stream that ends early lowers d->size, and fills the rest with zeroes. */
         int (*read)(Disk *d, void *buf, size_t n, uint64_t offset);
         int (*write)(Disk *d, const void *buf, size_t n, uint64_t offset);
-        /* If it fails, the zeroes are written. */
+        /* Zeroes a range. If this operation fails, the engine writes the zeroes. */
         int (*zero)(Disk *d, size_t n, uint64_t offset);
         int (*flush)(Disk *d);
-        /* Leaves *run as it is if it can't tell. It need not look beyond run->end. */
+        /* Finds the hole or data at `offset`, and need not look beyond run->end. Leaves *run unchanged if unknown. */
         int (*find_run)(Disk *d, uint64_t offset, DiskRun *run);
         /* Takes the range, and what came before it, out of the page cache. */
         int (*evict)(Disk *d, uint64_t n, uint64_t offset, bool is_written);
@@ -41,27 +41,27 @@ typedef struct DiskOps {
 } DiskOps;
 
 struct Disk {
-        const DiskOps *ops; /* NULL: not open, and of size 0 */
-        const char *name;   /* borrowed */
+        const DiskOps *ops; /* NULL if the disk is not open; its size is then 0 */
+        const char *name;   /* the disk's name for messages; borrowed */
         uint64_t size;
-        bool is_shared;     /* set before it is opened: QEMU may write to it meanwhile */
-        bool is_sequential; /* it takes one read or write at a time, with growing offsets */
+        bool is_shared;     /* QEMU may write to the disk meanwhile; set before opening */
+        bool is_sequential; /* the disk takes one read or write at a time, with growing offsets */
         bool is_device, is_file;
-        bool has_metadata; /* which is cached until it is closed */
-        bool needs_room;   /* its plugin has make_room */
+        bool has_metadata; /* the disk has metadata that is cached until the disk is closed */
+        bool needs_room;   /* the disk's plugin has make_room() */
 
-        /* disk-file.c */
+        /* The state of disk-file.c. */
         int fd, direct_fd;
         uint64_t base; /* where the data begins in the file */
         bool is_in_memory;
         _Atomic bool is_direct;
         pthread_mutex_t write_mutex;
 
-        /* disk-nbd.c */
+        /* The state of disk-nbd.c. */
         struct nbd_handle *handles[DISK_CONNECTIONS];
         size_t n_handles;
 
-        /* disk-stream.c */
+        /* The state of disk-stream.c. */
         int stream_fd;
         uint64_t position, record_end;
         const _Atomic int *failure; /* set by the engine: once it is negative, a read stops waiting */
@@ -71,22 +71,24 @@ struct Disk {
 
 #define DISK_INIT { .fd = -1, .direct_fd = -1, .write_mutex = PTHREAD_MUTEX_INITIALIZER, .stream_fd = -1 }
 
-/* `path` is borrowed. The header of an image is trusted, so any format but raw must have been created by us. */
+/*
+ * Opens a disk; `path` is borrowed. An image's header is trusted, so any format but raw must have been created by us.
+ */
 int disk_open(Disk *d, const char *path, const char *format, bool is_writable, struct storaged_error *err);
 /* Opens what a plugin describes; `spec` is borrowed. */
 int disk_open_spec(Disk *d, const struct storaged_disk *spec, bool is_writable, struct storaged_error *err);
-/* Also takes a disk that is not open. */
+/* Closes the disk, if it is open. */
 void disk_close(Disk *d);
 
 /* --- disk-file.c */
 
-/* A raw file or device. -EBUSY if QEMU may write to it, unless it is_shared. */
+/* Opens a raw file or device. Returns -EBUSY if QEMU may write to it, unless d->is_shared is set. */
 int disk_open_file(Disk *d, const char *path, bool is_writable, struct storaged_error *err);
-/* The part of a file or device from `base` on. `fd` is borrowed; its position may change. */
+/* Opens the part of a file or device from `base` on. `fd` is borrowed; its position may change. */
 int disk_open_fd(Disk *d, const char *name, int fd, uint64_t base, struct storaged_error *err);
-/* Takes QEMU's lock against writers, which NFS also shows to other hosts. -EBUSY if there is one already. */
+/* Takes QEMU's lock against writers, which NFS also shows to other hosts. Returns -EBUSY if there is a writer. */
 int disk_lock_out_writers(const Disk *d, struct storaged_error *err);
-/* Makes the next read of the range come from the storage; n 0: to the end. */
+/* Makes the next read of the range come from the storage. If n is 0, the range extends to the end. */
 void disk_drop_cache(Disk *d, uint64_t n, uint64_t offset);
 
 typedef enum Offload {
@@ -95,9 +97,9 @@ typedef enum Offload {
         OFFLOAD_SERVER, /* copy_file_range() on a network file system */
 } Offload;
 
-/* The first way to try for letting the storage copy between the two. */
+/* Returns the first method to try for letting the storage copy between the two disks. */
 Offload disk_choose_offload(const Disk *from, const Disk *to);
-/* Lets the storage copy the range. *way becomes the way to use from now on. False: the range was not copied. */
+/* Lets the storage copy the range, and returns whether it did. *way becomes the method to use from now on. */
 bool disk_offload(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *way);
 
 /* --- disk-nbd.c */
@@ -105,19 +107,21 @@ bool disk_offload(Disk *from, Disk *to, uint64_t n, uint64_t offset, Offload *wa
 /* Starts qemu-nbd, which exits with its last connection. `format` and `snapshot` may be NULL. */
 int disk_open_image(Disk *d, const char *file, const char *format, const char *snapshot, bool is_writable,
                     struct storaged_error *err);
-/* The socket by which one more process can read an open image. False: it has none. */
+/* Gets the socket by which one more process can read an open image. Returns false if the disk has no socket. */
 bool disk_get_socket(const Disk *d, char ret[static DISK_SOCKET_MAX]);
 /*
- * A bit for each `block` of an image, set if its top layer has any of it. The caller frees it.
- * NULL: that is not known.
+ * Returns a bitmap of the blocks of which the image's top layer has any part, or NULL if they are unknown. The caller
+ * frees the bitmap.
  */
 uint8_t *disk_map_top_layer(const Disk *d, size_t block);
-/* The same for what may differ between two states inside the file d->name; see image_qcow2_changes(). */
+/* Returns a bitmap of the blocks that may differ between two states in the file d->name; see image_qcow2_changes(). */
 uint8_t *disk_map_changes(const Disk *d, const char *from, const char *to, size_t block);
-/* Connects to such a socket. */
+/* Opens an image through a socket from disk_get_socket(). */
 int disk_open_socket(Disk *d, const char *name, const char *socket, struct storaged_error *err);
 
 /* --- disk-stream.c */
 
-/* `fd` is borrowed. A sparse stream has records of data, and no holes; it is only used between two workers. */
+/*
+ * Opens a stream; `fd` is borrowed. A sparse stream has records of data and no holes, and is only used between workers.
+ */
 void disk_open_stream(Disk *d, int fd, uint64_t size, bool is_sparse);

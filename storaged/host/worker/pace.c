@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 
-#define NAP_MSEC 50       /* then the caller looks for a new rate or a cancellation */
+#define NAP_MSEC 50       /* the longest sleep before the caller checks for a new rate or a cancellation */
 #define CREDIT_SECONDS .1 /* after a stall, a transfer may catch up this much and no more */
 #define RELAY_CHUNK (128u << 10)
 

@@ -12,12 +12,12 @@ typedef struct Pace {
         uint64_t usec; /* when `ahead` was last reduced; 0: never */
 } Pace;
 
-/* Sleeps for a moment if the transfer is ahead of the rate. False: it is not, and may continue. */
+/* Sleeps briefly and returns true if the transfer is ahead of the rate. Returns false if the transfer may continue. */
 bool pace_wait(Pace *p, uint64_t rate);
 
 /* A thread that paces a stream which a program reads or writes without reporting progress. */
 typedef struct PaceRelay {
-        const PaceRate *rate; /* NULL: not running */
+        const PaceRate *rate; /* NULL while the relay is not running */
         int from, to;
         int ours, theirs; /* a socket pair */
         pthread_t thread;
@@ -27,5 +27,5 @@ typedef struct PaceRelay {
 
 /* Replaces *fd, which stays the caller's, by a descriptor that is valid until pace_relay_end(). */
 int pace_relay_begin(PaceRelay *r, const PaceRate *rate, bool is_output, int *fd);
-/* With `flush`, waits until all output is sent, and returns -errno if that fails. Takes a zeroed relay, too. */
+/* Ends the relay, which may be zeroed. With `flush`, waits until all output is sent, and returns -errno on failure. */
 int pace_relay_end(PaceRelay *r, bool flush);

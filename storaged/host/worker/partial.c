@@ -86,10 +86,10 @@ int partial_reserve(Partial *p, uint64_t bytes, struct storaged_error *err)
 {
         const Call *c = p->call;
 
-        p->room = INT64_MAX;
+        p->free_space = INT64_MAX;
         if (!c->ops->reserve_partial)
                 return 0;
-        return c->ops->reserve_partial(c->self, &p->spec, json_get_string(c->args, "user"), bytes, &p->room, err);
+        return c->ops->reserve_partial(c->self, &p->spec, json_get_string(c->args, "user"), bytes, &p->free_space, err);
 }
 
 int partial_remove(Call *c, const char *key)
@@ -162,5 +162,5 @@ void partial_discard(Partial *p)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
 
-        (void) partial_step(p, STORAGED_PARTIAL_DISCARD, &ignored); /* if it stays, it expires */
+        (void) partial_step(p, STORAGED_PARTIAL_DISCARD, &ignored); /* a leftover file expires later */
 }

@@ -20,18 +20,21 @@
 
 #include <storaged/cleanup.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json.h"
 #include "wire/protocol/frame.h"
 
-#define OFFER_MARK UINT64_MAX  /* in the place of the size, where it is invalid */
-#define QCOW2_BACKING_OFFSET 8 /* of the backing file name's offset, which its length follows */
+#define OFFER_MAGIC UINT64_MAX /* an invalid size, which announces an offer */
+/* where a qcow2 header has the offset, and then the length, of the backing file's name */
+#define QCOW2_BACKING_OFFSET 8
 #define POLL_MSEC 100
-#define RELEASE_MSEC 2000        /* less than a cancelled worker has before it is killed */
+/* the wait for the importer to close the volume; less than a cancelled worker has before it is killed */
+#define RELEASE_MSEC 2000
 #define FILE_GRAIN 4096u         /* the smallest hole in an exported file */
-#define IMPORT_GRAIN (64u << 10) /* and in an imported volume */
+#define IMPORT_GRAIN (64u << 10) /* the smallest hole in an imported volume */
 #define SOCKET_BUFFER (1 << 20)
 
 typedef enum Answer {
@@ -101,7 +104,7 @@ static int fail_receive(const struct storaged_stream *s, int r, struct storaged_
         return error_set(err, r, "storage \"%s\": cannot read the stream: %s", s->storage, strerror(-r));
 }
 
-/* The position in a stream that is a regular file, or -1. One that is written must have nothing behind it. */
+/* Returns the position in a stream that is a regular file, or -1. A file to be written must end at that position. */
 static off_t get_file_position(int fd, bool is_written)
 {
         off_t at = lseek(fd, 0, SEEK_CUR);
@@ -135,7 +138,7 @@ static void digest_layers(json_object *top, char ret[static DIGEST_SHA1_HEX])
                 digest_sha1_hex(names.data, names.len, ret);
 }
 
-/* QEMU follows the headers of such an image, so the name of its first file stands for all. */
+/* Computes the layer digests from a qcow2 header. QEMU follows the headers, so the first file's name stands for all. */
 static void describe_by_header(const char *path, Offer *offer)
 {
         AUTO(closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -145,27 +148,31 @@ static void describe_by_header(const char *path, Offer *offer)
         uint32_t len;
 
         digest_sha1_hex(path, strlen(path), offer->layers);
-        if (!header || fd < 0 || disk_open_fd(&file, path, fd, 0, NULL) < 0 ||
-            file.ops->read(&file, header, DISK_ALIGNMENT, 0) < 0)
+        if (!header || fd < 0 || disk_open_fd(&file, path, fd, 0, NULL) < 0)
+                return;
+        if (file.ops->read(&file, header, DISK_ALIGNMENT, 0) < 0)
                 return;
         memcpy(&at, header + QCOW2_BACKING_OFFSET, sizeof(at));
         memcpy(&len, header + QCOW2_BACKING_OFFSET + sizeof(at), sizeof(len));
         at = be64toh(at);
         len = be32toh(len);
-        if (at > 0 && at < DISK_ALIGNMENT && len <= DISK_ALIGNMENT - at &&
-            str_printf(&lower, "%.*s%.*s", header[at] == '/' ? 0 : (int) (strrchr(path, '/') + 1 - path), path,
-                       (int) len, header + at) >= 0)
-                digest_sha1_hex(lower, strlen(lower), offer->lower_layers);
+        if (at == 0 || at >= DISK_ALIGNMENT || len > DISK_ALIGNMENT - at)
+                return;
+        lower = xasprintf("%.*s%.*s", header[at] == '/' ? 0 : (int) (strrchr(path, '/') + 1 - path), path, (int) len,
+                          header + at);
+        digest_sha1_hex(lower, strlen(lower), offer->lower_layers);
 }
 
-/* Leaves `ret` as it is if a name may have been cut off. */
+/* Computes the digest of an internal snapshot. Leaves `ret` unchanged if a name may have been truncated. */
 static void digest_inner(const Offer *offer, const char *snapshot, char ret[static DIGEST_SHA1_HEX])
 {
         AUTO(freep) char *both = NULL;
 
-        if (offer->name[0] == '/' && strlen(offer->name) < sizeof(offer->name) - 1 &&
-            strlen(snapshot) < sizeof(offer->snapshot) - 1 && str_printf(&both, "%s@%s", snapshot, offer->name) >= 0)
-                digest_sha1_hex(both, strlen(both), ret);
+        if (offer->name[0] != '/' || strlen(offer->name) >= sizeof(offer->name) - 1 ||
+            strlen(snapshot) >= sizeof(offer->snapshot) - 1)
+                return;
+        both = xasprintf("%s@%s", snapshot, offer->name);
+        digest_sha1_hex(both, strlen(both), ret);
 }
 
 static void describe_layers(const struct storaged_disk *disk, Offer *offer)
@@ -185,14 +192,14 @@ static void describe_layers(const struct storaged_disk *disk, Offer *offer)
         digest_layers(json_get(graph, "backing"), offer->lower_layers);
 }
 
-/* Returns the answer. */
+/* Offers the source to the importer, and returns the importer's Answer or a negative errno. */
 static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *source, struct storaged_error *err)
 {
         Offer offer = { .bytes = s->bytes, .length = source->size };
         bool is_fd = source->is_file || source->is_device;
         uint8_t answer;
         ssize_t n;
-        int r = send_size(s, OFFER_MARK);
+        int r = send_size(s, OFFER_MAGIC);
 
         (void) snprintf(offer.name, sizeof(offer.name), "%s", source->name ?: "");
         if (s->origin && strlen(s->origin) < sizeof(offer.origin))
@@ -214,7 +221,7 @@ static int make_offer(Transfer *t, const struct storaged_stream *s, const Disk *
         return r < 0 ? fail_send(s, r, 0, err) : answer;
 }
 
-/* A file gets its size last: one that was interrupted must not look complete. */
+/* Sends the disk's data. An output file gets its size last, so that an interrupted export does not look complete. */
 static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool is_sparse, struct storaged_error *err)
 {
         AUTO(disk_close) Disk target = DISK_INIT;
@@ -230,7 +237,8 @@ static int send_data(Transfer *t, struct storaged_stream *s, Disk *source, bool 
         else
                 disk_open_stream(&target, s->fd, 0, is_sparse);
         target.size = source->size;
-        (void) setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &(int) { SOCKET_BUFFER }, sizeof(int)); /* only for speed */
+        /* A larger send buffer only improves the speed, so a failure is ignored. */
+        (void) setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &(int) { SOCKET_BUFFER }, sizeof(int));
         r = transfer_run(t, &c, err);
         if (r == -ECANCELED)
                 return fail_cancelled(s, c.failed_at, err);
@@ -270,8 +278,10 @@ static int receive_offer(Transfer *t, struct storaged_stream *s, struct storaged
         } packet;
         int n = frame_recv_packet(s->fd, &packet, sizeof(packet), &t->offered_fd);
 
+        if (n < 0)
+                return fail_receive(s, n, err);
         if (n != (int) sizeof(packet))
-                return fail_receive(s, n < 0 ? n : -EPROTO, err);
+                return fail_receive(s, -EPROTO, err);
         t->has_offer = true;
         t->offer = packet.offer;
         t->offer.name[sizeof(t->offer.name) - 1] = t->offer.origin[sizeof(t->offer.origin) - 1] = '\0';
@@ -297,7 +307,7 @@ int transfer_open(Transfer *t, struct storaged_stream *s, struct storaged_error 
                                  "storage \"%s\": the stream ends within its first 8 bytes, which contain the size",
                                  s->storage);
         s->bytes = le64toh(bytes);
-        r = t->is_local && s->bytes == OFFER_MARK ? receive_offer(t, s, err) : 0;
+        r = t->is_local && s->bytes == OFFER_MAGIC ? receive_offer(t, s, err) : 0;
         if (r >= 0 && s->bytes > INT64_MAX)
                 return error_set(err, -EINVAL,
                                  "storage \"%s\": the stream announces a size of %" PRIu64
@@ -331,7 +341,7 @@ static int open_source(Transfer *t, const struct storaged_stream *s, Disk *d, st
         return r >= 0 && fd >= 0 && t->locks_source ? disk_lock_out_writers(d, err) : r;
 }
 
-/* A file that is as long as the stream gets its size first if that is known: writes that extend it are slow. */
+/* Gives the target file the stream's size in advance, if that is known, because writes that extend a file are slow. */
 static int fit_target(Disk *target, const Disk *source, struct storaged_error *err)
 {
         target->size = source->size;
@@ -340,7 +350,7 @@ static int fit_target(Disk *target, const Disk *source, struct storaged_error *e
         return error_set(err, -errno, "can't write %s: %m", target->name);
 }
 
-/* The sender of a sparse stream must not find it closed before its last record. */
+/* Reads the last record of a sparse stream, so that the sender does not find the stream closed too early. */
 static int read_to_end(const Transfer *t, const struct storaged_stream *s, Disk *source, struct storaged_error *err)
 {
         DiskRun run;
@@ -349,7 +359,7 @@ static int read_to_end(const Transfer *t, const struct storaged_stream *s, Disk 
         return r < 0 ? fail_receive(s, r, err) : 0;
 }
 
-/* What has changed since the state that the target has; NULL: that is not known. */
+/* Returns a bitmap of the blocks that have changed since the target's state, or NULL if they are unknown. */
 static uint8_t *map_changes(const Transfer *t, const Disk *source)
 {
         const Offer *o = &t->offer;
@@ -377,7 +387,8 @@ int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c
                 return r; /* a file that is too short is not worth copying */
         if (t->since && *t->since && c->content == COPY_TO_EARLIER) {
                 c->changed = t->changed = map_changes(t, &source);
-                c->mapped = source.size - source.size % COPY_BLOCK; /* the target may have older data behind its end */
+                /* A last partial block is always copied, as the target may have older data after the source's end. */
+                c->mapped = source.size - source.size % COPY_BLOCK;
         }
         c->source = &source;
         c->total = s->bytes;
@@ -389,7 +400,8 @@ int transfer_copy(Transfer *t, struct storaged_stream *s, uint64_t most, Copy *c
         if (source.is_sequential)
                 return read_to_end(t, s, &source, err);
         if (!t->has_offer)
-                (void) lseek(s->fd, (off_t) (source.base + source.size), SEEK_SET); /* as if it had been read */
+                /* Advance the file position as if the data had been read in sequence. */
+                (void) lseek(s->fd, (off_t) (source.base + source.size), SEEK_SET);
         disk_close(&source);
         return answer(t, s, ANSWER_DONE, err);
 }

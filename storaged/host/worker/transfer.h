@@ -6,36 +6,37 @@
 
 /* What an exporter tells an importer on the same node, instead of the stream's size. */
 typedef struct Offer {
-        uint64_t bytes, length; /* what the stream would announce, and what would follow */
+        uint64_t bytes, length; /* the size that a stream would announce, and the length of its data */
         char name[256], origin[512];
-        char socket[DISK_SOCKET_MAX]; /* of its qemu-nbd; or "" */
+        char socket[DISK_SOCKET_MAX]; /* the socket of the exporter's qemu-nbd, or "" */
         /* Digests of the names of an image's files, with and without its top layer; or "". */
         char layers[DIGEST_SHA1_HEX], lower_layers[DIGEST_SHA1_HEX];
-        char snapshot[256]; /* inside the file `name`; or "". `layers` is then a digest of both */
+        /* an internal snapshot of the file `name`, or ""; `layers` is then a digest of both names */
+        char snapshot[256];
 } Offer;
 
 typedef struct Transfer {
         const struct storaged_host *host;
         CopyControl control;
 
-        /* set by the call */
+        /* The call sets the following options. */
         bool is_local; /* the other end is a worker, and the importer understands offers */
         bool wants_read_back;
         bool locks_source;          /* an offered file must have no writer */
         int peer;                   /* borrowed; the transfer stops if this connection ends. -1: none */
-        const char *since;          /* or NULL. The target has the content of the offer that had these layers */
-        const char *since_snapshot; /* or NULL: the name of that state */
+        const char *since;          /* the `layers` of the earlier offer whose content the target has, or NULL */
+        const char *since_snapshot; /* the name of the snapshot that `since` refers to, or NULL */
 
-        uint8_t *changed; /* since then, if that is known; see Copy */
+        uint8_t *changed; /* the blocks that differ from the state `since`, if known; see Copy.changed */
         bool has_offer;
         Offer offer;
         int offered_fd;
 
-        bool has_sums; /* stream_receive has computed these */
+        bool has_sums; /* stream_receive has computed `sum` and `read_back` */
         CopySum sum, read_back;
 } Transfer;
 
-/* `control` is copied. */
+/* Initializes the transfer with a copy of `control`. */
 void transfer_init(Transfer *t, const struct storaged_host *host, const CopyControl *control);
 /* Forgets the state of a call. */
 void transfer_reset(Transfer *t);

@@ -5,7 +5,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#define UPLOAD_WAIT_MSEC 500 /* then the reader can look whether its task was stopped */
+#define UPLOAD_WAIT_MSEC 500 /* the longest wait before the reader can check whether its task was stopped */
 
 int upload_source_read(void *source, void *buf, uint32_t size)
 {

@@ -5,8 +5,11 @@
 
 typedef struct UploadSource {
         int fd;
-        uint32_t left; /* of the current piece */
+        uint32_t left; /* the unread bytes of the current piece */
 } UploadSource;
 
-/* The number of bytes; 0: the file is complete. -EAGAIN: nothing yet. -ECONNABORTED: the sender is gone. */
+/*
+ * Reads from the upload. Returns the number of bytes, 0 if the file is complete, -EAGAIN if no data has come yet, or
+ * -ECONNABORTED if the sender is gone.
+ */
 int upload_source_read(void *source, void *buf, uint32_t size);
