@@ -2,8 +2,14 @@
 #include "wire/backup-name.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+
+static bool ends_extension(char c)
+{
+        return c == '\0' || c == '.';
+}
 
 int backup_name_log(const char *archive, char *ret, size_t size)
 {
@@ -12,7 +18,7 @@ int backup_name_log(const char *archive, char *ret, size_t size)
 
         for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
                 for (const char *p = strrchr(archive, '/') ?: archive; (p = strstr(p, kinds[i])); p++)
-                        if ((!cut || p > cut) && (p[4] == '\0' || p[4] == '.'))
+                        if ((!cut || p > cut) && ends_extension(p[4]))
                                 cut = p;
         if (!cut || (size_t) (cut - archive) + sizeof(".log") > size)
                 return -EINVAL;

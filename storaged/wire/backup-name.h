@@ -3,8 +3,13 @@
 /* The files that belong to a backup. Pure. */
 #include <stddef.h>
 
-/* The path of its log: that of the archive without its extensions, plus .log. -EINVAL: it has none that fits. */
+/*
+ * Builds the path of a backup's log: the archive's path without its extensions, plus .log. Returns -EINVAL if the
+ * archive has no known extension, or the result does not fit.
+ */
 int backup_name_log(const char *archive, char *ret, size_t size);
 
-/* A move imports a backup, like any file that is no disk, under a name with this prefix. Its plugin then renames it. */
+/*
+ * The prefix under which a move imports a file that is not a disk, such as a backup. The plugin then renames the file.
+ */
 #define MOVED_FILE_PREFIX "storaged-move-"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Users' text must stay as it is. So the name is only replaced in known members, only before one of our commands, and
- * not between quotes, which is where sentences have names and values. "Proxmox VE's pvesm" is theirs. `pvecm` always
- * is, as Proxmox VE manages the cluster there.
+ * Replaces the command's name without changing users' text: only in known members, only before one of our commands, and
+ * not between quotes, where sentences have names and values. "Proxmox VE's pvesm" stays. `pvecm` always stays, because
+ * Proxmox VE manages the cluster wherever it is installed.
  */
 #include "wire/command-name.h"
 
@@ -53,6 +53,11 @@ bool command_name_occurs(const char *text, size_t len)
 
 /* --- a sentence, as it is written in JSON */
 
+static bool is_word_char(char c)
+{
+        return isalnum((unsigned char) c) || c == '-' || c == '_';
+}
+
 static bool is_command_at(Span s, const char *p)
 {
         Span verb;
@@ -60,7 +65,7 @@ static bool is_command_at(Span s, const char *p)
         if ((size_t) (s.end - p) < strlen(WORD) || memcmp(p, WORD, strlen(WORD)) != 0)
                 return false;
         verb.begin = verb.end = p + strlen(WORD);
-        while (verb.end < s.end && (isalnum((unsigned char) *verb.end) || *verb.end == '-' || *verb.end == '_'))
+        while (verb.end < s.end && is_word_char(*verb.end))
                 verb.end++;
         return is_in(commands, verb);
 }
@@ -79,24 +84,32 @@ static bool follows(Span s, const char *p, const char *list)
         return is_in(list, word);
 }
 
+/* Returns the character that a backslash and `c` stand for. A newline or a tab counts as a space. */
+static char unescape(char c)
+{
+        return c == 'n' || c == 't' ? ' ' : c;
+}
+
 static void replace_in_sentence(StrBuf *b, Span s)
 {
         char quote = 0, before = ' ';
 
         for (const char *p = s.begin; p < s.end;) {
                 size_t n = *p == '\\' && p + 1 < s.end ? 2 : 1;
-                char c = n == 1 ? *p : p[1] == 'n' || p[1] == 't' ? ' ' : p[1];
+                char c = n == 1 ? *p : unescape(p[1]);
+                bool may_begin_command = !quote && before && strchr(" `('", before);
+                bool may_open_quote = !quote && (c == '"' || c == '\'') && !isalnum((unsigned char) before);
+                bool closes_quote = quote && c == quote && (p + n == s.end || !isalnum((unsigned char) p[n]));
 
-                if (!quote && before && strchr(" `('", before) && is_command_at(s, p) && !follows(s, p, possessive)) {
+                if (may_begin_command && is_command_at(s, p) && !follows(s, p, possessive)) {
                         strbuf_adds(b, COMMAND_NAME_BESIDE_PVE " ");
                         p += strlen(WORD);
                         before = ' ';
                         continue;
                 }
-                if (quote && c == quote && (p + n == s.end || !isalnum((unsigned char) p[n])))
+                if (closes_quote)
                         quote = 0;
-                else if (!quote && (c == '"' || c == '\'') && !isalnum((unsigned char) before) &&
-                         !(follows(s, p, advising) && is_command_at(s, p + n)))
+                else if (may_open_quote && !(follows(s, p, advising) && is_command_at(s, p + n)))
                         quote = c;
                 strbuf_add(b, p, n);
                 p += n;
@@ -106,7 +119,7 @@ static void replace_in_sentence(StrBuf *b, Span s)
 
 /* --- JSON */
 
-/* `p` is at the opening quote. */
+/* Returns the content of the JSON string whose opening quote is at `p`. */
 static Span string_at(const char *p, const char *end)
 {
         Span s = { p + 1, p + 1 };
@@ -125,7 +138,10 @@ static bool is_key(Span string, const char *end)
         return p < end && *p == ':';
 }
 
-/* "errors" has a sentence for each parameter. "values" has the parts of a sentence, which are mostly users' text. */
+/*
+ * Returns whether a member holds one of storaged's sentences. "errors" has a sentence for each parameter. "values" has
+ * the parts of a sentence, which are mostly users' text.
+ */
 static bool holds_sentence(Span outer, Span key, bool has_help)
 {
         if (is_in(" values ", outer))
@@ -136,7 +152,7 @@ static bool holds_sentence(Span outer, Span key, bool has_help)
 void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help)
 {
         const char *end = json + len, *done = json;
-        Span keys[DEPTH_MAX + 2] = { { json, json }, { json, json } }; /* the current one of each open object */
+        Span keys[DEPTH_MAX + 2] = { { json, json }, { json, json } }; /* the current key of each open object */
         size_t depth = 1;
 
         for (const char *p = json; p < end && depth > 0 && depth <= DEPTH_MAX; p++) {

@@ -11,12 +11,12 @@
 #define COMMAND_NAME "pvesm"
 #define COMMAND_NAME_BESIDE_PVE "storagectl"
 
-/* A quick test; false: there is nothing to replace. */
+/* Quickly tests whether the text has the command's name. If not, there is nothing to replace. */
 bool command_name_occurs(const char *text, size_t len);
 /*
- * Appends the JSON text to `b`, with the name replaced in the members that hold sentences of ours. `has_help`: members
- * called "description" are among them.
+ * Appends the JSON text to `b`, and replaces the command's name in the members that hold storaged's own sentences. With
+ * `has_help`, that includes the members called "description".
  */
 void command_name_replace(StrBuf *b, const char *json, size_t len, bool has_help);
-/* For advice that may be pasted: `word`, or `placeholder` if a shell or pvesm would read more than a name into it. */
+/* Returns `word` for use in a suggested command, or `placeholder` if a shell or pvesm would not take it as a name. */
 const char *command_name_argument(const char *word, const char *placeholder);

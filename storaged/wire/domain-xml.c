@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt has escaped the user's texts, so a search for an element finds no text. */
+/* The XML is searched as a plain string. libvirt escapes users' texts, so they can't be mistaken for elements. */
 #include "base/try.h"
 #include "wire/domain-xml.h"
 
@@ -63,7 +63,7 @@ static const char *find_before(const char *text, const char *end, const char *wo
         return text ? memmem(text, (size_t) (end - text), word, strlen(word)) : NULL;
 }
 
-/* What follows `key` in the element's tag; NULL also if there is no element. */
+/* Returns the text after `key` in the element's tag, or NULL if the key is missing or `element` is NULL. */
 static const char *find_value(const char *element, const char *key)
 {
         const char *found = element ? find_before(element, strchrnul(element, '>'), key) : NULL;
@@ -108,7 +108,9 @@ static int add_disk(const char *xml, const char *end, DomainDisks *d)
         const char *slot = find_value(find_before(xml, end, "<target "), " dev='");
         DomainDisk *disk;
 
-        if (!image || find_before(xml, end, "<readonly/>") || find_before(xml, end, "<shareable/>") ||
+        if (!image)
+                return 0;
+        if (find_before(xml, end, "<readonly/>") || find_before(xml, end, "<shareable/>") ||
             find_before(xml, end, "<transient"))
                 return 0;
         if (VEC_PUSH(&d->all, (DomainDisk) { 0 }) < 0)

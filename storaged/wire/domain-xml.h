@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Reads a definition or a status file as libvirt formats them, for those who can't wait for libvirtd. Pure; fuzzed. */
+/* Reads libvirt's domain definitions and status files, for callers that can't wait for libvirtd. Pure; fuzzed. */
 #include "wire/json-struct.h"
 
 #define DOMAIN_UUID_SIZE 37
@@ -17,23 +17,23 @@ typedef struct DomainDisk {
 typedef struct DomainDisks {
         char uuid[DOMAIN_UUID_SIZE];
         VEC(DomainDisk) all;
-        bool is_taking_snapshot; /* so each may be about to get an overlay */
+        bool is_taking_snapshot; /* each disk may be about to get an overlay */
 } DomainDisks;
 
 extern const JsonField domain_disks_fields[];
 
 void domain_disks_deinit(DomainDisks *d);
-/* Borrowed, or NULL. */
+/* Returns the disk in this slot, borrowed, or NULL. */
 const DomainDisk *domain_disks_find(const DomainDisks *d, const char *slot);
-/* Fills a zeroed struct. 0 or -ENOMEM. */
+/* Reads the domain's disks into a zeroed struct. Returns 0 or -ENOMEM. */
 int domain_xml_read_disks(const char *xml, DomainDisks *ret);
 /* Whether a disk has got another image, as by a snapshot or a pivot. 1, 0 or -ENOMEM. */
 int domain_xml_has_switched(const char *before, const char *after);
 /* Whether the image is a disk, a layer of one, or the target of a copy. */
 bool domain_xml_has_source(const char *xml, const char *image);
-/* "" if there is none, or `xml` is NULL. */
+/* Reads the domain's UUID. The result is "" if there is no UUID or `xml` is NULL. */
 void domain_xml_read_uuid(const char *xml, char ret[static DOMAIN_UUID_SIZE]);
-/* QEMU's process in a status file, or 0. */
+/* Returns QEMU's process id from a status file, or 0. */
 int domain_xml_read_pid(const char *xml);
 bool domain_xml_is_taking_snapshot(const char *xml);
 void domain_xml_unescape(char *text);

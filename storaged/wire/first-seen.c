@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The memory is {SOURCE: {KEY: time}}. If memory runs out, a problem only looks newer than it is. */
+/* *memory has the form {SOURCE: {KEY: time}}. If an allocation fails, a problem only looks newer than it is. */
 #include "wire/first-seen.h"
 
 #include "wire/json-rows.h"

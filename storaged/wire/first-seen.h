@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Since when a problem exists, for sources that only report the present: the time of the first of the consecutive
- * reports that had it.
+ * Tracks since when a problem exists, for sources that only report the present. The time is that of the first of the
+ * consecutive reports with the problem.
  */
 #include <json-c/json.h>
 

@@ -10,6 +10,7 @@
 
 #include "base/try.h"
 #include "wire/config/guestconf.h"
+#include "wire/json-literal.h"
 #include "wire/json-struct.h"
 #include "wire/volname.h"
 
@@ -39,7 +40,7 @@ static const char *const roles[DISK_REF_ROLE_MAX] = {
         [DISK_REF_FILE] = "file",
 };
 
-static const JsonField need_fields[] = {
+static const JsonField disk_ref_fields[] = {
         JSON_STRING(DiskRef, slot, "key", JSON_LENIENT),
         JSON_STRING(DiskRef, section, "section", JSON_LENIENT),
         JSON_STRING(DiskRef, volid, "volume", JSON_LENIENT),
@@ -97,7 +98,7 @@ static const JsonField guest_fields[] = {
 
 void disk_ref_deinit(DiskRef *n)
 {
-        json_struct_deinit(need_fields, n);
+        json_struct_deinit(disk_ref_fields, n);
         *n = (DiskRef) { 0 };
 }
 
@@ -130,7 +131,7 @@ int guest_add_disk_ref(Guest *g, DiskRef *n)
         return r;
 }
 
-/* --- questions */
+/* --- queries */
 
 const char *disk_ref_role_to_string(enum disk_ref_role role)
 {
@@ -155,7 +156,9 @@ const char *volid_get_file_name(const char *volid)
 {
         const char *slash = strrchr(volid, '/'), *colon = strchr(volid, ':');
 
-        return slash ? slash + 1 : colon ? colon + 1 : volid;
+        if (slash)
+                return slash + 1;
+        return colon ? colon + 1 : volid;
 }
 
 bool volid_is_on(const char *volid, const char *storage)
@@ -186,7 +189,7 @@ bool disk_ref_is_on(const DiskRef *n, const char *volid)
         if (disk_ref_has_id(n, volid))
                 return true;
         if (n->role == DISK_REF_DIRECTORY && n->volid && (str_skip(volid, n->volid) ?: "")[0] == '/')
-                return true; /* the directory of a guest's images */
+                return true; /* the volume lies in a directory that the guest refers to */
         return !n->volid && n->role == DISK_REF_UNKNOWN && n->path && has_word(n->path, volid_get_file_name(volid));
 }
 
@@ -232,7 +235,7 @@ bool disk_ref_is_on_snapshot_of(const DiskRef *n, const char *volid)
         return n->volid && is_snapshot_of(n->volid, volid);
 }
 
-/* People give their own overlays names such as snap-1.qcow2. */
+/* Returns whether the id names a snapshot file. The prefix is not enough, as users name overlays like snap-1.qcow2. */
 static bool is_snapshot_file(const char *volid)
 {
         const char *name = volid_get_file_name(volid), *rest = str_skip(name, "snap-") ?: "";
@@ -257,11 +260,14 @@ bool disk_ref_is_in_use(const Guest *g, const DiskRef *n)
                 return true;
         if (!disk_ref_is_current(n) || (!g->is_running && !g->is_unasked))
                 return false;
-        if (g->is_unasked && g->owner == GUEST_LIBVIRT) /* many nodes may define it, so only its lease can tell */
+        /* Many nodes may define a libvirt guest, so only the lease shows whether the volume is in use. */
+        if (g->is_unasked && g->owner == GUEST_LIBVIRT)
                 return false;
         if (g->is_unasked || g->is_container || g->problem)
                 return true;
-        /* Proxmox VE frees an unplugged disk before it drops its line. But QEMU does not show what others open for it.
+        /*
+         * A disk that QEMU does not show is unused: Proxmox VE frees an unplugged disk before it drops the disk's line.
+         * The exceptions are files that other programs open for QEMU.
          */
         return n->role == DISK_REF_TPM || n->role == DISK_REF_DIRECTORY || n->role == DISK_REF_HOOK ||
                n->role == DISK_REF_SNIPPET || n->role == DISK_REF_UNKNOWN;
@@ -334,20 +340,29 @@ bool file_has_same_stem(const char *overlay, const char *base)
         return dot && strncmp(overlay, base, (size_t) (dot + 1 - base)) == 0;
 }
 
-/* Of a running guest only what it has open counts; else what it would open. */
+/* Returns whether a running guest has the disk open, or a stopped guest would open it. */
 static bool is_effective(const Guest *g, const DiskRef *n)
 {
         return disk_ref_is_current(n) && (n->is_attached || !g->is_running);
 }
 
+static bool is_active_overlay(const Guest *g, const DiskRef *n)
+{
+        return (n->is_drive || n->is_written) && is_effective(g, n) && disk_ref_may_be_overlay(n);
+}
+
+static bool is_named_after(const DiskRef *overlay, const DiskRef *base)
+{
+        return file_has_same_stem(overlay->path, base->path) || file_has_same_stem(overlay->volid, base->volid);
+}
+
 bool disk_ref_is_below_overlay(const Guest *g, const DiskRef *n)
 {
-        if (volid_is_loose(n->volid)) /* debian.web1 may well be one of many clones of debian.qcow2 */
+        /* The name of a loose file proves nothing: debian.web1 may be one of many clones of debian.qcow2. */
+        if (volid_is_loose(n->volid))
                 return false;
         GUEST_EACH_DISK_REF (top, g)
-                if (top != n && (top->is_drive || top->is_written) && is_effective(g, top) &&
-                    disk_ref_may_be_overlay(top) &&
-                    (file_has_same_stem(top->path, n->path) || file_has_same_stem(top->volid, n->volid)))
+                if (top != n && is_active_overlay(g, top) && is_named_after(top, n))
                         return true;
         return false;
 }
@@ -360,7 +375,10 @@ const DiskRef *guest_find_slot(const Guest *g, const DiskRef *n)
         return NULL;
 }
 
-/* A data file follows the layer that it belongs to. */
+/*
+ * Returns whether the reference is a drive's top layer or that layer's data file. A data file is listed after its
+ * layer.
+ */
 static bool is_in_top_layer(const Guest *g, const DiskRef *n)
 {
         for (const DiskRef *above = g->disk_refs.items; n->role == DISK_REF_DATA_FILE && above < n; above++)
@@ -369,22 +387,31 @@ static bool is_in_top_layer(const Guest *g, const DiskRef *n)
         return n->is_drive || n->role == DISK_REF_DATA_FILE;
 }
 
-/* Whether the lease of a lower layer stands for this one. After `virsh blockpull` there is none. */
+static bool is_backing_in_slot(const Guest *g, const DiskRef *n, const char *slot)
+{
+        return n->role == DISK_REF_BACKING && is_effective(g, n) && str_eq(n->slot, slot);
+}
+
+/* Returns whether the lease of a lower layer covers this layer. After `virsh blockpull` there is no lower layer. */
 static bool has_leased_base(const Guest *g, const DiskRef *n)
 {
         for (const DiskRef *below = n + 1; volid_is_overlay(n->volid) && below < g->disk_refs.items + g->disk_refs.n;
              below++)
-                if (below->role == DISK_REF_BACKING && is_effective(g, below) && str_eq(below->slot, n->slot) &&
-                    file_has_same_stem(n->volid, below->volid) && !str_eq(n->volid, below->volid))
+                if (is_backing_in_slot(g, below, n->slot) && file_has_same_stem(n->volid, below->volid) &&
+                    !str_eq(n->volid, below->volid))
                         return true;
         return false;
 }
 
 enum disk_ref_lease disk_ref_get_lease(const Guest *g, const DiskRef *n)
 {
-        const DiskRef *drive = n->is_drive ? n : guest_find_slot(g, n) ?: n;
+        const DiskRef *drive = n->is_drive ? n : guest_find_slot(g, n);
 
-        if (!n->volid || !is_effective(g, n) || drive->is_cdrom || drive->is_shareable)
+        if (!drive)
+                drive = n;
+        if (!n->volid || !is_effective(g, n))
+                return DISK_REF_LEASE_NONE;
+        if (drive->is_cdrom || drive->is_shareable)
                 return DISK_REF_LEASE_NONE;
         if (!volid_is_loose(n->volid) && has_leased_base(g, n))
                 return DISK_REF_LEASE_KEEP;
@@ -400,7 +427,7 @@ enum disk_ref_lease disk_ref_get_lease(const Guest *g, const DiskRef *n)
 
 const DiskRef *guest_find_nvram(const Guest *g)
 {
-        const DiskRef *last = NULL; /* the template has the same role, and comes first */
+        const DiskRef *last = NULL; /* take the last match, as the NVRAM template has the same role and comes first */
 
         GUEST_EACH_DISK_REF (n, g)
                 if (n->role == DISK_REF_NVRAM && disk_ref_is_current(n))
@@ -467,7 +494,7 @@ bool guest_has_name(const Guest *g, const char *name)
 
 /* --- from JSON */
 
-/* A role of a later release is not understood. */
+/* Reads a reference's role. A role that a later release has added becomes DISK_REF_UNKNOWN. */
 static enum disk_ref_role role_from_json(json_object *o)
 {
         const char *name = json_get_string(o, "role");
@@ -482,7 +509,7 @@ static enum disk_ref_role role_from_json(json_object *o)
         return json_get_bool(o, "cdrom", false) ? DISK_REF_MEDIUM : DISK_REF_DISK;
 }
 
-/* What is not an object has no members. */
+/* Reads a struct. A value that is not an object counts as an empty object. */
 static int read_fields(const JsonField *fields, json_object *o, void *ret)
 {
         return json_object_is_type(o, json_type_object) ? json_struct_read(fields, o, ret, NULL) : 0;
@@ -490,14 +517,14 @@ static int read_fields(const JsonField *fields, json_object *o, void *ret)
 
 int disk_ref_from_json(json_object *o, DiskRef *ret)
 {
-        int r = read_fields(need_fields, o, ret);
+        int r = read_fields(disk_ref_fields, o, ret);
 
         ret->role = role_from_json(o);
         ret->is_drive |= !json_get(o, "role");
         return r < 0 || ret->slot ? r : str_printf(&ret->slot, "%s", roles[ret->role]);
 }
 
-/* Adds a need like `model` for each of these volumes that the guest does not have in that way yet. */
+/* Adds a reference like `model` for each of these volumes, unless the guest already has such a reference. */
 static int add_listed(Guest *g, json_object *volids, const DiskRef *model)
 {
         for (size_t i = 0; i < json_count_rows(volids); i++) {
@@ -520,27 +547,24 @@ int guest_from_json(json_object *o, Guest *ret)
         static const DiskRef written = { DISK_REF_FILE, "open file", .is_attached = true, .is_written = true };
         static const DiskRef read = { DISK_REF_FILE, "open file", .is_attached = true, .is_readonly = true };
         static const DiskRef unused = { DISK_REF_UNUSED, "unused", .is_configured = true };
-        json_object *rows = json_get(o, "needs") ?: json_get(o, "disks");
-        int r = read_fields(guest_fields, o, ret);
+        json_object *rows = json_get(o, "needs");
 
+        if (!rows)
+                rows = json_get(o, "disks");
+        TRY(read_fields(guest_fields, o, ret));
         for (enum guest_owner owner = 0; owner < GUEST_OWNER_MAX; owner++)
                 if (str_eq(guest_owners[owner].name, json_get_string(o, "owner")))
                         ret->owner = owner;
         ret->is_container = str_eq(json_get_string(o, "type"), "lxc");
         ret->is_persistent = json_get_bool(o, "persistent", false);
-        for (size_t i = 0; r >= 0 && i < json_count_rows(rows); i++) {
+        for (size_t i = 0; i < json_count_rows(rows); i++) {
                 AUTO(disk_ref_deinit) DiskRef n = { 0 };
 
-                r = disk_ref_from_json(json_get_row(rows, i), &n);
-                if (r >= 0)
-                        r = guest_add_disk_ref(ret, &n);
+                TRY(disk_ref_from_json(json_get_row(rows, i), &n));
+                TRY(guest_add_disk_ref(ret, &n));
         }
-        if (r >= 0)
-                r = add_listed(ret, json_get(o, "open"), &written);
-        if (r >= 0)
-                r = add_listed(ret, json_get(o, "read"), &read);
-        if (r < 0)
-                return r;
+        TRY(add_listed(ret, json_get(o, "open"), &written));
+        TRY(add_listed(ret, json_get(o, "read"), &read));
         return add_listed(ret, json_get(o, "volumes"), &unused);
 }
 
@@ -559,7 +583,7 @@ json_object *disk_ref_to_json(const Guest *g, const DiskRef *n)
 {
         AUTO_JSON *o = json_object_new_object();
         uint32_t formats = disk_ref_get_formats(g, n);
-        int r = json_struct_write(need_fields, n, o);
+        int r = json_struct_write(disk_ref_fields, n, o);
 
         if (r >= 0)
                 r = json_add_string(o, "role", roles[n->role]);
@@ -597,16 +621,15 @@ static int add_views(const DiskRef *n, json_object *row, json_object *o)
 
 json_object *guest_to_json(const Guest *g)
 {
-        AUTO_JSON *o = json_object_new_object();
-        json_object *disk_refs = json_ensure(o, "needs", json_object_new_array);
+        json_object *disk_refs = json_array();
+        AUTO_JSON *o = JSON_OBJECT(J_VALUE("needs", disk_refs));
 
-        if (!disk_refs || json_struct_write(guest_fields, g, o) < 0 ||
-            json_add_string(o, "type", g->is_container ? "lxc" : "qemu") < 0 ||
-            json_add_string(o, "owner", guest_owners[g->owner].name) < 0 ||
-            (g->owner == GUEST_LIBVIRT && json_add_bool01(o, "persistent", g->is_persistent) < 0) ||
-            !json_ensure(o, "disks", json_object_new_array) || !json_ensure(o, "volumes", json_object_new_array) ||
-            (g->pid > 0 && !json_ensure(o, "open", json_object_new_array)))
+        if (json_struct_write(guest_fields, g, o) < 0)
                 return NULL;
+        JSON_SET(o, J_STRING("type", g->is_container ? "lxc" : "qemu"), J_STRING("owner", guest_owners[g->owner].name),
+                 J_IF(g->owner == GUEST_LIBVIRT, J_BOOL01("persistent", g->is_persistent)),
+                 J_VALUE("disks", json_array()), J_VALUE("volumes", json_array()),
+                 J_IF(g->pid > 0, J_VALUE("open", json_array())));
         for (size_t i = 0; i < g->disk_refs.n; i++) {
                 json_object *row = disk_ref_to_json(g, &g->disk_refs.items[i]);
 

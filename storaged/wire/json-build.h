@@ -3,8 +3,8 @@
 /* Builds the arguments of a call in one expression. */
 #include "wire/json.h"
 
-/* A new object from keys and texts; a NULL text is left out. NULL: out of memory. */
+/* Builds an object from keys and texts, and leaves out NULL texts. Returns NULL if memory is short. */
 #define TEXTS(...) json_texts((const char *const[]) { __VA_ARGS__, NULL })
 json_object *json_texts(const char *const *pairs);
-/* Adds a member. Takes both references; NULL if one of them is. */
+/* Adds a member, and returns the object. Takes both references, and returns NULL if either is NULL. */
 json_object *json_with(json_object *o, const char *key, json_object *value);

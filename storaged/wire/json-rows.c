@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* json-c aborts if an array function gets anything but an array; these check first. */
+/* These functions check the type first, because json-c aborts if an array function gets anything but an array. */
 #include "wire/json-rows.h"
 
 #include <errno.h>

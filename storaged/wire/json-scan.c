@@ -29,12 +29,17 @@ static bool skip_sign(Slice *text, char sign)
         return text->len > 0 && text->data[0] == sign && cut(text, 1).len > 0;
 }
 
-/* From an opening quote to the closing one, or to the last byte. */
+/* Returns the index of the quote that closes the string at i, or else that of the last byte. */
 static size_t skip_string(Slice text, size_t i)
 {
         for (i++; i < text.len && text.data[i] != '"'; i++)
                 i += text.data[i] == '\\';
         return i < text.len ? i : text.len - 1;
+}
+
+static bool ends_value(char c)
+{
+        return c == ']' || c == '}' || c == ',' || c == ':' || is_blank(c);
 }
 
 static Slice cut_value(Slice *text)
@@ -49,7 +54,7 @@ static Slice cut_value(Slice *text)
                         i = skip_string(*text, i);
                 else if (c == '[' || c == '{')
                         depth++;
-                else if (depth == 0 && (c == ']' || c == '}' || c == ',' || c == ':' || is_blank(c)))
+                else if (depth == 0 && ends_value(c))
                         break;
                 else if (c == ']' || c == '}')
                         depth--;
@@ -122,7 +127,7 @@ void jsonw_repaired(StrBuf *b, Slice text)
 {
         size_t start = 0, i = 0;
 
-        jsonw_raw(b, "", 0); /* the comma */
+        jsonw_raw(b, "", 0); /* writes the separating comma, if one is needed */
         while (i < text.len) {
                 size_t n = (unsigned char) text.data[i] < 0x80 ? 1 : str_utf8_sequence(text.data + i, text.len - i);
 

@@ -11,14 +11,14 @@ typedef struct JsonScan {
         Slice rest;
         char end; /* ']' or '}' */
         bool is_begun;
-        Slice name, value; /* of the current item; the name with its quotes, and empty in an array */
+        Slice name, value; /* the current item; the name includes its quotes, and is empty in an array */
 } JsonScan;
 
-/* `kind`: '[' or '{'. False if the text begins with something else. */
+/* Begins to scan an array or object; `kind` is '[' or '{'. Returns false if the text begins with something else. */
 bool json_scan_begin(JsonScan *s, Slice text, char kind);
-/* 1: there is another item; 0: the end; -EINVAL. */
+/* Advances to the next item. Returns 1, 0 at the end, or -EINVAL. */
 int json_scan_next(JsonScan *s);
-/* The same, and replaces *row by the parsed value. */
+/* Like json_scan_next(), but also replaces *row by the parsed value. */
 int json_scan_parse_next(JsonScan *s, json_object **row);
 bool json_scan_is_named(const JsonScan *s, const char *name);
 /* The text of an object's member; its length is 0 if there is none. */
@@ -28,7 +28,7 @@ size_t json_scan_count(Slice text);
 
 /* As jsonw_raw(), with U+FFFD for invalid UTF-8: json-c prints that, but json_parse() refuses it. */
 void jsonw_repaired(StrBuf *b, Slice text);
-/* Appends a tree in that way. */
+/* Appends a tree, and repairs invalid UTF-8 as jsonw_repaired() does. */
 void jsonw_tree(StrBuf *b, json_object *o);
-/* The same for the members of an object, without its braces. */
+/* Like jsonw_tree(), but appends the members of an object without its braces. */
 void jsonw_members(StrBuf *b, json_object *o);

@@ -72,7 +72,7 @@ void json_struct_deinit(const JsonField *fields, void *data)
 
 /* --- reading */
 
-/* NULL unless it is a string without a NUL. */
+/* Returns the value's text, or NULL if the value is not a string or contains a NUL. */
 static const char *get_text(json_object *value)
 {
         const char *text = json_object_is_type(value, json_type_string) ? json_object_get_string(value) : NULL;
@@ -160,7 +160,7 @@ static int read_value(const JsonField *f, json_object *value, void *data)
         }
 }
 
-/* 1: the member was taken; 0: it counts as absent. */
+/* Reads one member. Returns 1 if the member was read, and 0 if it counts as absent. */
 static int read_field(const JsonField *f, json_object *o, void *data, struct storaged_error *err)
 {
         json_object *value = json_get(o, f->key);
@@ -246,7 +246,7 @@ static int write_struct(const JsonField *f, const void *data, bool is_wanted, js
         return json_add_new(o, f->key, TAKE(inner));
 }
 
-/* is_wanted: even if it is zero. */
+/* Writes one member. With `is_wanted`, the member is written even if it is zero. */
 static int write_field(const JsonField *f, const void *data, bool is_wanted, json_object *o)
 {
         const void *member = MEMBER(const char, data, f);

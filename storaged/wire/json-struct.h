@@ -35,17 +35,17 @@ enum json_field_type {
 typedef struct JsonField {
         enum json_field_type type; /* 0 ends the table */
         const char *key;
-        size_t offset, size;      /* of the member; for an array of structs, the size of one */
-        const char *const *names; /* of an enum's values */
+        size_t offset, size;      /* the member's offset and size; for an array of structs, the size of an item */
+        const char *const *names; /* the names of an enum's values */
         size_t n_names;
-        const struct JsonField *fields; /* of a struct */
+        const struct JsonField *fields; /* the table of a nested struct */
         size_t presence;                /* 1 + the offset of JSON_IF()'s member */
         bool is_required, is_always, is_lenient, is_literal;
 } JsonField;
 
 /* Options, after the other arguments of a row. */
-#define JSON_REQUIRED .is_required = true /* reading fails without it; written like JSON_ALWAYS */
-#define JSON_ALWAYS .is_always = true     /* written even if it is false, 0 or empty; NULL never is */
+#define JSON_REQUIRED .is_required = true /* reading fails without the member; implies JSON_ALWAYS */
+#define JSON_ALWAYS .is_always = true     /* the member is written even if false, 0 or empty, but not if NULL */
 #define JSON_LENIENT .is_lenient = true   /* a value of another type, or an unknown name, counts as absent */
 #define JSON_LITERAL .is_literal = true   /* a boolean is written as true or false, not as 1 or 0 */
 /* A bool says whether the member is there, so that 0 and "absent" differ. */
@@ -56,39 +56,39 @@ typedef struct JsonField {
 #define JSON_ROW(t, T, m, k, at, ...) \
         { .type = (t), .key = (k), .offset = (at), .size = sizeof(((T *) 0)->m), __VA_ARGS__ }
 
-/* char *, owned */
+/* A member of type char *, which the struct owns. */
 #define JSON_STRING(T, m, k, ...) JSON_ROW(JSON_FIELD_STRING, T, m, k, JSON_OFFSET(T, m, char *), __VA_ARGS__)
-/* char[N]; a longer text is invalid */
+/* A member of type char[N]. A longer text is invalid. */
 #define JSON_CHARS(T, m, k, ...) JSON_ROW(JSON_FIELD_CHARS, T, m, k, offsetof(T, m[0]), __VA_ARGS__)
 /* Signed and unsigned integers of 32 or 64 bits; a value that does not fit is invalid. */
 #define JSON_INT(T, m, k, ...) JSON_ROW(JSON_FIELD_INT, T, m, k, offsetof(T, m), __VA_ARGS__)
 #define JSON_UINT(T, m, k, ...) JSON_ROW(JSON_FIELD_UINT, T, m, k, offsetof(T, m), __VA_ARGS__)
-/* bool; reads numbers, true and false */
+/* A member of type bool, read from a number, true or false. */
 #define JSON_BOOL(T, m, k, ...) JSON_ROW(JSON_FIELD_BOOL, T, m, k, JSON_OFFSET(T, m, bool), __VA_ARGS__)
 /* An enum, by an array of names that its values index. */
 #define JSON_ENUM(T, m, k, array, ...) \
         JSON_ROW(JSON_FIELD_ENUM, T, m, k, offsetof(T, m), .names = (array), .n_names = ELEMENTSOF(array), __VA_ARGS__)
-/* StrList */
+/* A member of type StrList. */
 #define JSON_STRINGS(T, m, k, ...) JSON_ROW(JSON_FIELD_STRINGS, T, m, k, JSON_OFFSET(T, m, StrList), __VA_ARGS__)
 /* An embedded struct. It counts as empty if none of its members is written. */
 #define JSON_STRUCT(T, m, k, table, ...) \
         JSON_ROW(JSON_FIELD_STRUCT, T, m, k, offsetof(T, m), .fields = (table), __VA_ARGS__)
-/* VEC() of structs */
+/* A member that is a VEC() of structs. */
 #define JSON_STRUCTS(T, m, k, table, ...) \
         JSON_ROW(JSON_FIELD_STRUCTS, T, m.items[0], k, offsetof(T, m), .fields = (table), __VA_ARGS__)
-/* json_object *, a reference: a value that is only passed on */
+/* A member of type json_object *, which holds a reference to a value that is only passed on. */
 #define JSON_TREE(T, m, k, ...) JSON_ROW(JSON_FIELD_TREE, T, m, k, JSON_OFFSET(T, m, json_object *), __VA_ARGS__)
-/* json_object *: the members that no row has taken, such as those of a newer release. Last in its table. */
+/* A json_object * that collects all unknown members, such as those of a newer release. Must be last in its table. */
 #define JSON_REST(T, m) JSON_ROW(JSON_FIELD_REST, T, m, NULL, JSON_OFFSET(T, m, json_object *), )
 
 /*
- * Fills a struct whose members in the table are zero. -EBADMSG names the member in `err`, which may be NULL; -ENOMEM.
- * After a failure those members are zero again.
+ * Fills a struct whose members in the table are zero. Returns -ENOMEM, or -EBADMSG and names the invalid member in
+ * `err`, which may be NULL. After a failure the members are zero again.
  */
 int json_struct_read(const JsonField *fields, json_object *o, void *ret, struct storaged_error *err);
 /* Adds the members to an object. 0 or -ENOMEM, also if `o` is NULL. */
 int json_struct_write(const JsonField *fields, const void *data, json_object *o);
-/* The same into a new object; NULL: out of memory. */
+/* Writes the struct into a new object. Returns NULL if memory is short. */
 json_object *json_struct_new(const JsonField *fields, const void *data);
 /* Frees the members in the table, and sets them to zero. */
 void json_struct_deinit(const JsonField *fields, void *data);

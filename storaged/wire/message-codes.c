@@ -11,7 +11,7 @@
 #include "wire/json-rows.h"
 
 #define VALUES_MAX 8
-#define NESTING_MAX 4 /* two levels of JSON each; answers must stay within JSON_DEPTH_MAX */
+#define NESTING_MAX 4 /* each nested sentence adds two levels of JSON, which must stay within JSON_DEPTH_MAX */
 
 typedef struct Value {
         char name[16];
@@ -34,7 +34,7 @@ static bool value_fits(const Value *v)
         return v->len > 0 && !memchr(v->text, ' ', v->len);
 }
 
-/* Where the `n` bytes of fixed text begin; the last ones of an entry must end the sentence. */
+/* Finds `n` bytes of an entry's fixed text in the sentence. The entry's last fixed text must end the sentence. */
 static const char *find_fixed(const char *s, size_t len, const char *fixed, size_t n)
 {
         if (fixed[n] != '\0')
@@ -112,7 +112,7 @@ void message_code_annotate(json_object *o, const char *key)
         if (!found)
                 return;
         (void) snprintf(name, sizeof(name), "%s_msg", key);
-        (void) json_add(o, name, found); /* without it the client shows the sentence */
+        (void) json_add(o, name, found); /* without the code, the client shows the original sentence */
 }
 
 int message_code_add(json_object *o, const char *key, const char *sentence)

@@ -18,15 +18,19 @@ typedef struct MessageCode {
 
 extern const MessageCode message_codes[]; /* ends with code NULL */
 
-/* {"code", "values": {NAME: text, or such an object}}; new reference. NULL: no sentence, or one without a code. */
+/*
+ * Finds a sentence's code, and returns a new {"code", "values": {NAME: text, or such an object}}. Returns NULL if there
+ * is no sentence or no code.
+ */
 json_object *message_code_find(const char *sentence);
 /* Adds the member KEY_msg if the sentence in the member `key` has a code. */
 void message_code_annotate(json_object *o, const char *key);
 /* Adds the sentence as `key`, then annotates it. NULL and "" add nothing. 0 or -ENOMEM. */
 int message_code_add(json_object *o, const char *key, const char *sentence);
 /* For the streaming writer: the result of message_code_find() as `key`, if there is one. */
+/* Writes the result of message_code_find(), if there is one, as the member `key` with the streaming writer. */
 void message_code_write(StrBuf *b, const char *key, const char *sentence);
-/* [{"code", "text"}]; new reference, NULL: out of memory. */
+/* Returns all codes as a new [{"code", "text"}], or NULL if memory is short. */
 json_object *message_codes_to_json(void);
 
 /* Proxmox VE's words, by which its clients know a missing storage. They don't change the code of a sentence. */

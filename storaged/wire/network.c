@@ -6,8 +6,9 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/try.h"
 
-/* IPv4 is mapped into IPv6. Returns the number of bits that this puts in front, or -EINVAL. */
+/* Parses an address, and maps IPv4 into IPv6. Returns the number of bits that the mapping prepends, or -EINVAL. */
 static int parse_address(const char *text, uint8_t ret[static 16])
 {
         if (inet_pton(AF_INET6, text, ret) == 1)
@@ -17,7 +18,7 @@ static int parse_address(const char *text, uint8_t ret[static 16])
         return inet_pton(AF_INET, text, ret + 12) == 1 ? 96 : -EINVAL;
 }
 
-/* ADDRESS[/BITS]. Returns the length of the prefix, or -EINVAL. */
+/* Parses ADDRESS[/BITS]. Returns the length of the prefix, or -EINVAL. */
 static int parse_network(const char *text, uint8_t ret[static 16])
 {
         size_t len = strcspn(text, "/");
@@ -28,9 +29,9 @@ static int parse_network(const char *text, uint8_t ret[static 16])
         if (len >= sizeof(address))
                 return -EINVAL;
         memcpy(address, text, len);
-        offset = parse_address(address, ret);
-        if (offset < 0 || !text[len])
-                return offset < 0 ? offset : 128;
+        offset = TRY(parse_address(address, ret));
+        if (!text[len])
+                return 128;
         return parse_u64(text + len + 1, &bits) < 0 || bits > 128u - (unsigned) offset ? -EINVAL : offset + (int) bits;
 }
 
@@ -39,6 +40,13 @@ bool network_is_valid(const char *text)
         uint8_t address[16];
 
         return parse_network(text, address) >= 0;
+}
+
+static bool has_same_prefix(const uint8_t *a, const uint8_t *b, int bits)
+{
+        if (memcmp(a, b, (size_t) bits / 8) != 0)
+                return false;
+        return bits % 8 == 0 || (a[bits / 8] ^ b[bits / 8]) >> (8 - bits % 8) == 0;
 }
 
 bool networks_have(const StrList *networks, const char *address)
@@ -50,8 +58,7 @@ bool networks_have(const StrList *networks, const char *address)
         for (size_t i = 0; i < networks->n; i++) {
                 int bits = parse_network(networks->items[i], want);
 
-                if (bits >= 0 && memcmp(have, want, (size_t) bits / 8) == 0 &&
-                    (bits % 8 == 0 || (have[bits / 8] ^ want[bits / 8]) >> (8 - bits % 8) == 0))
+                if (bits >= 0 && has_same_prefix(have, want, bits))
                         return true;
         }
         return false;
@@ -65,7 +72,10 @@ void network_get_origin(const char *address, uint8_t ret[static 16])
                 memset(ret + (offset < 0 ? 0 : 8), 0, offset < 0 ? 16 : 8);
 }
 
-/* Some proxies add the port: 192.0.2.1:80, [2001:db8::1]:80. `ret` is untouched if it is no address. */
+/*
+ * Parses an entry of X-Forwarded-For, to which some proxies add the port: 192.0.2.1:80, [2001:db8::1]:80. Leaves `ret`
+ * untouched if the entry is not an address.
+ */
 static bool take_entry(const char *text, size_t len, char ret[static INET6_ADDRSTRLEN])
 {
         char entry[2 * INET6_ADDRSTRLEN] = "", *p = entry;

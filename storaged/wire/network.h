@@ -7,14 +7,14 @@
 
 #include "base/str.h"
 
-/* ADDRESS[/BITS] */
+/* Returns whether the text has the form ADDRESS[/BITS]. */
 bool network_is_valid(const char *text);
 /* Whether one of the networks has this address. */
 bool networks_have(const StrList *networks, const char *address);
-/* What counts as one client: an IPv4 address, or an IPv6 /64. All zeroes if it is no address. */
+/* Reduces an address to what counts as one client: an IPv4 address or an IPv6 /64. An invalid address gives zeroes. */
 void network_get_origin(const char *address, uint8_t ret[static 16]);
 /*
- * `address` has sent `chain`, a value of X-Forwarded-For. While it is one of the `proxies`, it is replaced by the
- * entry that this proxy has appended. What stands before that, anybody may have written.
+ * Finds the client behind proxies. `address` has sent `chain`, a value of X-Forwarded-For. While the address is one of
+ * the `proxies`, it is replaced by the entry that this proxy has appended. Earlier entries may be forged.
  */
 void network_follow_proxies(const StrList *proxies, const char *chain, char address[static INET6_ADDRSTRLEN]);

@@ -9,7 +9,9 @@ typedef struct OnRemove {
         bool discards;
 } OnRemove;
 
-/* -EINVAL: the text has no option, an unknown or repeated one, or a value that is not a boolean. */
+/* Parses the property. Returns -EINVAL for no option, an unknown or repeated option, or a non-boolean value. */
 int on_remove_parse(const char *text, OnRemove *ret);
-/* False also if `text` is NULL or invalid: Proxmox VE ignores an invalid line of storage.cfg, too. */
+/*
+ * Returns whether the property asks for a discard. A NULL or invalid text gives false, as Proxmox VE ignores it, too.
+ */
 bool on_remove_discards(const char *text);

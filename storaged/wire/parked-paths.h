@@ -1,4 +1,4 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Below the root directory. It exists only while this node has parked paths (plugins/multipath/parked.c). */
+/* A directory below the root that exists only while this node has parked paths (plugins/multipath/parked.c). */
 #define PARKED_PATHS_DIR "/run/storaged/parked-paths"

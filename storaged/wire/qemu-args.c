@@ -35,11 +35,19 @@ static bool is_server(json_object *list)
         return str_eq(value, "on") || str_eq(value, "yes") || str_eq(value, "true");
 }
 
-/* QEMU 11.1 deprecates -mon for an object. */
+/* Returns the string under `key`, or else that under `fallback_key`. */
+static const char *get_either(json_object *list, const char *key, const char *fallback_key)
+{
+        const char *value = json_get_string(list, key);
+
+        return value ?: json_get_string(list, fallback_key);
+}
+
+/* Returns whether the option defines a QMP monitor. QEMU 11.1 deprecates -mon in favour of -object. */
 static bool is_control_monitor(const char *option, json_object *list)
 {
         if (str_eq(option, "object"))
-                return str_eq(json_get_string(list, "qom-type") ?: json_get_string(list, ""), "monitor-qmp");
+                return str_eq(get_either(list, "qom-type", ""), "monitor-qmp");
         return str_eq(option, "mon") && str_eq(json_get_string(list, "mode"), "control");
 }
 
@@ -51,9 +59,9 @@ static int push_text(json_object *array, const char *text)
 static int add_drive(json_object *files, const char *value, json_object *list)
 {
         AUTO(freep) char *name = NULL;
-        const char *pool = json_get_string(list, "pool") ?: json_get_string(list, "file.pool");
-        const char *space = json_get_string(list, "namespace") ?: json_get_string(list, "file.namespace");
-        const char *image = json_get_string(list, "image") ?: json_get_string(list, "file.image");
+        const char *pool = get_either(list, "pool", "file.pool");
+        const char *space = get_either(list, "namespace", "file.namespace");
+        const char *image = get_either(list, "image", "file.image");
 
         if (value[0] == '{')
                 TRY(str_printf(&name, "json:%s", value));
@@ -62,11 +70,15 @@ static int add_drive(json_object *files, const char *value, json_object *list)
         return push_text(files, name ?: json_get_string(list, "file"));
 }
 
-/* `sockets` has the paths of character devices by id; `monitors` has "unix:PATH" and "chardev:ID". */
+/*
+ * Parses one option. `sockets` collects the paths of character devices by id, and `monitors` collects "unix:PATH" and
+ * "chardev:ID".
+ */
 static int add_option(const char *option, const char *value, json_object *sockets, StrList *monitors, json_object *ret)
 {
         AUTO_JSON *list = json_object_new_object();
         AUTO(freep) char *monitor = NULL;
+        bool is_qmp = str_eq(option, "qmp") || str_eq(option, "qmp-pretty");
         const char *first;
 
         TRY(parse_list(value, "", list));
@@ -79,7 +91,7 @@ static int add_option(const char *option, const char *value, json_object *socket
                 return add_drive(json_get(ret, "files"), value, list);
         if (str_eq(option, "chardev") && str_eq(first, "socket") && is_server(list))
                 return json_add_string(sockets, json_get_string(list, "id") ?: "", json_get_string(list, "path"));
-        if ((str_eq(option, "qmp") || str_eq(option, "qmp-pretty")) && (is_server(list) || str_skip(first, "chardev:")))
+        if (is_qmp && (is_server(list) || str_skip(first, "chardev:")))
                 return strlist_adds(monitors, first);
         if (!is_control_monitor(option, list))
                 return 0;
@@ -91,37 +103,37 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT, monitors = STRLIST_INIT;
         AUTO_JSON *args = json_object_new_object(), *sockets = json_object_new_object();
-        int r = json_add_new(args, "monitors", json_object_new_array());
 
-        if (r >= 0)
-                r = json_add_new(args, "files", json_object_new_array());
-        for (size_t at = 0, n; r >= 0 && at < len; at += n + 1) {
+        TRY(json_add_new(args, "monitors", json_object_new_array()));
+        TRY(json_add_new(args, "files", json_object_new_array()));
+        for (size_t at = 0, n; at < len; at += n + 1) {
                 n = strnlen(cmdline + at, len - at);
-                r = strlist_add(&words, cmdline + at, json_is_utf8(cmdline + at, n) ? n : 0);
+                TRY(strlist_add(&words, cmdline + at, json_is_utf8(cmdline + at, n) ? n : 0));
         }
-        for (size_t i = 1; r >= 0 && i + 1 < words.n; i++) {
-                const char *option = str_skip(words.items[i], "--") ?: str_skip(words.items[i], "-");
+        for (size_t i = 1; i + 1 < words.n; i++) {
+                const char *option = str_skip(words.items[i], "--");
 
+                if (!option)
+                        option = str_skip(words.items[i], "-");
                 if (option)
-                        r = add_option(option, words.items[i + 1], sockets, &monitors, args);
+                        TRY(add_option(option, words.items[i + 1], sockets, &monitors, args));
         }
-        for (size_t i = 0; r >= 0 && i < monitors.n; i++) {
+        for (size_t i = 0; i < monitors.n; i++) {
                 const char *id = str_skip(monitors.items[i], "chardev:");
 
                 if (str_eq(id, QEMU_EVENTS_CHARDEV))
-                        r = json_add_string(args, "events", json_get_string(sockets, id));
+                        TRY(json_add_string(args, "events", json_get_string(sockets, id)));
                 else
-                        r = push_text(json_get(args, "monitors"),
-                                      id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:"));
+                        TRY(push_text(json_get(args, "monitors"),
+                                      id ? json_get_string(sockets, id) : str_skip(monitors.items[i], "unix:")));
         }
-        if (r >= 0)
-                *ret = TAKE(args);
-        return r;
+        *ret = TAKE(args);
+        return 0;
 }
 
 /* --- file names */
 
-/* rbd:POOL/IMAGE:KEY=VALUE:…, where a backslash escapes the next character. */
+/* Parses rbd:POOL/IMAGE:KEY=VALUE:…, where a backslash escapes the next character. */
 static int parse_rbd(const char *text, json_object *ret)
 {
         json_object *options = json_ensure(ret, "options", json_object_new_object);
@@ -150,7 +162,7 @@ static int parse_rbd(const char *text, json_object *ret)
         return r;
 }
 
-/* Any server of the pool may be named, so gluster[+TRANSPORT]://SERVER/VOLUME/FILE becomes gluster:VOLUME/FILE. */
+/* Sets "path". gluster[+TRANSPORT]://SERVER/VOLUME/FILE becomes gluster:VOLUME/FILE, as any server may be named. */
 static int add_path(json_object *ret, const char *name)
 {
         const char *rest = name ? str_skip(name, "gluster") : NULL;
@@ -173,13 +185,17 @@ static int parse_node(json_object *node, json_object *ret)
         const char *pool = json_get_string(node, "pool"), *image = json_get_string(node, "image");
         const char *volume = json_get_string(node, "volume"), *below = json_get_string(node, "path");
         const char *file = json_get_string(node, "filename");
-        json_object *child = json_get(node, "file") ?: json_get(node, "next") ?: json_get(node, "backing");
+        json_object *child = json_get(node, "file");
         AUTO(freep) char *path = NULL;
 
         if (str_eq(driver, "raw") || str_eq(driver, "qcow2") || str_eq(driver, "vmdk"))
                 TRY(json_add_string(ret, "format", driver));
         if (json_object_get_int64(json_get(node, "offset")) != 0)
                 TRY(json_add_bool01(ret, "has_offset", true));
+        if (!child)
+                child = json_get(node, "next");
+        if (!child)
+                child = json_get(node, "backing");
         if (child)
                 return parse_node(child, ret);
         if (file && str_skip(file, "rbd:"))
@@ -203,7 +219,7 @@ int qemu_file_parse(const char *name, json_object **ret)
         if (!file)
                 return -ENOMEM;
         if (json) {
-                /* Not json_parse(): each layer of a backing chain is one level deeper. */
+                /* json_parse() allows too little nesting: each layer of a backing chain is one level deeper. */
                 json_tokener *tokener = json_tokener_new_ex(QEMU_JSON_DEPTH_MAX);
 
                 if (!tokener)

@@ -8,8 +8,11 @@
 
 #define SECRET_NAME_PREFIX "storaged-"
 
-/* `user` NULL: the shared name. The caller frees the result; NULL: out of memory. */
+/*
+ * Returns the secret's name, or the shared name if `user` is NULL. The caller frees the result, which is NULL if memory
+ * is short.
+ */
 char *secret_name_make(const char *storage, const char *user);
-/* False if the name, which may be NULL, is not one of ours. */
+/* Extracts the storage id from a secret's name. Returns false if the name is NULL or not one of storaged's. */
 bool secret_name_get_storage(const char *name, char ret[static STORAGE_ID_MAX]);
 bool secret_name_is_of(const char *name, const char *storage);

@@ -5,7 +5,7 @@
 
 #include "wire/json.h"
 
-/* Adds it to the open object, unless all figures are 0. */
+/* Adds the member "space" to the open object, unless all figures are 0. */
 void space_write(StrBuf *b, const struct storaged_space *space);
-/* All 0 if the object has none. */
+/* Reads the member "space". All figures are 0 if the member is missing. */
 struct storaged_space space_read(json_object *o);

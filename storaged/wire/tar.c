@@ -8,6 +8,7 @@
 #include <zlib.h>
 
 #include "base/macro.h"
+#include "base/try.h"
 
 #define BLOCK 512u
 #define PIECE (64u << 10)
@@ -82,29 +83,34 @@ static int set_name(char **name, const char *text, size_t len)
         return *name ? 0 : -ENOMEM;
 }
 
-/* Lines "LENGTH KEY=VALUE". Of those that change what the next member is, only the name is supported. */
+static bool is_digit(char c)
+{
+        return c >= '0' && c <= '9';
+}
+
+/* Parses a pax header's lines, "LENGTH KEY=VALUE". Of the keys that redefine the next member, only `path` works. */
 static int parse_pax(const char *text, size_t len, char **name)
 {
-        int r = 0;
-
-        while (r >= 0 && len > 0) {
+        while (len > 0) {
                 size_t n = 0, at = 0;
 
-                for (; at < len && at < 9 && text[at] >= '0' && text[at] <= '9'; at++)
+                for (; at < len && at < 9 && is_digit(text[at]); at++)
                         n = n * 10 + (size_t) (text[at] - '0');
-                if (n > len || n < at + 3 || text[at] != ' ' || text[n - 1] != '\n')
+                if (n > len || n < at + 3)
+                        return -EBADMSG;
+                if (text[at] != ' ' || text[n - 1] != '\n')
                         return -EBADMSG;
                 if (n > at + 6 && memcmp(text + at, " path=", 6) == 0)
-                        r = set_name(name, text + at + 6, n - at - 7);
+                        TRY(set_name(name, text + at + 6, n - at - 7));
                 else if (n > at + 6 && (memcmp(text + at, " size=", 6) == 0 || memcmp(text + at, " GNU.s", 6) == 0))
                         return -EBADMSG;
                 text += n;
                 len -= n;
         }
-        return r;
+        return 0;
 }
 
-/* Takes *long_name, if there is one. */
+/* Adds a member to the list. If *long_name is set, the member takes it over as its name. */
 static int add_member(Tar *t, const Header *h, const char *data, size_t len, char **long_name)
 {
         bool has_prefix = memcmp(h->magic, "ustar", 6) == 0 && h->prefix[0];
@@ -131,9 +137,8 @@ static int parse_members(Tar *t)
 {
         static const Header end;
         AUTO(freep) char *long_name = NULL;
-        int r = 0;
 
-        for (size_t at = 0; r >= 0 && at + 2 * BLOCK <= t->plain.len;) {
+        for (size_t at = 0; at + 2 * BLOCK <= t->plain.len;) {
                 const char *data = t->plain.data + at + BLOCK;
                 uint64_t size, checksum;
                 Header h;
@@ -141,19 +146,18 @@ static int parse_members(Tar *t)
                 (void) memcpy(&h, data - BLOCK, sizeof(h));
                 if (memcmp(&h, &end, sizeof(h)) == 0)
                         return !long_name && memcmp(data, &end, BLOCK) == 0 ? 0 : -EBADMSG;
-                if (!parse_octal(h.checksum, sizeof(h.checksum), &checksum) || checksum != get_checksum(h) ||
-                    !parse_octal(h.size, sizeof(h.size), &size) || size > t->plain.len - at - BLOCK)
+                if (!parse_octal(h.checksum, sizeof(h.checksum), &checksum) || checksum != get_checksum(h))
+                        return -EBADMSG;
+                if (!parse_octal(h.size, sizeof(h.size), &size) || size > t->plain.len - at - BLOCK)
                         return -EBADMSG;
                 if (h.type == 'L')
-                        r = set_name(&long_name, data, (size_t) size);
+                        TRY(set_name(&long_name, data, (size_t) size));
                 else if (h.type == 'x')
-                        r = parse_pax(data, (size_t) size, &long_name);
+                        TRY(parse_pax(data, (size_t) size, &long_name));
                 else if (h.type != 'g' && h.type != 'K')
-                        r = add_member(t, &h, data, (size_t) size, &long_name);
+                        TRY(add_member(t, &h, data, (size_t) size, &long_name));
                 at += BLOCK + round_up((size_t) size);
         }
-        if (r < 0)
-                return r;
         return -EBADMSG;
 }
 

@@ -11,10 +11,10 @@
 #define TAR_MEMBERS_MAX (1u << 18)
 
 typedef struct TarMember {
-        char *name;       /* as in the archive: it may be absolute, or contain ".." */
+        char *name;       /* the name as in the archive, which may be absolute or contain ".." */
         const char *data; /* borrowed from the archive */
         size_t len;
-        bool is_regular; /* else a link or a special file, without data */
+        bool is_regular; /* false for a link or a special file, which has no data */
         uint64_t mtime;  /* 0: unknown */
 } TarMember;
 
@@ -26,8 +26,8 @@ typedef struct Tar {
 /* Frees the members, and wipes the data. */
 void tar_deinit(Tar *t);
 /*
- * Reads an archive, compressed or not, of at most `max` bytes once it is unpacked. -EBADMSG: it is incomplete, damaged,
- * or something else; -EFBIG. Call tar_deinit() in any case.
+ * Reads an archive, compressed or not. Returns -EFBIG if it unpacks to more than `max` bytes, and -EBADMSG if it is
+ * incomplete, damaged, or not an archive. Call tar_deinit() in any case.
  */
 int tar_parse(const char *data, size_t len, size_t max, Tar *ret, struct storaged_error *err);
 

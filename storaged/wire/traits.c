@@ -7,7 +7,7 @@
 
 #include "wire/json-rows.h"
 
-/* In the order of the bits. */
+/* The names of the trait flags, in the order of their bits. */
 static const char *const flag_names[] = {
         "content-dirs", "local-path", "mounted",      "trial-write",  "zeroes-allocate",  "sector-sizes", "chain-only",
         "group-locks",  "luns",       "host-streams", "volume-locks", "activation-locks", "loose-files",  NULL

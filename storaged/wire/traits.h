@@ -5,9 +5,11 @@
 
 #include "wire/json.h"
 
-/* Writes them as an object. `t` may be of an older or newer contract. */
+/* Writes the traits as an object. `t` may come from an older or newer plugin contract. */
 void traits_write(const struct storaged_traits *t, StrBuf *b);
-/* The texts are borrowed from `o`. Unknown traits are ignored. -EINVAL: *ret_key is the invalid member. */
+/*
+ * Reads the traits, and ignores unknown ones. Texts are borrowed from `o`. On -EINVAL, *ret_key is the invalid member.
+ */
 int traits_from_json(json_object *o, struct storaged_traits *ret, const char **ret_key);
 /*
  * Fills in a template with what `get` returns for each key. -ENOENT: a key has neither a value nor a default;
@@ -16,13 +18,13 @@ int traits_from_json(json_object *o, struct storaged_traits *ret, const char **r
 int traits_expand(const char *template, const char *(*get)(const void *userdata, const char *key), const void *userdata,
                   char **ret);
 
-/* Whether any program of this node can open it. Other paths are file names for a protocol of QEMU. */
+/* Returns whether any program of this node can open the path. Other paths are file names for a protocol of QEMU. */
 static inline bool path_is_local(const char *path)
 {
         return path && path[0] == '/';
 }
 
-/* By the name alone, because the device may not be active. */
+/* Returns whether the path is a device. Only the name is checked, because the device may not be active. */
 static inline bool path_is_device(const char *path)
 {
         return path && str_skip(path, "/dev/") && !str_skip(path, "/dev/shm/");

@@ -2,5 +2,5 @@
 #pragma once
 /* What the core knows about the warning of a plugin's trial. */
 
-/* It begins like this if root can use the storage, but libvirt's QEMU can't. */
+/* A trial's warning begins with these words if root can use the storage, but libvirt's QEMU can't. */
 #define TRIAL_QEMU_DENIED "QEMU's user can't open files there"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* {"version": 1, "vg", "uuid", "locks", "seqno", "chosen"?, "pvs": [{"uuid", "lun"?, "device"?}]} */
+/*
+ * A record is stored as {"version": 1, "vg", "uuid", "locks", "seqno", "chosen"?, "pvs": [{"uuid", "lun"?,
+ * "device"?}]}.
+ */
 #include "wire/vg-record.h"
 
 #include <errno.h>
@@ -47,8 +50,9 @@ static int parse_pv(json_object *pv, VgRecord *r)
 {
         const char *uuid = json_get_string(pv, "uuid"), *lun = json_get_string(pv, "lun");
 
-        if (!fits(uuid, VG_RECORD_UUID_SIZE) || vg_record_find(r, uuid) ||
-            (json_get(pv, "lun") && !fits(lun, WWID_SIZE)))
+        if (!fits(uuid, VG_RECORD_UUID_SIZE) || vg_record_find(r, uuid))
+                return -EBADMSG;
+        if (json_get(pv, "lun") && !fits(lun, WWID_SIZE))
                 return -EBADMSG;
         return vg_record_add(r, uuid, lun ?: "", json_get_string(pv, "device") ?: "");
 }
@@ -63,8 +67,9 @@ int vg_record_parse(const char *text, size_t len, VgRecord *ret)
 
         if (r == -ENOMEM)
                 return r;
-        if (json_get_int(o, "version", 0) != VERSION || !fits(name, sizeof(record.name)) ||
-            !fits(uuid, sizeof(record.uuid)) || json_count_rows(pvs) == 0)
+        if (json_get_int(o, "version", 0) != VERSION)
+                return -EBADMSG;
+        if (!fits(name, sizeof(record.name)) || !fits(uuid, sizeof(record.uuid)) || json_count_rows(pvs) == 0)
                 return -EBADMSG;
         (void) snprintf(record.name, sizeof(record.name), "%s", name);
         (void) snprintf(record.uuid, sizeof(record.uuid), "%s", uuid);
@@ -108,8 +113,9 @@ char *vg_record_format(const VgRecord *r, bool with_devices)
 
 bool vg_record_equal(const VgRecord *a, const VgRecord *b)
 {
-        if (!str_eq(a->name, b->name) || !str_eq(a->uuid, b->uuid) || a->has_locks != b->has_locks ||
-            a->n_pvs != b->n_pvs)
+        bool is_same_group = str_eq(a->name, b->name) && str_eq(a->uuid, b->uuid);
+
+        if (!is_same_group || a->has_locks != b->has_locks || a->n_pvs != b->n_pvs)
                 return false;
         for (size_t i = 0; i < a->n_pvs; i++) {
                 const VgRecordPv *other = vg_record_find(b, a->pvs[i].uuid);
@@ -120,7 +126,7 @@ bool vg_record_equal(const VgRecord *a, const VgRecord *b)
         return true;
 }
 
-/* A physical volume without a metadata area doesn't name its group. */
+/* Compares a physical volume with the record. A physical volume without a metadata area doesn't name its group. */
 enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv)
 {
         const VgRecordPv *known = vg_record_find(r, pv->pv_uuid);
@@ -134,8 +140,8 @@ enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv)
 }
 
 /*
- * Without any recorded physical volume, only newer metadata shows that the group has moved. Else it is an old snapshot
- * of a LUN that the group has left.
+ * A group without any recorded physical volume is admitted only if its metadata is newer, which shows that it has
+ * moved. Otherwise it is an old snapshot of a LUN that the group has left.
  */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now)
 {
@@ -144,11 +150,11 @@ bool vg_record_admits(const VgRecord *r, const VgRecord *now)
         if (!str_eq(r->uuid, now->uuid))
                 return false;
         for (const VgRecordPv *pv = now->pvs; pv < now->pvs + now->n_pvs; pv++) {
-                enum vg_match kin = vg_record_judge(r, &(VgFound) { now->name, now->uuid, pv->uuid, pv->lun });
+                enum vg_match match = vg_record_judge(r, &(VgFound) { now->name, now->uuid, pv->uuid, pv->lun });
 
-                if (kin == VG_MATCH_COPY)
+                if (match == VG_MATCH_COPY)
                         return false;
-                has_own |= kin == VG_MATCH_OWN;
+                has_own |= match == VG_MATCH_OWN;
         }
         return has_own || now->seqno > r->seqno;
 }
@@ -158,11 +164,15 @@ bool vg_record_supersedes(const VgRecord *r, const VgRecord *other)
         return vg_record_exists(other) && r->chosen_usec > other->chosen_usec && !vg_record_admits(r, other);
 }
 
+static const char *describe_pv(const VgRecordPv *pv)
+{
+        if (pv->lun[0])
+                return pv->lun;
+        return pv->device[0] ? pv->device : "a disk without a WWID";
+}
+
 void vg_record_list_luns(const VgRecord *r, StrBuf *b)
 {
         for (const VgRecordPv *pv = r->pvs; pv < r->pvs + r->n_pvs; pv++)
-                strbuf_addf(b, "%s%s", pv > r->pvs ? ", " : "",
-                            pv->lun[0]      ? pv->lun
-                            : pv->device[0] ? pv->device
-                                            : "a disk without a WWID");
+                strbuf_addf(b, "%s%s", pv > r->pvs ? ", " : "", describe_pv(pv));
 }

@@ -11,16 +11,22 @@
 #include "base/str.h"
 #include "wire/wwid.h"
 
-/* Below the root directory; each has a file for each storage. Only shared storages have one in the cluster. */
+/* The directories below the root with a record for each storage. Only shared storages have one in the cluster. */
 #define VG_RECORDS_CLUSTER "/etc/pve/priv/storaged/vgs"
 #define VG_RECORDS_LOCAL "/var/lib/storaged/vgs"
-#define VG_RECORDS_FORMER "/var/lib/storaged/former-vgs" /* by UUID: of storages that were removed */
-/* Each has a file GROUP@NODE for a change of a shared group without a lock manager: its mark, and its flock. */
+#define VG_RECORDS_FORMER "/var/lib/storaged/former-vgs" /* the records of removed storages, by UUID */
+/*
+ * These directories have a file GROUP@NODE while a node changes a shared group without a lock manager. The cluster's
+ * file is the writer lock, and the local file carries its flock.
+ */
 #define VG_WRITERS_CLUSTER "/etc/pve/priv/storaged/vg-writers"
 #define VG_WRITERS_LOCAL "/run/storaged/vg-writers"
-/* It has a file for each storage whose new disks get LVM's activation-skip flag. */
+/* This directory has a file for each storage whose new disks get LVM's activation-skip flag. */
 #define VG_ACTIVATION_SKIP "/etc/pve/priv/storaged/activation-skip"
-/* One for all groups: LVM has no lock that guards the creation of the first sanlock group and its global lock. */
+/*
+ * One lock for all groups, as LVM has no lock that protects the creation of the first sanlock group and its global
+ * lock.
+ */
 #define VG_LOCK_NAME "storaged-vgs"
 #define VG_RECORD_SUFFIX ".json"
 #define VG_RECORD_BYTES_MAX (1u << 20)
@@ -28,31 +34,31 @@
 
 typedef struct VgRecordPv {
         char uuid[VG_RECORD_UUID_SIZE];
-        char lun[WWID_SIZE]; /* the WWID of its disk; "": that has none */
-        char device[256];    /* where this node found it last; or "" */
+        char lun[WWID_SIZE]; /* the disk's WWID, or "" if the disk has none */
+        char device[256];    /* where this node last found the physical volume, or "" */
 } VgRecordPv;
 
 typedef struct VgRecord {
         char name[128];
-        char uuid[VG_RECORD_UUID_SIZE]; /* "": there is no record */
+        char uuid[VG_RECORD_UUID_SIZE]; /* empty if there is no record */
         bool has_locks;
-        uint64_t seqno;       /* of the group's metadata when the record last changed */
+        uint64_t seqno;       /* the metadata's sequence number when the record last changed */
         uint64_t chosen_usec; /* CLOCK_REALTIME: when the group was first recorded, or accepted; 0: not known */
         VgRecordPv *pvs;
         size_t n_pvs;
 } VgRecord;
 
-/* A physical volume that was found on a disk. No member is NULL; "": none, or unknown. */
+/* A physical volume that was found on a disk. A member that is absent or unknown is "", never NULL. */
 typedef struct VgFound {
         const char *vg, *vg_uuid, *pv_uuid, *lun;
 } VgFound;
 
 enum vg_match {
         VG_MATCH_NONE,
-        VG_MATCH_OWN,           /* as recorded */
-        VG_MATCH_ADDED,         /* of that group, but not in the record */
+        VG_MATCH_OWN,           /* a physical volume that matches the record */
+        VG_MATCH_ADDED,         /* a physical volume of the group that is not in the record */
         VG_MATCH_COPY,          /* a recorded physical volume on another LUN */
-        VG_MATCH_NAME_CONFLICT, /* of another group with the same name */
+        VG_MATCH_NAME_CONFLICT, /* a physical volume of another group with the same name */
 };
 
 static inline bool vg_record_exists(const VgRecord *r)
@@ -61,19 +67,19 @@ static inline bool vg_record_exists(const VgRecord *r)
 }
 
 void vg_record_deinit(VgRecord *r);
-/* 0 or -ENOMEM. */
+/* Adds a physical volume to the record. Returns 0 or -ENOMEM. */
 int vg_record_add(VgRecord *r, const char *uuid, const char *lun, const char *device);
 const VgRecordPv *vg_record_find(const VgRecord *r, const char *pv_uuid);
-/* -EBADMSG, -ENOMEM. */
+/* Parses a record. Fails with -EBADMSG or -ENOMEM. */
 int vg_record_parse(const char *text, size_t len, VgRecord *ret);
-/* The caller frees it; NULL: out of memory. */
+/* Formats the record as JSON, which the caller frees. Returns NULL if memory is short. */
 char *vg_record_format(const VgRecord *r, bool with_devices);
-/* Ignores devices, the sequence number and the time. */
+/* Compares two records, and ignores the devices, the sequence number and the time. */
 bool vg_record_equal(const VgRecord *a, const VgRecord *b);
 enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv);
 /* Whether `now`, the group as LVM reports it, is the recorded one, or what vgextend and vgreduce have made of it. */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now);
 /* Whether `other` is an earlier choice of another group or other LUNs, as in a backup. */
 bool vg_record_supersedes(const VgRecord *r, const VgRecord *other);
-/* Appends its LUNs, or for disks without a WWID their devices, separated by commas. */
+/* Appends the record's LUNs, separated by commas. A disk without a WWID is named by its device. */
 void vg_record_list_luns(const VgRecord *r, StrBuf *b);

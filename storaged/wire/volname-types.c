@@ -10,7 +10,7 @@ bool content_is_volume_type(const char *word)
         return content != 0 && !str_eq(word, content_to_string(content));
 }
 
-/* vm-100-state-NAME, in any directory */
+/* Returns whether the name has the form vm-100-state-NAME, in any directory. */
 static bool is_state_name(const char *volname)
 {
         const char *slash = strrchr(volname, '/');

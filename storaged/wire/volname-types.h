@@ -11,13 +11,15 @@
 #include "base/str.h"
 
 bool content_is_volume_type(const char *word);
-/* The type of a listed volume; for one that belongs to no guest, its content. */
+/* Returns the type of a listed volume, or its content type if the volume belongs to no guest. */
 const char *volume_type_of(uint32_t content, const char *volname, const char *format);
 /*
  * Whether a storage with these content types, separated by commas, allows `word`. A volume type needs itself or its
  * wider content; a wider content is allowed by any of its volume types. `list` may be NULL.
  */
 bool content_list_allows(const char *list, const char *word);
-/* The words as storage.cfg has them: sorted, each once, and no volume type beside its wider content. NULL: no memory.
+/*
+ * Joins content types as storage.cfg has them: sorted, each once, and no volume type beside its wider content. Returns
+ * NULL if memory is short.
  */
 char *content_list_join(const StrList *words);

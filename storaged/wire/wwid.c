@@ -20,14 +20,21 @@
 
 enum { NAA = '3', EUI = '2' };
 
+static bool is_wwid_char(char c)
+{
+        return c > ' ' && c <= '~' && c != '/' && c != '"';
+}
+
 bool wwid_is_valid(const char *text)
 {
         size_t n = strlen(text);
 
-        if (n == 0 || n >= WWID_SIZE || text[0] == '.' || text[0] == '-')
+        if (n == 0 || n >= WWID_SIZE)
+                return false;
+        if (text[0] == '.' || text[0] == '-')
                 return false;
         for (size_t i = 0; i < n; i++)
-                if (text[i] <= ' ' || text[i] > '~' || text[i] == '/' || text[i] == '"')
+                if (!is_wwid_char(text[i]))
                         return false;
         return true;
 }
@@ -75,8 +82,8 @@ static void take_digits(const char *s, char ret[static WWID_SIZE])
 }
 
 /*
- * The type of a name, from digits that do not include it. 0: it could be either; -1: they include it, or this is
- * another kind of name.
+ * Derives the type, NAA or EUI, from digits that don't include the type digit. Returns 0 if both types are possible,
+ * and -1 if the digits include the type or are another kind of name.
  */
 static int type_of(const char *digits, bool is_naa)
 {
@@ -93,6 +100,13 @@ static int type_of(const char *digits, bool is_naa)
         return strchr("23", digits[0]) ? 0 : EUI;
 }
 
+static bool is_local_device_name(const char *name)
+{
+        if (strchr(name, '.') || str_skip(name, "dm-uuid-"))
+                return false;
+        return str_skip(name, "sd") || str_skip(name, "dm-") || str_skip(name, "nvme") || str_skip(name, "mpath");
+}
+
 static int check_device(const char *text, const char *name, struct storaged_error *err)
 {
         const char *part = strstr(name, "-part");
@@ -100,9 +114,7 @@ static int check_device(const char *text, const char *name, struct storaged_erro
         if (part && part[5] && part[5 + strspn(part + 5, "0123456789")] == '\0')
                 return error_set_param(err, -EINVAL, "wwid", "'%.200s' is a partition: use the LUN that contains it",
                                        text);
-        if (str_skip(text, "/dev/") &&
-            (str_skip(name, "sd") || str_skip(name, "dm-") || str_skip(name, "nvme") || str_skip(name, "mpath")) &&
-            !strchr(name, '.') && !str_skip(name, "dm-uuid-"))
+        if (str_skip(text, "/dev/") && is_local_device_name(name))
                 return error_set_param(
                         err, -EINVAL, "wwid",
                         "'%.200s' is a device name of this node: use the LUN's WWID (see pvesm lun list)", text);
@@ -111,15 +123,15 @@ static int check_device(const char *text, const char *name, struct storaged_erro
 
 static int convert(const char *text, char ret[static WWID_SIZE], struct storaged_error *err)
 {
-        /* Each is dropped once, so longer ones come first. */
+        /* Each prefix is dropped once, so longer prefixes come first. */
         static const char *const prefixes[] = { "dm-uuid-mpath-", "mpath-", "scsi-", "wwn-", "ata-", "nvme-" };
         char name[WWID_SIZE], digits[WWID_SIZE];
         bool is_naa = false;
-        size_t n;
+        size_t n = 0;
         int type;
 
         strip(text, name);
-        drop_prefix(name, "dm-name-"); /* the same name as in /dev/mapper */
+        drop_prefix(name, "dm-name-"); /* what remains is the name in /dev/mapper */
         if (check_device(text, name, err) < 0)
                 return -EINVAL;
         for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
@@ -133,9 +145,13 @@ static int convert(const char *text, char ret[static WWID_SIZE], struct storaged
                         return 0;
                 }
         }
-        n = strncasecmp(name, "naa.", 4) == 0 ? 4 : strncasecmp(name, "0x", 2) == 0 ? 2 : 0;
+        if (strncasecmp(name, "naa.", 4) == 0)
+                n = 4;
+        else if (strncasecmp(name, "0x", 2) == 0)
+                n = 2;
         take_digits(name + n, digits);
-        if (n > 0 && digits[0]) { /* but "0XYRATEX_…" is a vendor's own name, whose type is 0 */
+        /* Digits must follow the prefix, because "0XYRATEX_…" is a vendor's own name, whose type is 0. */
+        if (n > 0 && digits[0]) {
                 is_naa = true;
                 memmove(name, name + n, strlen(name + n) + 1);
         }
@@ -167,7 +183,7 @@ int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_erro
 
 const char *wwid_in_volid(const char *volid)
 {
-        const char *name = strchr(volid, ':');
+        const char *name = strchr(volid, ':'), *rest;
         int n = 1;
 
         if (!name)
@@ -178,7 +194,10 @@ const char *wwid_in_volid(const char *volid)
         (void) sscanf(name, "dm-uuid-part%*[0-9]-mpath-%n", &n);
         if (n > 0)
                 return name + n;
-        return str_skip(name, "scsi-") ?: str_skip(name, "dm-uuid-mpath-") ?: name;
+        rest = str_skip(name, "scsi-");
+        if (rest)
+                return rest;
+        return str_skip(name, "dm-uuid-mpath-") ?: name;
 }
 
 bool wwid_is_same(const char *a, const char *b)

@@ -18,7 +18,7 @@ bool wwid_is_valid(const char *text);
  * says what to write instead.
  */
 int wwid_read(const char *text, char ret[static WWID_SIZE], struct storaged_error *err);
-/* The LUN's name in the id of a volume that is a LUN: "STORAGE:NAME" or "STORAGE:0.0.1.NAME". "" without a colon. */
+/* Returns NAME from a LUN's volume id, "STORAGE:NAME" or "STORAGE:0.0.1.NAME", or "" if the id has no colon. */
 const char *wwid_in_volid(const char *volid);
 /* True if both name the same LUN. */
 bool wwid_is_same(const char *a, const char *b);

@@ -13,10 +13,12 @@ static int parse_rate(const char *text, uint64_t *ret)
 {
         char *end;
         double kib = strtod(text, &end);
+        bool is_number = text[0] >= '0' && text[0] <= '9' && !*end;
 
-        if (text[0] < '0' || text[0] > '9' || *end || kib > KIB_MAX)
+        if (!is_number || kib > KIB_MAX)
                 return -EINVAL;
-        *ret = kib > 0 && kib * 1024 < 1 ? 1 : (uint64_t) (kib * 1024); /* rounding must not lift a limit */
+        /* A tiny limit must not be rounded to 0, which means unlimited. */
+        *ret = kib > 0 && kib * 1024 < 1 ? 1 : (uint64_t) (kib * 1024);
         return 0;
 }
 

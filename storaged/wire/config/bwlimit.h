@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 /*
- * The limit for an operation, or else the default, in bytes a second; 0: explicitly none. -ENOENT: the text, which may
- * be NULL, has neither; -EINVAL: it is malformed.
+ * Finds the limit for an operation, or else the default, in bytes a second; 0 means unlimited. Returns -ENOENT if the
+ * text is NULL or has neither, and -EINVAL if it is malformed.
  */
 int bwlimit_find(const char *text, const char *operation, uint64_t *ret);
 /* Whether each part names an operation of Proxmox VE, and a rate. */

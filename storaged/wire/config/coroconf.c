@@ -10,6 +10,7 @@
 #include <inttypes.h>
 
 #include "base/parse.h"
+#include "base/try.h"
 
 #define DEPTH_MAX 6
 #define KEY_SIZE 32
@@ -29,7 +30,7 @@ static bool is_list_key(const char *key)
         return str_eq(key, "node") || str_eq(key, "interface");
 }
 
-/* Takes `value`. */
+/* Adds a member to the section, and takes the reference to `value`. A repeated key becomes an array. */
 static int add(json_object *section, const char *key, json_object *value)
 {
         AUTO_JSON *owned = value;
@@ -39,9 +40,11 @@ static int add(json_object *section, const char *key, json_object *value)
                 return -ENOMEM;
         if (!old && !is_list_key(key))
                 return json_add(section, key, TAKE(owned));
-        if (!json_object_is_type(old, json_type_array) && (json_add_new(section, key, json_object_new_array()) < 0 ||
-                                                           (old && json_push(json_get(section, key), TAKE(old)) < 0)))
-                return -ENOMEM;
+        if (!json_object_is_type(old, json_type_array)) {
+                TRY(json_add_new(section, key, json_object_new_array()));
+                if (old)
+                        TRY(json_push(json_get(section, key), TAKE(old)));
+        }
         return json_push(json_get(section, key), TAKE(owned));
 }
 
@@ -59,17 +62,17 @@ enum line { LINE_EMPTY, LINE_VALUE, LINE_OPEN, LINE_CLOSE, LINE_INVALID };
 /* Cuts the next line off *rest, in place. LINE_VALUE and LINE_OPEN have a key, and what follows their `:` or `{`. */
 static enum line next_line(char **rest, const char **ret_key, const char **ret_value)
 {
-        char *line = trim(strsep(rest, "\n")), *mark = strpbrk(line, ":{");
+        char *line = trim(strsep(rest, "\n")), *separator = strpbrk(line, ":{");
         enum line kind;
 
         if (!*line || *line == '#')
                 return LINE_EMPTY;
-        if (!mark)
+        if (!separator)
                 return str_eq(line, "}") ? LINE_CLOSE : LINE_INVALID;
-        kind = *mark == ':' ? LINE_VALUE : LINE_OPEN;
-        *mark = '\0';
+        kind = *separator == ':' ? LINE_VALUE : LINE_OPEN;
+        *separator = '\0';
         *ret_key = trim(line);
-        *ret_value = trim(mark + 1);
+        *ret_value = trim(separator + 1);
         return **ret_key && !strpbrk(*ret_key, " \t}") ? kind : LINE_INVALID;
 }
 
@@ -270,7 +273,11 @@ json_object *coroconf_get_device(json_object *conf)
 
 const char *coroconf_get_name(json_object *node)
 {
-        return json_get_string(node, "name") ?: coroconf_get_address(node, 0) ?: "";
+        const char *name = json_get_string(node, "name");
+
+        if (name)
+                return name;
+        return coroconf_get_address(node, 0) ?: "";
 }
 
 const char *coroconf_get_address(json_object *node, unsigned link)

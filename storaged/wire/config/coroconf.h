@@ -13,22 +13,22 @@
 
 int coroconf_parse(const char *text, json_object **ret, struct storaged_error *err);
 /*
- * The configuration has one node, which no other one could reach: all its addresses belong to this machine. Debian's
- * package installs such a file; it does not mean that anybody has set up a cluster. Only the lines with addresses
- * count, so a mistake elsewhere does not change the answer.
+ * Returns whether the configuration has a single node with only this machine's local addresses. Debian's package
+ * installs such a file, so it does not mean that a cluster was set up. Only the lines with addresses count, so a
+ * mistake elsewhere does not change the answer.
  */
 bool coroconf_is_alone(const char *text);
-/* The first config_version of a text, which may have mistakes elsewhere and need not end with NUL; 0: it has none. */
+/* Returns the first config_version in the text, or 0. The text may have mistakes, and need not end with NUL. */
 uint64_t coroconf_scan_version(const char *text, size_t len);
-/* The text as Proxmox VE writes it: sorted, without comments. The caller frees it; NULL: out of memory. */
+/* Formats the file as Proxmox VE does: sorted, without comments. Returns a new string, or NULL if memory is short. */
 char *coroconf_format(json_object *conf);
-/* -EINVAL if nodes, links and votes do not fit together. */
+/* Returns -EINVAL if the nodes, links and votes do not fit together. */
 int coroconf_verify(json_object *conf, struct storaged_error *err);
 
-/* All results are borrowed, and NULL if there is no such thing. */
+/* The getters below return borrowed values, or NULL if the value does not exist. */
 json_object *coroconf_get_node(json_object *conf, size_t index);
 size_t coroconf_count_nodes(json_object *conf);
-/* By its name, or by its address on any link. */
+/* Finds a node by its name, or by its address on any link. */
 json_object *coroconf_find_node(json_object *conf, const char *name);
 json_object *coroconf_find_interface(json_object *conf, unsigned link);
 json_object *coroconf_get_device(json_object *conf);
@@ -40,7 +40,7 @@ uint64_t coroconf_get_number(json_object *section, const char *key, uint64_t dfl
 bool coroconf_has_link(json_object *conf, unsigned link);
 
 int coroconf_set_number(json_object *section, const char *key, uint64_t value);
-/* address NULL removes it. */
+/* Sets the node's address on a link, or removes it if `address` is NULL. */
 int coroconf_set_address(json_object *node, unsigned link, const char *address);
 /* Appends an empty `node` or `interface` to its section and returns it, borrowed. NULL: out of memory. */
 json_object *coroconf_append(json_object *section, const char *key);
@@ -51,9 +51,9 @@ typedef struct CoroLink {
         unsigned priority;
 } CoroLink;
 
-/* The value of --link0: [address=]ADDRESS[,priority=N]. */
+/* Parses the value of an option such as --link0: [address=]ADDRESS[,priority=N]. */
 int coroconf_parse_link(const char *param, const char *text, CoroLink *ret, struct storaged_error *err);
-/* A host name or a numeric address. */
+/* Returns whether the text is a host name or a numeric address. */
 bool coroconf_is_address(const char *text);
-/* The name of a node or a cluster. */
+/* Returns whether the text is a valid name for a node or a cluster. */
 bool coroconf_is_name(const char *text);

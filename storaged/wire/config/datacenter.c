@@ -13,7 +13,7 @@
 
 #define USE_POLICY "use shutdown_policy= with conditional, freeze, failover or migrate"
 
-/* Values of the form "a=1,b=2". */
+/* Returns whether the key's value has the form "a=1,b=2". */
 static bool is_object(const char *key)
 {
         static const char *const keys[] = { "crs",         "ha",        "migration", "next-id",         "notify",
@@ -38,12 +38,12 @@ static int add_list(json_object *to, const char *key, char *text)
 
 static int add_value(json_object *to, const char *key, char *text)
 {
+        bool is_numeric = str_eq(key, "max_workers") || str_eq(key, "lower") || str_eq(key, "upper");
         int64_t number;
 
         if (str_eq(key, "registered-tags") || str_eq(key, "user-allow-list"))
                 return add_list(to, key, text);
-        if ((str_eq(key, "max_workers") || str_eq(key, "lower") || str_eq(key, "upper")) &&
-            parse_i64(text, &number) == 0)
+        if (is_numeric && parse_i64(text, &number) == 0)
                 return json_add_int(to, key, number);
         return json_add_string(to, key, text);
 }
@@ -58,14 +58,14 @@ static int add_object(json_object *to, const char *key, char *text)
                 if (value)
                         TRY(add_value(o, name, value));
                 else
-                        TRY(json_add_text(o, "type", name)); /* "migration: secure" */
+                        TRY(json_add_text(o, "type", name)); /* a bare value, as in "migration: secure" */
         }
         return json_add_new(to, key, TAKE(o));
 }
 
 typedef struct Reader {
         const OptionsFormat *format;
-        json_object *options, *lines; /* by key: its value, and the number of its line */
+        json_object *options, *lines; /* map each key to its value, and to its line number */
         IgnoredLines *ignored;
 } Reader;
 
@@ -83,7 +83,7 @@ static int note_option(const Reader *p, unsigned number, const char *key, const 
         return json_add_uint(p->lines, key, number);
 }
 
-/* Values are never quoted: that of http_proxy has a password. */
+/* Parses one line. Messages never quote a value, because the value of http_proxy has a password. */
 static int add_line(const Reader *p, const TextLine *line, unsigned number)
 {
         AUTO(freep) char *copy = strndup(line->s, line->len);
@@ -124,7 +124,7 @@ int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, 
         return 0;
 }
 
-/* The keys are those of Proxmox VE 8 and 9. Only the values that storaged uses are checked. */
+/* Checks an option against the keys of Proxmox VE 8 and 9. Only the values that storaged uses are checked. */
 static const char *check_datacenter(const char *key, const char *value)
 {
         static const char *const keys[] = { "bwlimit",
@@ -181,7 +181,7 @@ static bool is_migration(const char *value)
         return n_types <= 1 && n_networks <= 1;
 }
 
-/* Stricter than the reader, which skips what a later Proxmox VE may add. */
+/* Validates a new value of `ha`. This is stricter than the reader, which skips what a later Proxmox VE may add. */
 static bool is_ha(const char *value)
 {
         const char *rest = str_skip(value, "shutdown_policy=") ? value + strcspn(value, ",") : value;

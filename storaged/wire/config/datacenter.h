@@ -9,17 +9,17 @@
 
 typedef struct OptionsFormat {
         bool allows_indent;
-        /* NULL, or why that line has no effect. */
+        /* Returns why the line with this key and value has no effect, or NULL if the line is valid. */
         const char *(*check)(const char *key, const char *value);
 } OptionsFormat;
 
 extern const OptionsFormat datacenter_format;
 
-/* The options as GET /cluster/options shows them, also those that fail the check. `ignored` may be NULL. */
+/* Parses the options, including invalid ones, into the form of GET /cluster/options. `ignored` may be NULL. */
 int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, json_object **ret,
                      IgnoredLines *ignored);
 
-/* NULL, or why storaged does not write that line into datacenter.cfg. */
+/* Returns why storaged refuses to write this option into datacenter.cfg, or NULL if the option is valid. */
 const char *datacenter_judge(const char *key, const char *value);
 /* Appends the text with the lines of these keys replaced; a value of NULL removes them. 0 or -ENOMEM. */
 int datacenter_edit(const char *text, size_t len, const struct storaged_pair *pairs, size_t n_pairs, StrBuf *ret);

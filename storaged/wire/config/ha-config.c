@@ -56,7 +56,10 @@ static bool is_name(const char *s)
         return is_made_of(s, LETTERS, LETTERS_AND_DIGITS "-_");
 }
 
-/* It becomes a file name and an argument of systemctl, so it has no slash and does not begin with '.' or '-'. */
+/*
+ * Validates a resource's name. The name becomes a file name and an argument of systemctl, so it has no slash and does
+ * not begin with '.' or '-'.
+ */
 static bool is_resource_name(const char *s)
 {
         return is_made_of(s, LETTERS_AND_DIGITS "_", LETTERS_AND_DIGITS "-_.+@:");
@@ -64,10 +67,12 @@ static bool is_resource_name(const char *s)
 
 int ha_resource_id_parse(const char *text, char **ret, struct storaged_error *err)
 {
-        const char *name = str_skip(text, "vm:") ?: str_skip(text, "unit:");
+        const char *name = str_skip(text, "vm:");
         char shown[SHOWN_SIZE];
         uint32_t vmid;
 
+        if (!name)
+                name = str_skip(text, "unit:");
         if (parse_vmid(text, strlen(text), &vmid) == 0)
                 return str_printf(ret, "vm:%s", text) < 0 ? error_oom(err) : 0;
         if (!name || !is_resource_name(name))
@@ -192,7 +197,10 @@ static bool is_utf8(const char *s, size_t len)
         return true;
 }
 
-/* Proxmox VE writes ':', '%' and all that is not ASCII as %XX. A text that does not decode to UTF-8 is literal. */
+/*
+ * Decodes a comment, in which Proxmox VE writes ':', '%' and non-ASCII bytes as %XX. A text that does not decode to
+ * UTF-8 is taken literally.
+ */
 static int read_comment(HaSection *s, const char *value)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -218,8 +226,9 @@ static int read_volumes(HaSection *s, const char *value)
         TRY(strlist_split(&s->volumes, value, SEPARATORS));
         for (size_t i = 0; i < s->volumes.n; i++) {
                 const char *volume = s->volumes.items[i], *colon = strchr(volume, ':');
+                bool has_both_parts = colon && colon != volume && colon[1];
 
-                if (!colon || colon == volume || !colon[1] || str_has_control(volume))
+                if (!has_both_parts || str_has_control(volume))
                         return -EINVAL;
         }
         return 0;
@@ -276,7 +285,9 @@ static int read_resources(HaSection *s, const char *value)
 
 /* --- sections */
 
-/* A resource with any mistake is left alone: a misspelt `stopped` would start the guest, a misspelt volume go unfenced.
+/*
+ * The consequence of a mistake in a file. A resource with any mistake is left alone: a misspelt `stopped` would start
+ * the guest, and a misspelt volume would not be fenced.
  */
 enum loss {
         LOSES_LINE,
@@ -290,7 +301,7 @@ typedef struct Key {
         unsigned types, required; /* sets of enum ha_type */
         int (*read)(HaSection *s, const char *value);
         const char *advice;
-        enum loss loss; /* by an invalid value */
+        enum loss loss; /* the consequence of an invalid value */
 } Key;
 
 static const Key keys[] = {
@@ -315,7 +326,7 @@ static const Key keys[] = {
 };
 
 typedef struct Reader {
-        IgnoredLines *ignored; /* NULL: the first mistake is an error */
+        IgnoredLines *ignored; /* collects the mistakes; if NULL, the first mistake is an error */
         struct storaged_error *err;
         const Section *from;
         HaSection to;
@@ -444,10 +455,12 @@ static int compare_lines(const void *a, const void *b)
 
 static int compare_ids(const void *a, const void *b)
 {
-        return strcmp(((const HaSection *) a)->id, ((const HaSection *) b)->id) ?: compare_lines(a, b);
+        int order = strcmp(((const HaSection *) a)->id, ((const HaSection *) b)->id);
+
+        return order != 0 ? order : compare_lines(a, b);
 }
 
-/* Sorts them by id, and keeps the first of each. */
+/* Sorts the sections by id, and keeps the first section of each id. */
 static int drop_duplicates(HaSections *list, IgnoredLines *ignored)
 {
         size_t n = 1;
@@ -461,10 +474,9 @@ static int drop_duplicates(HaSections *list, IgnoredLines *ignored)
                         list->items[n++] = *s;
                         continue;
                 }
-                r = r
-                            ?: ignored_add(ignored, s->line,
-                                           "'%s' is already defined in line %u; the section is ignored", s->id,
-                                           list->items[n - 1].line);
+                if (r == 0)
+                        r = ignored_add(ignored, s->line, "'%s' is already defined in line %u; the section is ignored",
+                                        s->id, list->items[n - 1].line);
                 section_deinit(s);
         }
         list->n = n;
@@ -491,7 +503,9 @@ static bool has_stray_line(const TextFile *text, const Section *s)
                 (void) snprintf(line, sizeof(line), "%.*s", (int) text->lines[i].len, text->lines[i].s);
                 word = line + strspn(line, " \t\r");
                 has_ended |= text->lines[i].len == 0;
-                if (*word && *word != '#' && (has_ended || word == line))
+                if (!*word || *word == '#')
+                        continue;
+                if (has_ended || word == line)
                         return begins_with_key(word) || (!has_ended && !strchr(word, ':'));
         }
         return false;
@@ -502,10 +516,12 @@ int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len
         AUTO(textfile_deinit) TextFile lines = TEXTFILE_INIT;
         AUTO(section_file_deinit) SectionFile parsed = SECTION_FILE_INIT;
         HaSections *list = &c->files[file];
-        int r = textfile_read(text, len, 0, &lines) ?: section_file_parse(&lines, &parsed);
+        int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < parsed.n_warnings; i++)
-                r = ignored_add(&c->ignored[file], parsed.warnings[i].line, "%s", parsed.warnings[i].text);
+        TRY(textfile_read(text, len, 0, &lines));
+        TRY(section_file_parse(&lines, &parsed));
+        for (size_t i = 0; i < parsed.n_warnings; i++)
+                TRY(ignored_add(&c->ignored[file], parsed.warnings[i].line, "%s", parsed.warnings[i].text));
         for (size_t i = 0; r >= 0 && i < parsed.n_sections; i++) {
                 Reader p = { .ignored = &c->ignored[file], .from = &parsed.sections[i] };
 

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The configuration of high availability, in the files of Proxmox VE 8 and 9: ha/resources.cfg, ha/groups.cfg,
- * ha/rules.cfg, and the option `ha` of datacenter.cfg. This checks each section by itself; modules/ha-state/rules/policy.h
- * checks how they fit together. Pure; fuzzed.
+ * Parses the configuration of high availability, in the files of Proxmox VE 8 and 9: ha/resources.cfg, ha/groups.cfg,
+ * ha/rules.cfg, and the option `ha` of datacenter.cfg. Each section is checked by itself;
+ * modules/ha-state/rules/policy.h checks how the sections fit together. Pure; fuzzed.
  */
 #include "base/ignored.h"
 #include "base/str.h"
 #include "wire/config/section.h"
 
-#define HA_TRIES_MAX 1000u    /* of max_restart and max_relocate */
-#define HA_PRIORITY_MAX 1000u /* of a node in a group or rule */
+#define HA_TRIES_MAX 1000u    /* the highest max_restart and max_relocate */
+#define HA_PRIORITY_MAX 1000u /* the highest priority of a node in a group or rule */
 
 enum ha_file {
         HA_FILE_RESOURCES,
@@ -52,24 +52,24 @@ typedef struct HaRankedNode {
 /* A section of one of the files. Texts that are not set are NULL. */
 typedef struct HaSection {
         enum ha_type type;
-        char *id; /* of a resource with its type: vm:100 */
+        char *id; /* a resource's id includes its type, as in vm:100 */
         char *comment;
         unsigned line;
 
-        /* resources */
+        /* The members of a resource. */
         enum ha_request request;
-        bool is_mistyped; /* so its request is `ignored` */
+        bool is_mistyped; /* the section has a mistake, so its request is `ignored` */
         char *group, *domain;
         StrList volumes;
         unsigned max_restart, max_relocate;
 
-        /* groups and rules */
+        /* The members of a group or rule. */
         VEC(HaRankedNode) nodes;
         StrList resources; /* sorted */
-        bool is_strict;    /* also `restricted` */
+        bool is_strict;    /* `strict` of a rule, or `restricted` of a group */
         bool is_negative, is_disabled;
 
-        bool has_failback; /* resources and groups */
+        bool has_failback; /* used by resources and groups */
 } HaSection;
 
 typedef VEC(HaSection) HaSections;
@@ -83,7 +83,7 @@ extern const char *const ha_file_names[HA_FILE_MAX]; /* below the cluster direct
 extern const char *const ha_type_names[HA_TYPE_MAX];
 extern const char *const ha_request_names[HA_REQUEST_MAX];
 
-/* A configuration starts zeroed, which is that of three missing files. */
+/* Frees a configuration. A configuration starts zeroed, which stands for three missing files. */
 void ha_config_deinit(HaConfig *c);
 /* Reads one file, once. Accepts any text: what has no effect is listed in c->ignored. 0 or -ENOMEM. */
 int ha_config_parse(HaConfig *c, enum ha_file file, const char *text, size_t len);

@@ -10,10 +10,10 @@
 
 #define BLANKS " \t\v\f\r"
 
-/* lines[0] stands before the file. lines[n_lines + 1] holds the appended section. */
+/* The edits of one line. lines[0] stands before the file, and lines[n_lines + 1] holds the appended section. */
 typedef struct EditedLine {
         bool is_dropped;
-        bool begins_section; /* or the comments above it */
+        bool begins_section; /* the line begins a section, or the comments above a section */
         StrBuf after;
 } EditedLine;
 
@@ -131,7 +131,7 @@ typedef struct Output {
         StrBuf text;
         const char *newline;
         bool is_line_open; /* the file's last line has no newline */
-        bool was_empty;    /* the last line, or there is none yet */
+        bool was_empty;    /* the last line was empty, or there is no line yet */
 } Output;
 
 static const char *find_newline(const SectionEdit *e)
@@ -153,7 +153,7 @@ static void put_line(Output *out, const char *s, size_t len)
         out->was_empty = len == 0;
 }
 
-/* With its own bytes, because a password must not be converted. */
+/* Copies a line with its original bytes, because a password must not be converted. */
 static void copy_line(const SectionEdit *e, const TextLine *line, Output *out)
 {
         const char *s = e->bytes + line->offset;
@@ -189,14 +189,15 @@ int section_edit_finish(const SectionEdit *e, StrBuf *ret)
         unsigned n = count_lines(e);
         int r;
 
-        strbuf_adds(&out.text, ""); /* an empty file is a text, too */
+        strbuf_adds(&out.text, ""); /* allocates the text even for an empty file */
         if ((e->flags & SECTION_EDIT_KEEP_NEWLINES) && n > 0)
                 strbuf_add(&out.text, e->bytes, e->text.lines[0].offset);
         for (unsigned i = 0; i <= n + 1; i++) {
                 const EditedLine *line = &e->lines[i];
                 bool is_apart = e->flags & SECTION_EDIT_TIGHT ? n == 0 : out.was_empty;
+                bool has_output = !line->is_dropped || line->after.len > 0;
 
-                if (line->begins_section && (!line->is_dropped || line->after.len > 0) && !is_apart)
+                if (line->begins_section && has_output && !is_apart)
                         put_line(&out, "", 0);
                 if (i >= 1 && i <= n && !line->is_dropped)
                         copy_line(e, &e->text.lines[i - 1], &out);
@@ -206,7 +207,10 @@ int section_edit_finish(const SectionEdit *e, StrBuf *ret)
                 put_line(&out, "", 0);
         r = strbuf_error(&out.text);
         if (r >= 0) {
-                /* It may now begin with the bytes of a UTF-16 mark, by which the next reader would misread it. */
+                /*
+                 * If the text now begins like a UTF-16 byte-order mark, add UTF-8's mark, or the next reader would
+                 * misread the file.
+                 */
                 if (str_skip(out.text.data, "\xff\xfe") || str_skip(out.text.data, "\xfe\xff"))
                         strbuf_adds(ret, "\xef\xbb\xbf");
                 strbuf_add(ret, out.text.data, out.text.len);

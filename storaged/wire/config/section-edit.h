@@ -11,13 +11,16 @@
 enum {
         /* Keeps the byte-order mark and the line endings. The default is plain LF, which Proxmox VE's tools need. */
         SECTION_EDIT_KEEP_NEWLINES = 1 << 0,
-        /* Adds the empty line before a section where it is missing: without it, those tools ignore the section. */
+        /* Adds a missing empty line before a section, because Proxmox VE's tools would ignore the section. */
         SECTION_EDIT_SEPARATE = 1 << 1,
-        /* The empty line before a section comes and goes with it. By default one follows it, as in Proxmox VE. */
+        /*
+         * Adds and removes the empty line before a section with the section. By default, the empty line follows the
+         * section, as in Proxmox VE.
+         */
         SECTION_EDIT_TIGHT = 1 << 2,
         /* Lines end in LF as by default, but keep a CR before that. */
         SECTION_EDIT_KEEP_CR = 1 << 3,
-        /* When a section is replaced or removed, what stands in column 0 between its lines stays. */
+        /* Keeps the unindented lines within a section that is replaced or removed. */
         SECTION_EDIT_KEEP_COMMENTS = 1 << 4,
 };
 
@@ -25,7 +28,7 @@ typedef struct SectionEdit {
         TextFile text;
         SectionFile file;
         unsigned flags;
-        const char *bytes; /* borrowed; the offsets of the lines refer to it */
+        const char *bytes; /* the original text, to which the lines' offsets refer; borrowed */
         size_t len;
         struct EditedLine *lines;
 } SectionEdit;
@@ -39,16 +42,16 @@ int section_edit_finish(const SectionEdit *e, StrBuf *ret);
 /* --- lines */
 
 void section_edit_drop(SectionEdit *e, unsigned line);
-/* Takes whole lines, ending in LF, that follow `line`. They stay if that line is dropped. */
+/* Returns a buffer for whole lines, ending in LF, to insert after `line`. They stay if `line` is dropped. */
 StrBuf *section_edit_after(SectionEdit *e, unsigned line);
 
 /* --- sections, borrowed from e->file */
 
 /* Drops the section's lines with this key. */
 void section_edit_unset(SectionEdit *e, const Section *s, const char *key);
-/* Takes new lines of the section, which follow its last one. With `s` NULL it begins a section at the file's end. */
+/* Returns a buffer for lines to append to the section. If `s` is NULL, begins a new section at the file's end. */
 StrBuf *section_edit_extend(SectionEdit *e, const Section *s, const char *type, const char *id);
-/* Drops all its lines, and takes those that replace them. */
+/* Drops all lines of the section, and returns a buffer for the lines that replace them. */
 StrBuf *section_edit_replace(SectionEdit *e, const Section *s);
-/* Drops all its lines, and the empty line that it needed. */
+/* Drops all lines of the section, and the empty line that separated it. */
 void section_edit_remove(SectionEdit *e, const Section *s);

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define PROBE_BYTES 2048 /* QEMU looks at no more */
+#define PROBE_BYTES 2048 /* as many bytes as QEMU examines to guess a format */
 #define QED_FEATURES 16
 #define QED_HAS_BACKING 1
 
@@ -17,7 +17,7 @@ static bool begins_with(const char *head, size_t n, const char *text)
         return n >= strlen(text) && memcmp(head, text, strlen(text)) == 0;
 }
 
-/* libvirt knows a descriptor by its title, QEMU by its first line that is neither a comment nor blank. */
+/* Detects a VMDK descriptor. libvirt goes by its title, and QEMU by its first line that is not a comment or blank. */
 static bool is_vmdk_descriptor(const char *head, size_t n)
 {
         size_t at = 0;

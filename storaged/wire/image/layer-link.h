@@ -9,9 +9,9 @@
 
 #define LAYER_LINKS "/dev/storaged/layers"
 #define LAYER_PARKING "/var/lib/libvirt/images/storaged-" /* the empty overlays on which a guest gets its links */
-#define LAYER_DETOUR "/."                                 /* before a path, it makes another spelling of it */
+#define LAYER_DETOUR "/."                                 /* a prefix that gives a path another spelling */
 
-/* Whether the guest has this path only for the time of such a change. */
+/* Returns whether the path is a link or a parking overlay, which a guest has only during a snapshot or merge. */
 static inline bool layer_is_stand_in(const char *path)
 {
         return str_skip(path, LAYER_LINKS "/") || strstr(path, LAYER_PARKING);

@@ -75,7 +75,7 @@ void guard_note_deinit(GuardNote *n)
         json_struct_deinit(guard_note_fields, n);
 }
 
-/* 1, or 0 if there is no such file. */
+/* Reads a JSON file into a struct. Returns 1, or 0 if there is no such file. */
 static int read_struct(const char *path, const JsonField *fields, void *ret, struct storaged_error *err)
 {
         AUTO(freep) char *text = NULL;
@@ -149,6 +149,6 @@ int guard_socket_open(const char *root, bool is_server)
                 return -ENAMETOOLONG;
         if (!is_server)
                 return connect(fd, (struct sockaddr *) &a, sizeof(a)) < 0 ? -errno : TAKE_FD(fd);
-        (void) unlink(a.sun_path); /* of an earlier guard */
+        (void) unlink(a.sun_path); /* removes the socket of an earlier guard */
         return bind(fd, (struct sockaddr *) &a, sizeof(a)) < 0 || listen(fd, SOMAXCONN) < 0 ? -errno : TAKE_FD(fd);
 }

@@ -10,35 +10,36 @@
 #define GUARD_DIRECTORY "/run/storaged-guard"
 #define GUARD_SOCKET GUARD_DIRECTORY "/socket"
 #define GUARD_STATE GUARD_DIRECTORY "/state.json"
-#define GUARD_QUORUM_CHECK GUARD_DIRECTORY "/pulse" /* HaGuard.quorum_check_usec */
-#define GUARD_NOTE "disks-%s.json"                  /* in that directory, for each UUID */
-#define GUARD_CURRENT ".current"                    /* after the name of a note: its sender has not been seen to end */
+#define GUARD_QUORUM_CHECK GUARD_DIRECTORY "/pulse" /* the file with HaGuard.quorum_check_usec */
+#define GUARD_NOTE "disks-%s.json"                  /* the note of a domain, by UUID, in GUARD_DIRECTORY */
+/* the suffix after a note's name which says that the note's sender has not been seen to end */
+#define GUARD_CURRENT ".current"
 #define GUARD_STATE_SIZE_MAX (16u << 20)
 
 /* A guest is a process, or a whole control group. */
 typedef struct GuardGuest {
         char *id;
-        int pid;            /* 0: none */
-        uint64_t started;   /* of that process, as in /proc/PID/stat; the guard fills it in */
+        int pid;            /* 0 if the guest has no process */
+        uint64_t started;   /* the process's start time from /proc/PID/stat; the guard fills it in */
         char *cgroup;       /* as systemd names it, "/system.slice/web.service"; or NULL */
-        bool is_starting;   /* it was admitted, and has not been named since */
+        bool is_starting;   /* the guest has had GUARD_OP_ADMIT, and no GUARD_OP_NAME since */
         char *suspended;    /* the UUID of a domain that storaged has paused ahead of a freeze, and has to resume */
-        uint64_t disks;     /* a hash of those in its last note; 0: it has had none */
-        uint64_t held_usec; /* since when it is frozen until that note has arrived; or 0 */
+        uint64_t disks;     /* a hash of the disks in the guest's last note, or 0 without a note */
+        uint64_t held_usec; /* since when the guest is frozen to wait for its note's delivery, or 0 */
 } GuardGuest;
 
-/* A guard tells all guards where a domain writes, whenever that changes. Each keeps the last note. */
+/* A note, by which a guard tells all guards where a domain writes whenever that changes. Each keeps the last note. */
 typedef struct GuardNote {
         DomainDisks domain;
-        uint64_t status_ns; /* the time of the status file that it was read from; 0: there is no note */
-        uint64_t held_usec; /* the guest's, by which the sender recognizes it */
+        uint64_t status_ns; /* the time of the status file that the note was read from, or 0 without a note */
+        uint64_t held_usec; /* GuardGuest.held_usec, by which the sender recognizes its note */
 } GuardNote;
 
 typedef struct GuardState {
-        bool is_in_charge;  /* of the watchdog, armed or not: storaged leaves the device alone */
-        char *device;       /* below the root */
-        unsigned timeout_s; /* as the driver has set it; 0: disarmed */
-        uint64_t majority;  /* the votes that a pulse needs; 0: any quorum will do */
+        bool is_in_charge;  /* the guard owns the watchdog, armed or not, and storaged leaves the device alone */
+        char *device;       /* the watchdog's path below the root directory */
+        unsigned timeout_s; /* the watchdog's timeout as the driver has set it, or 0 if disarmed */
+        uint64_t majority;  /* the votes that a quorum check needs, or 0 if any quorum will do */
         bool is_paused, is_condemned, can_be_fenced;
         VEC(GuardGuest) guests;
 } GuardState;
@@ -71,12 +72,17 @@ extern const JsonField guard_guest_fields[], guard_state_fields[], guard_request
 
 void guard_state_deinit(GuardState *s);
 void guard_request_deinit(GuardRequest *q);
-/* Without a file, *ret is the state after a boot. It reads from memory, and so does not block. */
+/*
+ * Reads the guard's state file, which is in memory and so can't block. Without a file, *ret is the state after a boot.
+ */
 int guard_state_read(const char *root, GuardState *ret, struct storaged_error *err);
 void guard_note_deinit(GuardNote *n);
-/* Likewise. Fills a zeroed note, and leaves it so if there is none. */
+/* Reads a domain's note into a zeroed struct, without blocking. The struct stays zeroed if there is no note. */
 int guard_note_read(const char *root, const char *uuid, GuardNote *ret, struct storaged_error *err);
-/* Receives a message of one packet. -ECONNRESET: the other side has closed; -EAGAIN; -EPROTO. *ret_fd may be -EBADF. */
+/*
+ * Receives a message of one packet. Fails with -EAGAIN, -EPROTO, or -ECONNRESET if the other side has closed. *ret_fd
+ * may be -EBADF.
+ */
 int guard_receive(int socket, uint8_t *ret_type, json_object **ret, int *ret_fd);
-/* The listening or connected socket, which does not block; or -errno. */
+/* Returns a non-blocking socket that listens or is connected to the guard, or -errno. */
 int guard_socket_open(const char *root, bool is_server);

@@ -31,15 +31,20 @@ int join_decode_base64(const char *text, StrBuf *ret)
         return strbuf_error(ret);
 }
 
+static bool is_complete_token(json_object *token)
+{
+        return coroconf_is_address(json_get_string(token, "address") ?: "") &&
+               coroconf_get_number(token, "port", UINT64_MAX) <= UINT16_MAX && json_get_string(token, "fingerprint") &&
+               json_get_string(token, "secret");
+}
+
 int join_parse_token(const char *text, json_object **ret, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf bytes = STRBUF_INIT;
         AUTO_JSON *token = NULL;
 
         if (join_decode_base64(text, &bytes) < 0 || json_parse(bytes.data, bytes.len, &token) < 0 ||
-            !coroconf_is_address(json_get_string(token, "address") ?: "") ||
-            coroconf_get_number(token, "port", UINT64_MAX) > UINT16_MAX || !json_get_string(token, "fingerprint") ||
-            !json_get_string(token, "secret"))
+            !is_complete_token(token))
                 return error_set_param(err, -EINVAL, "token",
                                        "invalid token: copy the whole line that pvecm token prints on a member");
         *ret = TAKE(token);

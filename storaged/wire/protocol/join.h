@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* How the secrets of a join travel. The caller frees all results. */
+/* Encodes and decodes the secrets with which a node joins a cluster. The caller frees all results. */
 #include <storaged/error.h>
 
 #include "wire/json.h"
 
-/* NULL: out of memory. */
+/* Returns the data as Base64, or NULL if memory is short. */
 char *join_encode_base64(const void *data, size_t len);
-/* Appends the bytes. -EINVAL, -ENOMEM. */
+/* Decodes Base64, and appends the bytes. Fails with -EINVAL or -ENOMEM. */
 int join_decode_base64(const char *text, StrBuf *ret);
 
 /* A token is Base64 of {"address", "port", "fingerprint", "cluster", "secret"}, all strings. */
