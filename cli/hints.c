@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The error itself stays as scripts know it. If the daemon can't be asked, a hint is left out. */
+/*
+ * Hints are extra lines, so the error keeps the form that scripts expect. A hint that needs the daemon is left out if
+ * the daemon can't be asked.
+ */
 #include "cli/hints.h"
 
 #include <string.h>
@@ -30,7 +33,9 @@ static void offer(Nearest *n, const char *name)
                 (void) nearest_offer(n, name, strlen(name));
 }
 
-/* `types` (may be NULL): the storage types of the schema, whose properties are options, too. */
+/*
+ * Suggests the option nearest to `typed`. The properties of the storage `types`, which may be NULL, count as options.
+ */
 static void suggest(const Cli *c, const char *typed, json_object *types)
 {
         const char *wanted = args_get(&c->args, "type");
@@ -46,7 +51,7 @@ static void suggest(const Cli *c, const char *typed, json_object *types)
                 JSON_EACH (property, json_get(type, "properties"))
                         offer(&n, json_get_string(property, "name"));
         }
-        if (!n.name || n.distance == 0) /* 0: a property of another type */
+        if (!n.name || n.distance == 0) /* an exact match is a property of another type */
                 return;
         (void) fputs("did you mean '--", stderr);
         output_text(stderr, n.name);
@@ -74,7 +79,9 @@ static void suggest_property(Cli *c, const char *typed)
                 suggest(c, typed, json_get(a.data, "types"));
 }
 
-/* A dry run reports all wrong properties at once, and tries nothing while there is one. */
+/*
+ * Prints the other invalid properties. A dry run reports all of them at once, and tries nothing while any is invalid.
+ */
 static void print_other_errors(Cli *c, json_object *known)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
@@ -82,8 +89,9 @@ static void print_other_errors(Cli *c, json_object *known)
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         char buf[OUTPUT_CELL_SIZE];
 
-        if (args_set(&c->args, "dry-run", "1", NULL) < 0 || cli_build(c, &path, &params) != 0 ||
-            cli_try_call(c, &(Request) { .method = "POST", .path = path.data, .params = &params }, &a, &err) < 0 ||
+        if (args_set(&c->args, "dry-run", "1", NULL) < 0 || cli_build(c, &path, &params) != 0)
+                return;
+        if (cli_try_call(c, &(Request) { .method = "POST", .path = path.data, .params = &params }, &a, &err) < 0 ||
             !json_object_is_type(json_get(a.data, "errors"), json_type_object))
                 return;
         json_object_object_foreach (json_get(a.data, "errors"), name, text) {
@@ -96,7 +104,7 @@ static void print_other_errors(Cli *c, json_object *known)
         }
 }
 
-/* The daemon names only the first of the options that a type of realm or notification target needs. */
+/* Prints the missing options of a type of realm or notification target, of which the daemon names only the first. */
 static void print_missing_of_type(const Cli *c, json_object *errors)
 {
         static const struct {

@@ -9,5 +9,5 @@ void hint_missing_arguments(const Cli *c);
 void hint_missing_options(const Cli *c);
 /* Suggests the command's option that is nearest to an unknown one. */
 void hint_option(const Cli *c, const char *typed);
-/* After the daemon's `errors`: suggests the names of properties, and adds the other missing ones. */
+/* Prints hints after the daemon's `errors`: similar property names, and further properties that are missing. */
 void hint_properties(Cli *c, json_object *errors);

@@ -6,7 +6,7 @@
 #include "cli/verbs.h"
 
 const Alias storage_aliases[] = {
-        /* The rule's spelling of commands that keep a word of their own. */
+        /* Names of the form OBJECT VERB for commands whose main name is different. */
         { "storage list", "status", VERB_EXACT | VERB_LISTED },
         { "storage show", "show", VERB_EXACT | VERB_LISTED },
         { "storage add", "add", VERB_EXACT | VERB_LISTED },
@@ -21,7 +21,7 @@ const Alias storage_aliases[] = {
         { "fencing remove", "unfence", VERB_EXACT | VERB_LISTED },
         { "ha list", "ha config", VERB_EXACT },
 
-        /* This guess must not fence anybody. `fencing add list` fences a node of that name. */
+        /* A user who guesses `fence list` must not fence a node. `fencing add list` fences a node called "list". */
         { "fence list", "fencing list", VERB_EXACT },
 
         /* Old names of Proxmox VE. */
@@ -60,14 +60,14 @@ const Alias storage_aliases[] = {
         { "cluster votes", "cluster node set", VERB_EXACT },
         { "cluster qdevice setup", "cluster qdevice add", VERB_EXACT },
 
-        /* Prefixes of old names that newer commands would take. */
+        /* Abbreviations of old names, which would otherwise match newer commands. */
         { "u", "upload", VERB_EXACT },
         { "cluster lock", "cluster lock list", VERB_EXACT },
         { "lun port", "lun port list", VERB_EXACT },
         { 0 },
 };
 
-/* The words of Proxmox VE's pveum. */
+/* The command names of Proxmox VE's pveum. */
 const Alias access_aliases[] = {
         { "user modify", "user set", VERB_EXACT },
         { "user delete", "user remove", VERB_EXACT },

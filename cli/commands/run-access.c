@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Users, tokens, groups, roles, ACLs and pools as text. */
+/* Prints users, tokens, groups, roles, ACLs and pools as text. */
 #include "cli/commands/run-access.h"
 
 #include <time.h>

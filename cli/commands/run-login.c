@@ -35,12 +35,22 @@ int run_passwd(Cli *c)
                 return r;
         if (second && !str_eq(first, second))
                 return cli_error("the passwords differ; nothing was changed");
-        return set(c, "password", first) ?: run_warned(c);
+        r = set(c, "password", first);
+        if (r != 0)
+                return r;
+        return run_warned(c);
 }
 
 int run_ticket(Cli *c)
 {
-        return (args_get(&c->args, "password") ? 0 : set(c, "password", "")) ?: run_take_secrets(c) ?: run_warned(c);
+        int r = args_get(&c->args, "password") ? 0 : set(c, "password", "");
+
+        if (r != 0)
+                return r;
+        r = run_take_secrets(c);
+        if (r != 0)
+                return r;
+        return run_warned(c);
 }
 
 void show_ticket(Cli *c, json_object *data)
@@ -72,10 +82,16 @@ int run_tfa_add(Cli *c)
         bool is_totp = str_eq(args_get(&c->args, "type"), "totp");
         int r = is_totp && !args_get(&c->args, "totp") ? make_key(c) : 0;
 
-        if (r == 0 && is_totp && !args_get(&c->args, "value"))
-                r = ask(c, "value", "Enter the code that the app shows: ", &code) ?: set(c, "value", code);
         if (r != 0)
                 return r;
+        if (is_totp && !args_get(&c->args, "value")) {
+                r = ask(c, "value", "Enter the code that the app shows: ", &code);
+                if (r != 0)
+                        return r;
+                r = set(c, "value", code);
+                if (r != 0)
+                        return r;
+        }
         return run_warned(c);
 }
 
@@ -101,18 +117,30 @@ int run_tfa_delete(Cli *c)
         if (args_get(&c->args, "id"))
                 return run_warned(c);
         r = get_factors(c, &a);
-        for (size_t i = 0; r == 0 && i < count(a.data); i++)
-                r = set(c, "id", json_get_string(json_object_array_get_idx(a.data, i), "id") ?: "") ?: run_warned(c);
-        return r;
+        if (r != 0)
+                return r;
+        for (size_t i = 0; i < count(a.data); i++) {
+                r = set(c, "id", json_get_string(json_object_array_get_idx(a.data, i), "id") ?: "");
+                if (r != 0)
+                        return r;
+                r = run_warned(c);
+                if (r != 0)
+                        return r;
+        }
+        return CLI_OK;
 }
 
 int run_tfa_list(Cli *c)
 {
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
+        int r;
 
         if (!args_get(&c->args, "userid"))
                 return run_warned(c);
-        return get_factors(c, &a) ?: cli_show(c, a.data);
+        r = get_factors(c, &a);
+        if (r != 0)
+                return r;
+        return cli_show(c, a.data);
 }
 
 static void print_table(const Column *columns, size_t n_columns, json_object *array)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What needs the administrator's terminal runs here: questions, passwords and ssh. */
+/* The steps of membership commands that need the administrator's terminal: questions, passwords and ssh. */
 #include "cli/commands/run-members.h"
 
 #include <errno.h>
@@ -23,7 +23,9 @@ static int set(Cli *c, const char *name, const char *value)
         return args_set(&c->args, name, value, NULL) < 0 ? cli_oom() : 0;
 }
 
-/* The last `n_lines` lines are the result: a login script may print others. Not proc_run(): ssh may need the terminal.
+/*
+ * Runs a script on `host` as root, and returns its output lines. Only the last `n_lines` are the result, because a
+ * login script may print others. proc_run() is not used, because ssh may need the terminal.
  */
 static int ssh(const char *host, const char *script, size_t n_lines, StrList *ret)
 {
@@ -32,6 +34,7 @@ static int ssh(const char *host, const char *script, size_t n_lines, StrList *re
         AUTO(freep) char *text = calloc(SSH_OUTPUT_MAX + 1, 1);
         posix_spawn_file_actions_t actions;
         int status = 0, r;
+        bool has_output;
         pid_t pid;
 
         if (out < 0 || !text || posix_spawn_file_actions_init(&actions) != 0)
@@ -42,8 +45,8 @@ static int ssh(const char *host, const char *script, size_t n_lines, StrList *re
         (void) posix_spawn_file_actions_destroy(&actions);
         if (r != 0)
                 return cli_error("can't run ssh: %s", strerror(r));
-        if (waitpid(pid, &status, 0) < 0 || status != 0 || pread(out, text, SSH_OUTPUT_MAX, 0) < 0 ||
-            strlist_split(ret, text, "\n") < 0 || ret->n < n_lines)
+        has_output = waitpid(pid, &status, 0) >= 0 && status == 0 && pread(out, text, SSH_OUTPUT_MAX, 0) >= 0;
+        if (!has_output || strlist_split(ret, text, "\n") < 0 || ret->n < n_lines)
                 return cli_error("ssh root@%s failed; the cluster is unchanged", host);
         return 0;
 }
@@ -116,7 +119,11 @@ int run_join(Cli *c)
 
 int run_leave(Cli *c)
 {
-        return set(c, "sync", "0") ?: run_task(c);
+        int r = set(c, "sync", "0");
+
+        if (r != 0)
+                return r;
+        return run_task(c);
 }
 
 static const char sign_script[] = "set -e\n"
@@ -148,15 +155,29 @@ int run_qdevice_setup(Cli *c)
         r = strbuf_error(&script) < 0 ? cli_oom() : ssh(address, script.data, 2, &lines);
         if (r != 0)
                 return r;
-        return set(c, "ca", lines.items[lines.n - 2]) ?: set(c, "certificate", lines.items[lines.n - 1]) ?: run_task(c);
+        r = set(c, "ca", lines.items[lines.n - 2]);
+        if (r != 0)
+                return r;
+        r = set(c, "certificate", lines.items[lines.n - 1]);
+        if (r != 0)
+                return r;
+        return run_task(c);
 }
 
 static int show_view(Cli *c, const char *view)
 {
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
-        int r = set(c, "view", view) ?: cli_call_verb(c, &a) ?: cli_show(c, a.data);
+        int r = set(c, "view", view);
 
-        return r != 0 ? r : (int) json_get_int(a.data, "exitcode", 0);
+        if (r != 0)
+                return r;
+        r = cli_call_verb(c, &a);
+        if (r != 0)
+                return r;
+        r = cli_show(c, a.data);
+        if (r != 0)
+                return r;
+        return (int) json_get_int(a.data, "exitcode", 0);
 }
 
 int run_quorum(Cli *c)

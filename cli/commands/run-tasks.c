@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Tasks. A UPID is too long for a terminal, so people get a short id: a hash of it, which only pvesm knows. */
+/*
+ * The commands for tasks. A UPID is too long for a terminal, so users see a short hash of it, which only pvesm knows.
+ */
 #include "cli/commands/run-tasks.h"
 
 #include <inttypes.h>
@@ -59,7 +61,9 @@ static const char *cell_end(json_object *row, char buf[OUTPUT_CELL_SIZE])
         const char *end = json_get_string(row, "exitstatus"), *status = json_get_string(row, "status");
 
         (void) buf;
-        return end ? end : status && *status ? status : "running";
+        if (end)
+                return end;
+        return status && *status ? status : "running";
 }
 
 void show_tasks(Cli *c, json_object *data)
@@ -95,7 +99,9 @@ int run_tasks(Cli *c)
         if (!args_get(&c->args, "source") && args_set(&c->args, "source", "all", NULL) < 0)
                 return cli_oom();
         r = cli_call_verb(c, &a);
-        return r != 0 ? r : cli_show(c, a.data);
+        if (r != 0)
+                return r;
+        return cli_show(c, a.data);
 }
 
 /* Replaces the short id in the arguments by its UPID. 0 or an exit code. */
@@ -133,6 +139,9 @@ int run_on_task(Cli *c)
 {
         const char *id = args_get(&c->args, "upid");
         bool is_short = strlen(id) == SHORT_ID_LEN && strspn(id, "0123456789abcdef") == SHORT_ID_LEN;
+        int r = is_short ? expand_short_id(c, id) : 0;
 
-        return (is_short ? expand_short_id(c, id) : 0) ?: run_warned(c);
+        if (r != 0)
+                return r;
+        return run_warned(c);
 }

@@ -3,9 +3,9 @@
 /* `run` and `show` of the commands for tasks. */
 #include "cli/cli.h"
 
-/* Lists running tasks, too. */
+/* Lists the tasks, including the running ones. */
 int run_tasks(Cli *c);
 /* Makes the call of a command whose <upid> may be a short id. */
 int run_on_task(Cli *c);
-/* For people a table that fits the terminal; for scripts and with --full one with the UPIDs. */
+/* Prints the tasks as a table that fits the terminal. For scripts and with --full, the table has the full UPIDs. */
 void show_tasks(Cli *c, json_object *data);

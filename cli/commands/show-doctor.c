@@ -39,7 +39,7 @@ static bool has_same(json_object *a, json_object *b, const char *key)
         return str_eq(json_get_string(a, key) ?: "", json_get_string(b, key) ?: "");
 }
 
-/* Several nodes may report the same. */
+/* Returns whether two findings describe one problem, which several nodes may report. */
 static bool is_same(json_object *a, json_object *b)
 {
         return has_same(a, b, "summary") && has_same(a, b, "object") && has_same(a, b, "severity") &&
@@ -74,7 +74,10 @@ static bool follows_from(json_object *finding, json_object *row)
         return is_stuck && has_code(finding, "CHECK_FAILED") && !json_get(finding, "object");
 }
 
-/* All that is said about an offline node follows from that. Most other findings are their own cause. */
+/*
+ * Returns the finding that is the cause of `finding`. All findings about an offline node are caused by its
+ * NODE_OFFLINE. Most other findings are their own cause.
+ */
 static json_object *find_cause(json_object *rows, json_object *finding)
 {
         const char *node = json_get_string(finding, has_code(finding, "NODE_UNREACHABLE") ? "node" : "member");
@@ -88,7 +91,10 @@ static json_object *find_cause(json_object *rows, json_object *finding)
         return finding;
 }
 
-/* Each node names its own guests for a storage, but the same ones for an offline node. */
+/*
+ * Collects the guests that a finding affects. For a storage, each node reports its own guests, so the lists are joined.
+ * For an offline node, all nodes report the same guests.
+ */
 static json_object *list_guests(json_object *rows, json_object *finding)
 {
         json_object *guests = json_object_new_array();
@@ -96,8 +102,20 @@ static json_object *list_guests(json_object *rows, json_object *finding)
         JSON_EACH (row, rows)
                 if (json_get(finding, "member") ? row == finding : is_same(row, finding))
                         JSON_EACH (guest, json_get(row, "affects"))
-                                (void) json_push(guests, json_object_get(guest)); /* the problem is still shown */
+                                /* If memory is short, the problem is shown without this guest. */
+                                (void) json_push(guests, json_object_get(guest));
         return guests;
+}
+
+static const char *get_guest_label(json_object *guest)
+{
+        const char *label = json_get_string(guest, "name");
+
+        if (!label)
+                label = json_get_string(guest, "guest");
+        if (!label)
+                label = json_object_get_string(json_get(guest, "vmid"));
+        return label ?: "?";
 }
 
 static void add_guests(StrBuf *b, json_object *guests, const char *fate, const char *label)
@@ -107,7 +125,7 @@ static void add_guests(StrBuf *b, json_object *guests, const char *fate, const c
         JSON_EACH (guest, guests) {
                 if (!str_eq(json_get_string(guest, "fate") ?: "", fate) || n++ >= GUESTS_SHOWN)
                         continue;
-                strbuf_addf(b, "%s%s", n == 1 ? label : ", ", json_get_string(guest, "name") ?: json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")) ?: "?");
+                strbuf_addf(b, "%s%s", n == 1 ? label : ", ", get_guest_label(guest));
         }
         if (n > GUESTS_SHOWN)
                 strbuf_addf(b, " and %zu more", n - GUESTS_SHOWN);
@@ -139,14 +157,18 @@ static void add_finding(StrBuf *b, json_object *rows, json_object *row, const ch
                                     json_get_string(guest, "action"));
 }
 
+static bool is_consequence(json_object *rows, json_object *row, json_object *cause)
+{
+        return row != cause && finding_is_problem(row) && json_get(row, "member") && find_cause(rows, row) == cause;
+}
+
 static void show_cause(json_object *rows, json_object *cause)
 {
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
 
         add_finding(&b, rows, cause, "");
         JSON_EACH (row, has_code(cause, "NODE_OFFLINE") ? rows : NULL)
-                if (row != cause && finding_is_problem(row) && json_get(row, "member") &&
-                    find_cause(rows, row) == cause && !is_repeated(rows, row))
+                if (is_consequence(rows, row, cause) && !is_repeated(rows, row))
                         add_finding(&b, rows, row, "  ");
         strbuf_addc(&b, '\n');
         output_text(stdout, b.data ?: "");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "cli/commands/show-guests.h"
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/shell.h"
 #include "cli/run.h"
@@ -38,13 +39,19 @@ void show_guests(Cli *c, json_object *data)
         output_array(columns + first, ELEMENTSOF(columns) - first, data);
 }
 
-/* Also names the guests of offline nodes. A failure is not reported: the list itself is complete. */
+/*
+ * Lists one node's guests, and then names the guests of offline nodes. A failure of the second step is not reported,
+ * because the list itself is complete.
+ */
 static int list_guests_of_node(Cli *c)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(answer_deinit) Answer guests = ANSWER_INIT, stranded = ANSWER_INIT;
-        int r = cli_call_verb(c, &guests) ?: cli_show(c, guests.data);
+        int r = cli_call_verb(c, &guests);
 
+        if (r != 0)
+                return r;
+        r = cli_show(c, guests.data);
         if (r != 0 || !c->client || c->format != OUTPUT_TEXT)
                 return r;
         (void) fflush(stdout);
@@ -73,7 +80,7 @@ static int append_guests(Cli *c, const char *path, const char *state, json_objec
         return 0;
 }
 
-/* If a node does not answer, the guests of the other nodes are still shown, and the command fails. */
+/* Lists the guests of all nodes. If a node does not answer, the other guests are still shown, and the command fails. */
 static int list_guests_of_cluster(Cli *c)
 {
         AUTO(answer_deinit) Answer nodes = ANSWER_INIT;
@@ -90,8 +97,7 @@ static int list_guests_of_cluster(Cli *c)
                                        json_get_string(node, "node"));
                         continue;
                 }
-                if (str_printf(&path, "/nodes/%s/guests", json_get_string(node, "node")) < 0)
-                        return cli_oom();
+                path = xasprintf("/nodes/%s/guests", json_get_string(node, "node"));
                 if (append_guests(c, path, NULL, guests) != 0)
                         r = CLI_FAILED;
         }

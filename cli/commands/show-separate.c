@@ -78,7 +78,9 @@ static const char *cell_undo(json_object *row, char buf[OUTPUT_CELL_SIZE])
 static const char *cell_verdict(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         (void) buf;
-        return !json_get_bool(row, "ok", false) ? "FAILED" : json_get_bool(row, "owner", false) ? "works" : "refused";
+        if (!json_get_bool(row, "ok", false))
+                return "FAILED";
+        return json_get_bool(row, "owner", false) ? "works" : "refused";
 }
 
 static const char *cell_found(json_object *row, char buf[OUTPUT_CELL_SIZE])

@@ -5,5 +5,5 @@
 
 void show_separate_plan(Cli *c, json_object *plan);
 void show_separate_proof(Cli *c, json_object *status);
-/* One status, or an array of them. */
+/* Prints the status of one separation, or an array of statuses. */
 void show_separate_status(Cli *c, json_object *data);

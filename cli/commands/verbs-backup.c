@@ -64,12 +64,14 @@ static void show_work(Cli *c, json_object *rows)
                 const char *state = json_get_string(row, "state"), *resume = json_get_string(row, "resume");
                 bool is_running = str_eq(state, "running");
 
+                if (!resume && str_eq(state, "pending"))
+                        resume = "storaged does that by itself";
                 (void) putchar('\n');
                 output_text(stdout, json_get_string(row, "kind") ?: "");
                 print_line(" ", json_get_string(row, "object"));
                 print_line("  task:     ", is_running ? json_get_string(row, "upid") : NULL);
                 print_line("  error:    ", json_get_string(row, "error"));
-                print_line("  continue: ", is_running ? NULL : resume ?: str_eq(state, "pending") ? "storaged does that by itself" : NULL);
+                print_line("  continue: ", is_running ? NULL : resume);
                 print_line("  undo:     ", json_get_string(row, "undo"));
         }
 }

@@ -63,7 +63,7 @@ static bool is_idle(json_object *plan)
                json_count_rows(json_get(plan, "moves")) == 0 && json_count_rows(json_get(plan, "old")) == 0;
 }
 
-/* False if that is unknown. */
+/* Returns whether the storage is known to have no volumes on this node. */
 static bool has_no_volumes(Cli *c, const char *storage)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -77,7 +77,7 @@ static bool has_no_volumes(Cli *c, const char *storage)
                json_count_rows(a.data) == 0;
 }
 
-/* Instead of a plan that has nothing but its state. */
+/* Explains why there is nothing to move, instead of printing an empty plan. */
 static int explain_idle(Cli *c)
 {
         const char *storage = args_get(&c->args, "storage");

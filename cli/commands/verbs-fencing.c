@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Fencing of nodes. */
+/* The commands for fencing nodes, and for fence devices. */
 #include <unistd.h>
 
 #include "cli/output.h"
@@ -64,8 +64,10 @@ static void show_fencing(Cli *c, json_object *data)
                 show_storages(rows[i]);
 }
 
-/* A job in the background has the terminal, too, but would be stopped by reading it. */
-static bool has_listener(void)
+/*
+ * Returns whether a user can answer on the terminal. A background job has the terminal, too, but reading would stop it.
+ */
+static bool is_interactive(void)
 {
         pid_t foreground = tcgetpgrp(STDIN_FILENO);
 
@@ -90,7 +92,7 @@ static int run_fence(Cli *c)
         char word[256] = "";
         bool is_known;
 
-        if (args_get_bool(&c->args, "yes") || !has_listener())
+        if (args_get_bool(&c->args, "yes") || !is_interactive())
                 return run_task(c);
         is_known = cli_try_call(c, &(Request) { .method = "GET", .path = "/cluster/status" }, &a, &err) == 0 &&
                    json_count_rows(a.data) > 0;
@@ -110,8 +112,12 @@ static int run_fence(Cli *c)
 
 static const char *remark_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
+        const char *error = json_get_string(row, "error");
+
         (void) buf;
-        return json_get_string(row, "error") ?: json_get_string(row, "comment") ?: "";
+        if (error)
+                return error;
+        return json_get_string(row, "comment") ?: "";
 }
 
 static void show_devices(Cli *c, json_object *data)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Guests and their disks. */
+/* The commands for guests and their disks. */
 #include "cli/commands/show-guests.h"
 #include "cli/follow.h"
 #include "cli/output.h"
@@ -73,11 +73,14 @@ static int run_migration_check(Cli *c)
 static int run_guest_task(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
+        int r = cli_call_verb(c, &answer);
 
-        return cli_call_verb(c, &answer) ?: follow_answer(c, answer.data, follow_log_file(c), NULL);
+        if (r != 0)
+                return r;
+        return follow_answer(c, answer.data, follow_log_file(c), NULL);
 }
 
-/* Without --node, the check tells where the guest is. */
+/* Migrates a guest. Without --node, the migration check is asked first on which node the guest is. */
 static int run_guest_migrate(Cli *c)
 {
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
@@ -91,11 +94,11 @@ static int run_guest_migrate(Cli *c)
         strbuf_adds(&query, "&target=");
         client_add_encoded(&query, args_get(&c->args, "target"), "");
         r = cli_call(c, "GET", "/cluster/migrate/check", &query, &answer);
-        if (r == 0 && args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "",
-                               verb_find_param(c->verb, "node")) < 0)
-                return cli_oom();
         if (r != 0)
                 return r;
+        if (args_set(&c->args, "node", json_get_string(answer.data, "node") ?: "", verb_find_param(c->verb, "node")) <
+            0)
+                return cli_oom();
         return run_guest_task(c);
 }
 
@@ -113,12 +116,14 @@ static int run_on_its_node(Cli *c)
         AUTO(answer_deinit) Answer answer = ANSWER_INIT;
         int r = run_find_guest(c);
 
-        if (r != 0 || !c->verb->show) {
-                if (r != 0)
-                        return r;
+        if (r != 0)
+                return r;
+        if (!c->verb->show)
                 return run_guest_task(c);
-        }
-        return cli_call_verb(c, &answer) ?: cli_show(c, answer.data);
+        r = cli_call_verb(c, &answer);
+        if (r != 0)
+                return r;
+        return cli_show(c, answer.data);
 }
 
 #define P_GUEST { .name = "guest", .flags = POS, .text = "VMID or name of a guest on any node." }

@@ -22,7 +22,7 @@ static const char *get_text(json_object *row, const char *key)
         return json_get_string(row, key) ?: "";
 }
 
-/* Reasons are on lines of their own, so that the others stay as scripts know them. */
+/* Prints the HA status. Reasons get lines of their own, so that the status lines keep the form that scripts expect. */
 static void show_ha_status(Cli *c, json_object *data)
 {
         json_object *row;
@@ -43,8 +43,11 @@ static int run_status(Cli *c)
 {
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
         AUTO(answer_deinit) Answer full = ANSWER_INIT;
-        int r = cli_call_verb(c, &a) ?: cli_show(c, a.data);
+        int r = cli_call_verb(c, &a);
 
+        if (r != 0)
+                return r;
+        r = cli_show(c, a.data);
         if (r != 0 || !args_get_bool(&c->args, "verbose") || c->format != OUTPUT_TEXT)
                 return r;
         r = cli_call(c, "GET", HA "/status/manager_status", NULL, &full);
@@ -92,7 +95,9 @@ static const char *state_cell(json_object *row, char buf[OUTPUT_CELL_SIZE])
         const char *error = json_get_string(json_get(row, "errors"), "resources");
 
         (void) buf;
-        return !error ? "in use" : str_skip(error, "rule '") ? "ignored (conflicts)" : "partly in use";
+        if (!error)
+                return "in use";
+        return str_skip(error, "rule '") ? "ignored (conflicts)" : "partly in use";
 }
 
 static void show_rules(Cli *c, json_object *data)

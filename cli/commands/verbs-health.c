@@ -40,7 +40,9 @@ static void show_alarms(Cli *c, json_object *data)
 static const char *cell_state(json_object *row, char buf[OUTPUT_CELL_SIZE])
 {
         (void) buf;
-        return json_get(row, "error") ? "broken" : json_get_bool(row, "disable", false) ? "disabled" : "enabled";
+        if (json_get(row, "error"))
+                return "broken";
+        return json_get_bool(row, "disable", false) ? "disabled" : "enabled";
 }
 
 static const char *cell_destination(json_object *row, char buf[OUTPUT_CELL_SIZE])
@@ -71,7 +73,8 @@ static void show_targets(Cli *c, json_object *data)
 /* clang-format off */
 #define P_TARGET \
         { .name = "authorization", .type = PARAM_SECRET, .text = "Value of a webhook's Authorization header." }, \
-        { .name = "ca-file", .complete = "file", .text = "File with certificate authorities to trust, on each node." }, \
+        { .name = "ca-file", .complete = "file", \
+          .text = "File with certificate authorities to trust, on each node." }, \
         { .name = "comment", .text = "Free text." }, \
         { .name = "disable", .type = PARAM_BOOLEAN, .text = "Send no alarms to this target." }, \
         { .name = "from-address", .text = "Sender of the mail." }, \

@@ -161,7 +161,7 @@ const Verb login_verbs[] = {
         { 0 },
 };
 
-/* Only in pveum. */
+/* The commands that only pveum has. */
 const Verb ticket_verbs[] = {
         { "ticket", "Log in, and print the ticket.", ticket_params, VERB_EXACT, "POST", "/access/ticket", show_ticket,
           run_ticket },

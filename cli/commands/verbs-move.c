@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands that move volumes to another storage. */
+#include "base/alloc.h"
 #include "cli/verbs.h"
 
 #include "cli/cli.h"
@@ -20,10 +21,11 @@ static void print_line(const char *label, const char *text)
 
 static void print_plan(json_object *row)
 {
+        const char *source = json_get_string(row, "source");
         json_object *snapshots = json_get(row, "snapshots");
         size_t n = json_count_rows(json_get(snapshots, "names"));
 
-        output_text(stdout, json_get_string(row, "source") ?: json_get_string(row, "storage"));
+        output_text(stdout, source ?: json_get_string(row, "storage"));
         (void) printf(": %s\n", json_get(row, "code") ? "no" : "yes");
         print_line("guest", json_get_string(row, "guest"));
         print_line("reason", json_get_string(row, "reason"));
@@ -45,17 +47,18 @@ static int run_dry(Cli *c)
 {
         AUTO(strbuf_deinit) StrBuf path = STRBUF_INIT, params = STRBUF_INIT;
         AUTO(answer_deinit) Answer a = ANSWER_INIT;
-        size_t n_possible = 0;
+        size_t n_possible = 0, n_required;
         int r;
 
         if (args_get(&c->args, "with"))
                 return cli_param_error(c, "with", "a dry run checks one volume at a time");
         for (Arg *arg = c->args.list.items; arg < c->args.list.items + c->args.list.n; arg++)
                 if (verb_list_has("bwlimit, delete, verify", arg->name, strlen(arg->name)))
-                        arg->param = &local; /* they do not change the plan */
+                        arg->param = &local; /* don't send these options, which do not change the plan */
         r = cli_build(c, &path, &params);
-        if (r == 0)
-                r = cli_call(c, "GET", path.data, &params, &a);
+        if (r != 0)
+                return r;
+        r = cli_call(c, "GET", path.data, &params, &a);
         if (r != 0)
                 return r;
         for (size_t i = 0; i < json_count_rows(a.data); i++) {
@@ -64,15 +67,18 @@ static int run_dry(Cli *c)
                         print_plan(json_get_row(a.data, i));
         }
         r = cli_show(c, a.data);
-        return r != 0 || n_possible >= (args_get(&c->args, "volume") ? 1 : json_count_rows(a.data)) ? r : CLI_FOUND;
+        if (r != 0)
+                return r;
+        n_required = args_get(&c->args, "volume") ? 1 : json_count_rows(a.data);
+        return n_possible >= n_required ? CLI_OK : CLI_FOUND;
 }
 
-static int run_either(Cli *c)
+static int run_move_or_plan(Cli *c)
 {
         return args_get_bool(&c->args, "dry-run") ? run_dry(c) : run_task(c);
 }
 
-/* A volume id has a colon before any slash. */
+/* Moves a volume or a file. The source is a volume id if it has a colon before any slash. */
 static int run_move(Cli *c)
 {
         const char *source = args_get(&c->args, "volume");
@@ -82,31 +88,37 @@ static int run_move(Cli *c)
         int r;
 
         if (source[strcspn(source, ":/")] == ':' || (!strchr(source, '/') && access(source, F_OK) < 0))
-                return run_either(c);
-        r = source[0] == '/' || !cwd ? str_printf(&path, "%s", source) : str_printf(&path, "%s/%s", cwd, source);
-        if (r < 0 || args_set(&c->args, "file", path, NULL) < 0)
+                return run_move_or_plan(c);
+        path = source[0] == '/' || !cwd ? xstrdup(source) : xasprintf("%s/%s", cwd, source);
+        if (args_set(&c->args, "file", path, NULL) < 0)
                 return cli_oom();
         VEC_EACH (arg, &c->args.list)
                 if (str_eq(arg->name, "volume"))
                         arg->param = &local;
         of_file.path = NODE "/move";
         c->verb = &of_file;
-        r = run_either(c);
+        r = run_move_or_plan(c);
         c->verb = verb;
         return r;
 }
 
-/* With --all, the only word is the storage. */
+/* Moves the disks of a guest. With --all, the only positional argument is the storage. */
 static int run_guest_move(Cli *c)
 {
-        if (!args_get_bool(&c->args, "all"))
-                return run_find_guest(c) ?: run_either(c);
+        if (!args_get_bool(&c->args, "all")) {
+                int r = run_find_guest(c);
+
+                if (r != 0)
+                        return r;
+                return run_move_or_plan(c);
+        }
         if (args_get(&c->args, "target-storage"))
                 return cli_param_error(c, "all", "name only the storage");
         VEC_EACH (arg, &c->args.list)
                 if (str_eq(arg->name, "guest"))
                         arg->param = &local;
-        return args_set(&c->args, "target-storage", args_get(&c->args, "guest"), NULL) < 0 ? cli_oom() : run_either(c);
+        return args_set(&c->args, "target-storage", args_get(&c->args, "guest"), NULL) < 0 ? cli_oom()
+                                                                                           : run_move_or_plan(c);
 }
 
 static void show_moves(Cli *c, json_object *data)

@@ -43,14 +43,15 @@ static int run_status(Cli *c)
         return r != 0 ? r : cli_show(c, a.data);
 }
 
-/* Shows the table also if the task has failed: that is when it matters. */
+/* Runs a step that tests storage access, and prints the results even if the task fails, when they matter most. */
 static int run_proof(Cli *c)
 {
         AUTO(answer_deinit) Answer task = ANSWER_INIT, status = ANSWER_INIT;
         int r = run_take_secrets(c);
 
-        if (r == 0)
-                r = cli_call_verb(c, &task);
+        if (r != 0)
+                return r;
+        r = cli_call_verb(c, &task);
         if (r != 0)
                 return r;
         r = follow_answer(c, task.data, follow_log_file(c), NULL);
