@@ -24,6 +24,7 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/macro.h"
 #include "wire/json.h"
 #include "wire/protocol/http.h"
 
@@ -37,17 +38,17 @@ typedef struct Fetch {
         CURL *curl;
         int fd;
         off_t offset;          /* the size of the file */
-        off_t total;           /* 0: unknown */
+        off_t total;           /* the size of the whole download; 0 if unknown */
         uint64_t max;          /* the size for which the storage has room */
         char *if_range;        /* the header that names the version in the file; or NULL */
         const char *validator; /* the name of the server's header that had this version */
         bool has_checksum, has_begun, must_restart;
         uint64_t reported_usec;
-        struct storaged_error err; /* our own failure; it is final */
+        struct storaged_error err; /* a failure outside libcurl; it is never retried */
         char curl_error[CURL_ERROR_SIZE];
 } Fetch;
 
-/* Valid until the next call; "" if there is none. */
+/* Returns the value of a response header, or "" if it is missing. The value is valid until the next call. */
 static const char *get_header(const Fetch *f, const char *name)
 {
         struct curl_header *h;
@@ -82,7 +83,10 @@ static void note_version(Fetch *f)
                 (void) str_printf(&f->if_range, IF_RANGE "%s", version);
 }
 
-/* Some servers, object stores among them, ignore If-Range. Those that don't may leave out Last-Modified. */
+/*
+ * Whether the server's file has changed since the download began. Some servers, object stores among them, ignore
+ * If-Range. Servers that honour it may leave out Last-Modified.
+ */
 static bool is_other_version(const Fetch *f, off_t total)
 {
         const char *version = f->if_range ? get_header(f, f->validator) : "";
@@ -90,7 +94,7 @@ static bool is_other_version(const Fetch *f, off_t total)
         return (f->total > 0 && total != f->total) || (*version && !str_eq(version, str_skip(f->if_range, IF_RANGE)));
 }
 
-/* The headers have arrived: decides where the body belongs. */
+/* Decides from the response headers whether the body continues the file or replaces it. */
 static int begin_body(Fetch *f)
 {
         long long first, total;
@@ -113,7 +117,7 @@ static int begin_body(Fetch *f)
         return f->err.code;
 }
 
-static int check_room(Fetch *f, size_t n)
+static int check_free_space(Fetch *f, size_t n)
 {
         uint64_t size = f->total > 0 ? (uint64_t) f->total : (uint64_t) f->offset + n;
 
@@ -130,7 +134,7 @@ static size_t on_data(char *data, size_t size, size_t n, void *userdata)
         Fetch *f = userdata;
         int r;
 
-        if ((!f->has_begun && begin_body(f) < 0) || check_room(f, size * n) < 0)
+        if ((!f->has_begun && begin_body(f) < 0) || check_free_space(f, size * n) < 0)
                 return 0;
         r = fs_write_all(f->fd, data, size * n);
         if (r < 0) {
@@ -212,7 +216,7 @@ static int download(Fetch *f)
         }
 }
 
-/* --- what a URL has */
+/* --- querying the metadata of a URL */
 
 static size_t refuse_body(char *data, size_t size, size_t n, void *userdata)
 {
@@ -220,7 +224,10 @@ static size_t refuse_body(char *data, size_t size, size_t n, void *userdata)
         return 0;
 }
 
-/* The server's suggestion, or the end of the URL that was asked for: mirrors redirect to names that mean nothing. */
+/*
+ * Returns the file name that the server suggests, or else the end of the requested URL. The final URL is not used,
+ * because mirrors redirect to meaningless names.
+ */
 static char *get_file_name(const Fetch *f, const char *url)
 {
         const char *slash;
@@ -277,23 +284,38 @@ static int query(Fetch *f, const char *url)
         return print_metadata(f, url);
 }
 
-static int configure(Fetch *f, json_object *order)
+static bool set_options(Fetch *f, json_object *order)
 {
         long verify = json_get_bool(order, "verify", true);
         CURL *c = f->curl;
+        const CURLcode results[] = {
+                curl_easy_setopt(c, CURLOPT_URL, json_get_string(order, "url")),
+                curl_easy_setopt(c, CURLOPT_PROXY, json_get_string(order, "proxy")),
+                curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, PROTOCOLS),
+                curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR, PROTOCOLS),
+                curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L),
+                curl_easy_setopt(c, CURLOPT_MAXREDIRS, 10L),
+                curl_easy_setopt(c, CURLOPT_SSL_VERIFYPEER, verify),
+                curl_easy_setopt(c, CURLOPT_SSL_VERIFYHOST, 2 * verify),
+                curl_easy_setopt(c, CURLOPT_FAILONERROR, 1L),
+                curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, 30L),
+                curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L),
+                curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, 60L),
+                curl_easy_setopt(c, CURLOPT_USERAGENT, "storaged/" STORAGED_VERSION),
+                curl_easy_setopt(c, CURLOPT_ERRORBUFFER, f->curl_error),
+                curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_data),
+                curl_easy_setopt(c, CURLOPT_WRITEDATA, f),
+        };
 
-        if (!c || curl_easy_setopt(c, CURLOPT_URL, json_get_string(order, "url")) ||
-            curl_easy_setopt(c, CURLOPT_PROXY, json_get_string(order, "proxy")) ||
-            curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, PROTOCOLS) ||
-            curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR, PROTOCOLS) ||
-            curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L) || curl_easy_setopt(c, CURLOPT_MAXREDIRS, 10L) ||
-            curl_easy_setopt(c, CURLOPT_SSL_VERIFYPEER, verify) ||
-            curl_easy_setopt(c, CURLOPT_SSL_VERIFYHOST, 2 * verify) || curl_easy_setopt(c, CURLOPT_FAILONERROR, 1L) ||
-            curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, 30L) || curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L) ||
-            curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, 60L) ||
-            curl_easy_setopt(c, CURLOPT_USERAGENT, "storaged/" STORAGED_VERSION) ||
-            curl_easy_setopt(c, CURLOPT_ERRORBUFFER, f->curl_error) ||
-            curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_data) || curl_easy_setopt(c, CURLOPT_WRITEDATA, f))
+        for (size_t i = 0; i < ELEMENTSOF(results); i++)
+                if (results[i] != CURLE_OK)
+                        return false;
+        return true;
+}
+
+static int configure(Fetch *f, json_object *order)
+{
+        if (!f->curl || !set_options(f, order))
                 return error_set(&f->err, -EINVAL, "can't set up libcurl");
         return 0;
 }
