@@ -7,6 +7,7 @@
 #include "base/str.h"
 #include "base/try.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
 
@@ -15,12 +16,11 @@
 
 static const char *name_state(const char *status)
 {
+        const bool has_copied_all = str_eq(status, "ready") || str_eq(status, "standby") || str_eq(status, "pending");
+
         if (!status)
                 return "none";
-        if (str_eq(status, "ready") || str_eq(status, "standby") || str_eq(status, "pending") ||
-            str_eq(status, "concluded"))
-                return status;
-        return "running";
+        return has_copied_all || str_eq(status, "concluded") ? status : "running";
 }
 
 static int read_status(Qmp *q, const char *id, json_object **ret, struct storaged_error *err)
@@ -33,13 +33,13 @@ static int read_status(Qmp *q, const char *id, json_object **ret, struct storage
 
         if (r < 0)
                 return r;
-        *ret = TEXTS("state", name_state(status), "error", json_get_string(job, "error"));
-        if (json_add_uint(*ret, "done", json_get_uint(job, "offset", 0)) < 0 ||
-            json_add_uint(*ret, "total", json_get_uint(job, "len", 0)) < 0 ||
-            json_add_uint(*ret, "speed", json_get_uint(job, "speed", 0)) < 0 ||
-            json_add_bool01(*ret, "mirror", str_eq(json_get_string(job, "type"), "mirror")) < 0)
-                return -ENOMEM;
-        return json_add_bool01(*ret, "full", is_paused && str_eq(json_get_string(job, "io-status"), "nospace"));
+        *ret = JSON_OBJECT(J_STRING("state", name_state(status)), J_STRING("error", json_get_string(job, "error")),
+                           J_UINT("done", json_get_uint(job, "offset", 0)),
+                           J_UINT("total", json_get_uint(job, "len", 0)),
+                           J_UINT("speed", json_get_uint(job, "speed", 0)),
+                           J_BOOL01("mirror", str_eq(json_get_string(job, "type"), "mirror")),
+                           J_BOOL01("full", is_paused && str_eq(json_get_string(job, "io-status"), "nospace")));
+        return 0;
 }
 
 static int act(Qmp *q, const char *op, json_object *args, struct storaged_error *err)
@@ -62,7 +62,9 @@ static int act(Qmp *q, const char *op, json_object *args, struct storaged_error 
         return qmp_call(q, command, request, NULL, err);
 }
 
-/* A job refuses each command in some of the states that it passes through. */
+/*
+ * A refused command is not an error, because a job refuses each command in some of the states that it passes through.
+ */
 int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err)
 {
         int r = str_eq(op, "job") ? 0 : act(q, op, args, err);

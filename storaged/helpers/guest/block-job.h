@@ -6,7 +6,7 @@
  */
 #include "helpers/guest/qmp.h"
 
-/* `args`: {"id", "speed"?} */
+/* Runs the operation `op` on a block job. `args` is {"id", "speed"?}. */
 int block_job_run(Qmp *q, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
 /* Repeats "pivot" or "abort" until it is accepted, and waits for the job's end. */
 int block_job_finish(Qmp *q, const char *op, const char *id, struct storaged_error *err);

@@ -17,7 +17,7 @@
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 
-/* --- who has them */
+/* --- finding the guests that use devices */
 
 typedef struct Users {
         json_object *devices;
@@ -30,14 +30,15 @@ static int add_device(void *userdata, const OpenFile *f)
         char device[GUEST_DEVICE_SIZE];
         Users *u = userdata;
 
-        if (!str_skip(f->path, "/dev/") || !guest_process_name_device(f->link, device) ||
-            (json_get(u->devices, device) && !open_file_is_written(f)))
+        if (!str_skip(f->path, "/dev/") || !guest_process_name_device(f->link, device))
+                return 0;
+        if (json_get(u->devices, device) && !open_file_is_written(f))
                 return 0;
         u->has_any = true;
         return json_add_uint(u->devices, device, u->index);
 }
 
-/* `path` may be NULL. */
+/* Adds the absolute path of a guest's socket to its row. `path` may be NULL. */
 static int add_socket(json_object *row, const char *key, const char *path)
 {
         AUTO(freep) char *whole = NULL;
@@ -70,15 +71,15 @@ int fill_find_users(const char *root, json_object **ret, struct storaged_error *
         json_object *devices = json_ensure(found, "devices", json_object_new_object);
         int r = processes && guests && devices ? guest_process_list_qemu(root, processes) : -ENOMEM;
 
-        JSON_EACH (process, processes)
-                r = r < 0 ? r : add_user(process, guests, devices);
+        for (size_t i = 0; r >= 0 && i < json_count_rows(processes); i++)
+                r = add_user(json_get_row(processes, i), guests, devices);
         if (r < 0)
                 return error_set(err, r, "can't list the running guests: %s", strerror(-r));
         *ret = TAKE(found);
         return 0;
 }
 
-/* --- asking */
+/* --- querying a guest */
 
 /* QEMU keeps a status only for a drive whose errors can pause the guest. */
 bool fill_never_pauses(json_object *block)
@@ -87,7 +88,10 @@ bool fill_never_pauses(json_object *block)
                (json_get_string(block, "qdev") ?: "")[0];
 }
 
-/* With rerror=stop it has a status all the same. QEMU tells the werror of a -device, but not that of a -drive. */
+/*
+ * Whether the drive's werror policy is "report" or "ignore". With rerror=stop, such a drive still has an I/O status.
+ * QMP shows the werror of a -device; for a -drive, the command line is searched.
+ */
 static bool reports_write_errors(Qmp *q, pid_t pid, json_object *block, const char *path)
 {
         AUTO_JSON *args = TEXTS("path", json_get_string(block, "qdev"), "property", "werror"), *answer = NULL;
@@ -107,10 +111,11 @@ static bool reports_write_errors(Qmp *q, pid_t pid, json_object *block, const ch
         return false;
 }
 
-/* The statistics of the node that writes to the drive's device: only its offsets are those of the device. */
+/* Returns the statistics of the node that writes to the drive's device. Only that node counts in device offsets. */
 static json_object *find_lowest(json_object *all_stats, json_object *block)
 {
-        const char *key = (json_get_string(block, "device") ?: "")[0] ? "device" : "qdev";
+        const char *device = json_get_string(block, "device") ?: "";
+        const char *key = device[0] ? "device" : "qdev";
         json_object *node = json_find_row(all_stats, key, json_get_string(block, key) ?: "");
 
         while (json_get(node, "parent"))
@@ -132,108 +137,107 @@ static int add_drive(Qmp *q, pid_t pid, json_object *block, json_object *node, j
         if (qemu_file_parse(json_get_string(medium, "file") ?: "", &file) < 0)
                 return -ENOMEM;
         path = json_get_string(file, "path") ?: "";
-        /* Any other path may be on a server that hangs. */
+        /* Only paths in /dev are examined, because any other path may be on a server that hangs. */
         if (!str_skip(path, "/dev/") || !guest_process_name_device(path, device) || !json_get(disks, device))
                 return 0;
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
-        row = json_ensure(rows, device, json_object_new_object);
-        if (json_add_uint(row, "end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)) < 0 ||
-            json_add_bool01(row, "cached",
-                            !json_get_bool(json_get(json_get(block, "inserted"), "cache"), "direct", false)) < 0 ||
-            (json_get_bool(json_get(disks, device), "policy", false) &&
-             json_add_bool01(row, "never-pauses",
-                             fill_never_pauses(block) || reports_write_errors(q, pid, block, path)) < 0) ||
-            json_add_bool01(row, "raw", str_eq(json_get_string(medium, "drv"), "raw")) < 0 ||
-            json_add_string(args, "node-name", name) < 0 || json_add_uint(args, "write-threshold", threshold) < 0)
-                return -ENOMEM;
+        row = json_checked(json_ensure(rows, device, json_object_new_object));
+        JSON_SET(row, J_UINT("end", json_get_uint(json_get(node, "stats"), "wr_highest_offset", 0)),
+                 J_BOOL01("cached", !json_get_bool(json_get(medium, "cache"), "direct", false)),
+                 J_IF(json_get_bool(json_get(disks, device), "policy", false),
+                      J_BOOL01("never-pauses", fill_never_pauses(block) || reports_write_errors(q, pid, block, path))),
+                 J_BOOL01("raw", str_eq(json_get_string(medium, "drv"), "raw")));
+        JSON_SET(args, J_STRING("node-name", name), J_UINT("write-threshold", threshold));
         if (threshold == 0)
                 return 0;
         TRY(qmp_call(q, "block-set-write-threshold", args, NULL, err));
         return json_add_string(row, "alert", name);
 }
 
-int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err)
+static int query_guest(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *answer = json_object_new_object(), *status = NULL, *blocks = NULL, *stats = NULL;
         json_object *rows = json_ensure(answer, "disks", json_object_new_object);
         const char *socket = json_get_string(guest, "qmp");
         AUTO(qmp_freep) Qmp *q = NULL;
-        int r = socket ? qmp_new(&q, socket, (pid_t) json_get_int(guest, "pid", 0), err)
-                       : error_set(err, -ENOTSOCK, "it has no QMP socket");
+        const pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
 
-        /* The state first: if it is paused, the offsets include the write that has failed. */
-        r = r ?: qmp_call(q, "query-status", NULL, &status, err);
-        r = r ?: qmp_call(q, "query-block", NULL, &blocks, err);
-        r = r ?: stack_mend_names(q, blocks, err);
-        r = r ?: qmp_call(q, "query-blockstats", NULL, &stats, err);
+        if (!socket)
+                return error_set(err, -ENOTSOCK, "it has no QMP socket");
+        TRY(qmp_new(&q, socket, pid, err));
+        /* Read the state first: if the guest is paused, the offsets then include the write that has failed. */
+        TRY(qmp_call(q, "query-status", NULL, &status, err));
+        TRY(qmp_call(q, "query-block", NULL, &blocks, err));
+        TRY(stack_fix_names(q, blocks, err));
+        TRY(qmp_call(q, "query-blockstats", NULL, &stats, err));
         JSON_EACH (block, blocks)
-                r = r
-                            ?: add_drive(q, (pid_t) json_get_int(guest, "pid", 0), block, find_lowest(stats, block),
-                                         disks, rows, err);
-        r = r ?: json_add_string(answer, "state", json_get_string(status, "status"));
-        r = r ?: json_add_bool01(answer, "failed", qmp_has_failed_disk(blocks));
-        if (r < 0)
-                return guest_process_has_ended(guest, 0) ? error_set(err, -ESRCH, "it is no longer running") : r;
+                TRY(add_drive(q, pid, block, find_lowest(stats, block), disks, rows, err));
+        JSON_SET(answer, J_STRING("state", json_get_string(status, "status")),
+                 J_BOOL01("failed", qmp_has_failed_disk(blocks)));
         *ret = TAKE(answer);
         return 0;
 }
 
-/* --- listening */
+int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err)
+{
+        int r = query_guest(guest, disks, ret, err);
 
-typedef struct Line {
+        if (r < 0 && guest_process_has_ended(guest, 0))
+                return error_set(err, -ESRCH, "it is no longer running");
+        return r;
+}
+
+/* --- listening for events */
+
+typedef struct Listener {
         char *path;
-        Qmp *qmp; /* NULL: it has ended */
+        Qmp *qmp; /* NULL once the connection has ended */
         bool is_answered;
-} Line;
+} Listener;
 
-static VEC(Line) lines;
+static VEC(Listener) listeners;
 
-/* Removes those from `sockets` that have a line. */
-static int update_lines(json_object *sockets)
+/* Connects to new `sockets`, and closes unwanted connections. Removes the already connected paths from `sockets`. */
+static void update_listeners(json_object *sockets)
 {
         size_t n = 0;
 
-        VEC_EACH (line, &lines) {
-                if (line->qmp && json_get(sockets, line->path)) {
-                        json_object_object_del(sockets, line->path);
-                        lines.items[n++] = *line;
+        VEC_EACH (listener, &listeners) {
+                if (listener->qmp && json_get(sockets, listener->path)) {
+                        json_object_object_del(sockets, listener->path);
+                        listeners.items[n++] = *listener;
                 } else {
-                        (void) qmp_free(line->qmp);
-                        free(line->path);
+                        (void) qmp_free(listener->qmp);
+                        free(listener->path);
                 }
         }
-        lines.n = n;
+        listeners.n = n;
         json_object_object_foreach (sockets, path, pid) {
-                AUTO(freep) char *copy = strdup(path);
-                AUTO(qmp_freep) Qmp *q = NULL;
+                Qmp *q = NULL;
 
-                if (qmp_new_listener(&q, path, json_object_get_int(pid)) < 0)
-                        continue;
-                if (!copy || VEC_PUSH(&lines, ((Line) { copy, q })) < 0)
-                        return -ENOMEM;
-                (void) TAKE(copy), (void) TAKE(q);
+                if (qmp_new_listener(&q, path, json_object_get_int(pid)) >= 0)
+                        VEC_APPEND(&listeners, ((Listener) { xstrdup(path), q }));
         }
-        return 0;
 }
 
-static int read_line(Line *line, json_object *events)
+static int read_events(Listener *listener, json_object *events)
 {
         for (;;) {
                 AUTO_JSON *message = NULL;
-                int r = qmp_take_message(line->qmp, &message);
+                int r = qmp_take_message(listener->qmp, &message);
                 const char *event = json_get_string(message, "event");
                 bool is_threshold = str_eq(event, "BLOCK_WRITE_THRESHOLD");
                 json_object *data = json_get(message, "data"), *row;
 
                 if (r < 0 && r != -ETIMEDOUT)
-                        line->qmp = qmp_free(line->qmp);
+                        listener->qmp = qmp_free(listener->qmp);
                 if (r < 0)
                         return 0;
-                line->is_answered |= json_get(message, "return") != NULL;
+                listener->is_answered |= json_get(message, "return") != NULL;
                 if (!is_threshold && !str_eq(event, "STOP"))
                         continue;
                 row = json_push_object(events);
-                JSON_SET(row, J_STRING("source", line->path), J_STRING("alert", json_get_string(data, "node-name")),
+                JSON_SET(row, J_STRING("source", listener->path), J_STRING("alert", json_get_string(data, "node-name")),
                          J_UINT("end",
                                 json_get_uint(data, "write-threshold", 0) + json_get_uint(data, "amount-exceeded", 0)));
         }
@@ -244,20 +248,22 @@ int fill_listen(json_object *sockets, json_object **ret, struct storaged_error *
         AUTO_JSON *answer = json_object_new_object();
         json_object *events = json_ensure(answer, "events", json_object_new_array);
         json_object *heard = json_ensure(answer, "heard", json_object_new_object);
-        int r = sockets ? update_lines(sockets) : 0;
-        AUTO(freep) struct pollfd *fds = calloc(lines.n + 1, sizeof(*fds));
+        AUTO(freep) struct pollfd *fds = NULL;
+        int r = 0;
 
-        if (r < 0 || !fds)
-                return error_set(err, -ENOMEM, "out of memory");
-        for (size_t i = 0; i < lines.n; i++)
-                fds[i] = (struct pollfd) { .fd = qmp_get_fd(lines.items[i].qmp), .events = POLLIN };
-        (void) poll(fds, lines.n, FILL_LISTEN_MS);
-        for (size_t i = 0; r >= 0 && i < lines.n; i++) {
-                Line *line = &lines.items[i];
+        (void) err;
+        if (sockets)
+                update_listeners(sockets);
+        fds = xcalloc(listeners.n, sizeof(*fds));
+        for (size_t i = 0; i < listeners.n; i++)
+                fds[i] = (struct pollfd) { .fd = qmp_get_fd(listeners.items[i].qmp), .events = POLLIN };
+        (void) poll(fds, listeners.n, FILL_LISTEN_MS);
+        for (size_t i = 0; r >= 0 && i < listeners.n; i++) {
+                Listener *listener = &listeners.items[i];
 
-                r = fds[i].revents ? read_line(line, events) : 0;
-                if (r >= 0 && line->qmp && line->is_answered)
-                        r = json_add_bool01(heard, line->path, true);
+                r = fds[i].revents ? read_events(listener, events) : 0;
+                if (r >= 0 && listener->qmp && listener->is_answered)
+                        r = json_add_bool01(heard, listener->path, true);
         }
         if (r >= 0)
                 *ret = TAKE(answer);

@@ -7,12 +7,16 @@
 
 #define FILL_LISTEN_MS 3000
 
-/* {"guests": [QEMU processes, with "qmp"? and "events"?], "devices": {DEVICE: the index of its guest}} */
+/*
+ * Finds the guests that have block devices open. Returns {"guests": [QEMU processes, with "qmp"? and "events"?],
+ * "devices": {DEVICE: the index of its guest}}.
+ */
 int fill_find_users(const char *root, json_object **ret, struct storaged_error *err);
 /*
- * `disks` is {DEVICE: {"threshold": set unless it is 0, "policy": "never-pauses" is wanted}}. Returns {"state",
- * "disks": {DEVICE: {"end", "never-pauses"?, "alert"?: its name in events}}} for the top layers of writable drives.
- * libvirt also reports lower layers, with "above": the size of their overlays.
+ * Asks a guest how far it has written, and sets its write thresholds. `disks` is {DEVICE: {"threshold": 0 sets none,
+ * "policy": whether to report "never-pauses"}}. Returns {"state", "disks": {DEVICE: {"end", "never-pauses"?, "alert"?:
+ * the disk's name in events}}} for the top layers of writable drives. libvirt also reports lower layers, with "above":
+ * the size of their overlays.
  */
 int fill_ask(json_object *guest, json_object *disks, json_object **ret, struct storaged_error *err);
 /*

@@ -12,9 +12,11 @@
 #include "base/fs.h"
 #include "base/macro.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/lookup.h"
 #include "wire/image/image.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define TAR_BLOCK 512
@@ -35,7 +37,10 @@ static ssize_t read_window(void *window, void *buf, size_t n, uint64_t offset)
         return got < 0 ? -errno : got;
 }
 
-/* Otherwise the archive is compressed, or the member is sparse or has a long name. */
+/*
+ * Whether a plain tar header precedes the window. If not, the archive is compressed, or the member is sparse or has a
+ * long name.
+ */
 static bool follows_plain_header(const Window *w)
 {
         char header[TAR_BLOCK + 1] = "";
@@ -73,7 +78,10 @@ static const char *find_magic(Window *w)
         return NULL;
 }
 
-/* `qemu-img check` does not notice this, and QEMU reads zeroes instead of the missing blocks. */
+/*
+ * Whether a VDI image is shorter than its header says. `qemu-img check` does not notice that, and QEMU reads zeroes
+ * instead of the missing blocks.
+ */
 static bool is_truncated_vdi(Window *w, uint64_t file_size)
 {
         enum { SIGNATURE = 16, DATA_OFFSET = 86, BLOCK_BYTES = 94, N_ALLOCATED = 97, N_WORDS };
@@ -106,7 +114,7 @@ static int find_writer(void *file, const OpenFile *f)
         return find_reader(file, f) && open_file_is_written(f) ? f->pid : 0;
 }
 
-/* By a mount, another device or a loop device. */
+/* Whether a mount, another device or a loop device uses the file. */
 static bool is_held_by_kernel(const Lookup *file)
 {
         AUTO(globfree) glob_t loops = { 0 };
@@ -125,7 +133,7 @@ static bool is_held_by_kernel(const Lookup *file)
         return false;
 }
 
-/* A device has no time of its last write, but the kernel counts its sectors. */
+/* Returns a number that changes with each write: a file's mtime, or a device's count of written sectors. */
 static uint64_t get_version(const struct stat *st)
 {
         AUTO(strlist_deinit) StrList counts = STRLIST_INIT;
@@ -156,36 +164,29 @@ int image_file_inspect(json_object *args, json_object **ret, struct storaged_err
         AUTO(closep) int fd = -EBADF;
         Window window = { .offset = json_get_uint(args, "offset", 0) };
         ImageInfo info;
-        int writer, r;
+        int writer;
 
         if (stat(path, &file.st) < 0 || !(file.real = realpath(path, NULL)))
                 return error_set(err, -errno, "can't read %s: %m", path);
         if (!S_ISREG(file.st.st_mode) && !S_ISBLK(file.st.st_mode))
                 return error_set(err, -EINVAL, "%s is neither a file nor a block device", path);
         window.fd = fd = open(path, O_RDONLY | O_CLOEXEC);
-        if (fd < 0 || fstat(fd, &file.st) < 0) /* opening it makes NFS ask the server */
+        if (fd < 0 || fstat(fd, &file.st) < 0) /* open() makes NFS fetch fresh attributes */
                 return error_set(err, -errno, "can't read %s: %m", path);
         if (window.offset > 0 && !follows_plain_header(&window))
                 return error_set(err, -EINVAL, "can't read a disk inside %s: unpack it with `tar -xf`", path);
-        *ret = json_object_new_object();
-        writer = procfs_each_file(find_writer, &file);
-        r = writer > 0 ? json_add_uint(*ret, "writer", (uint64_t) writer) : writer;
+        *ret = json_empty_object();
+        writer = TRY(procfs_each_file(find_writer, &file));
+        JSON_SET(*ret, J_IF(writer > 0, J_UINT("writer", (uint64_t) writer)));
         JSON_EACH (name, json_get(args, "names"))
-                if (r >= 0 && is_same(&file.st, json_object_get_string(name)))
-                        r = json_add_bool01(json_ensure(*ret, "same", json_object_new_object),
-                                            json_object_get_string(name), true);
-        if (r < 0 || json_add_uint(*ret, "ctime", get_version(&file.st)) < 0 ||
-            json_add_uint(*ret, "file-size", (uint64_t) file.st.st_size) < 0 ||
-            json_add_bool01(*ret, "device", S_ISBLK(file.st.st_mode)) < 0 ||
-            json_add_bool01(*ret, "truncated", is_truncated_vdi(&window, (uint64_t) file.st.st_size)) < 0 ||
-            json_add_bool01(*ret, "archive", is_archive(&window)) < 0 ||
-            json_add_string(*ret, "resembles", find_magic(&window)) < 0 ||
-            json_add_bool01(*ret, "network", is_on_network(fd)) < 0 ||
-            json_add_bool01(*ret, "mounted", is_held_by_kernel(&file)) < 0) {
-                if (r < 0)
-                        return r;
-                return -ENOMEM;
-        }
+                if (is_same(&file.st, json_object_get_string(name)))
+                        TRY(json_add_bool01(json_ensure(*ret, "same", json_object_new_object),
+                                            json_object_get_string(name), true));
+        JSON_SET(*ret, J_UINT("ctime", get_version(&file.st)), J_UINT("file-size", (uint64_t) file.st.st_size),
+                 J_BOOL01("device", S_ISBLK(file.st.st_mode)),
+                 J_BOOL01("truncated", is_truncated_vdi(&window, (uint64_t) file.st.st_size)),
+                 J_BOOL01("archive", is_archive(&window)), J_STRING("resembles", find_magic(&window)),
+                 J_BOOL01("network", is_on_network(fd)), J_BOOL01("mounted", is_held_by_kernel(&file)));
         return json_add_bool01(*ret, "refers",
                                image_probe(read_window, &window, &info) < 0 || image_refers_to_files(&info));
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A raw image is never taken for anything else: its guest could have written any header into it. */
+/* Reads image headers. A raw image is never probed, because its guest could have written any header into it. */
 #include "helpers/guest/layers.h"
 
 #include <fcntl.h>
@@ -13,6 +13,7 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/macro.h"
@@ -22,16 +23,17 @@
 #include "wire/domain-xml.h"
 #include "wire/guest.h"
 #include "wire/image/image.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/traits.h"
 
-#define DEPTH_MAX 256 /* ends a chain that is a circle */
+#define DEPTH_MAX 256 /* ends a backing chain that loops */
 #define OPEN_FLAGS (O_CLOEXEC | O_NOCTTY | O_NONBLOCK)
 #define ANONYMOUS_UID 65534
 #define SUBDIRECTORIES_MAX 3
 #define FLUSH_NS UINT64_C(2000000000)
 #define NS_PER_S UINT64_C(1000000000)
-#define TREE_USEC (2 * USEC_PER_SEC) /* a share may also hold millions of other files */
+#define TREE_USEC (2 * USEC_PER_SEC) /* limits the search of a share, which may hold millions of files */
 
 static ssize_t read_at(void *userdata, void *buf, size_t n, uint64_t offset)
 {
@@ -59,11 +61,11 @@ static int open_as_owner_of(const struct stat *st, const char *path, int flags)
         (void) setfsuid(geteuid());
         (void) setfsgid(getegid());
         (void) setgroups(0, NULL);
-        (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* the change of user has cleared it */
+        (void) prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user has cleared this setting */
         return fd;
 }
 
-/* With root_squash, an NFS server may let only QEMU's user read its disks. */
+/* Opens an image, as its owner if root is refused. With root_squash, NFS may let only QEMU's user read its disks. */
 static int open_image(const char *path, const struct stat *st)
 {
         int fd = open(path, O_RDONLY | OPEN_FLAGS);
@@ -85,9 +87,10 @@ int layers_check_access(const char *path, const char *model, bool writes, struct
 {
         struct stat st;
 
-        /* The anonymous user's files are those of a squashed root. */
-        if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID ||
-            !layers_is_denied(path, st.st_uid, st.st_gid, writes))
+        /* A file of the anonymous user counts as root's, because NFS maps root to that user. */
+        if (stat(model, &st) < 0 || st.st_uid == 0 || st.st_uid == ANONYMOUS_UID)
+                return 0;
+        if (!layers_is_denied(path, st.st_uid, st.st_gid, writes))
                 return 0;
         return error_set(err, -EPERM,
                          "the guest could not start on %s: the storage can't keep its owner, and user %u, who "
@@ -95,14 +98,19 @@ int layers_check_access(const char *path, const char *model, bool writes, struct
                          path, st.st_uid, model, st.st_uid);
 }
 
-/* Without a format, QEMU guesses it from the content. Devices are left alone: an open one can't be deactivated. */
+/*
+ * Reads the header of an image file. Without a `format` it probes the content, as QEMU does. Devices are not opened,
+ * because an open device can't be deactivated.
+ */
 static int read_header(const char *path, const char *format, ImageInfo *ret, StrList *data_files)
 {
         AUTO(closep) int fd = -EBADF;
         struct stat st;
         int r;
 
-        if (str_eq(format, "raw") || path[0] != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+        if (str_eq(format, "raw") || path[0] != '/')
+                return -EINVAL;
+        if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
                 return -EINVAL;
         fd = open_image(path, &st);
         if (fd < 0)
@@ -115,16 +123,17 @@ static int read_header(const char *path, const char *format, ImageInfo *ret, Str
         return r >= 0 && ret->has_extents ? image_vmdk_extents(read_at, &fd, add_name, data_files) : r;
 }
 
-/* A name in a header is relative to the directory of its image, unless it has a protocol. */
+/* Resolves a name in the header of `image`. The name is relative to the image's directory, unless it has a protocol. */
 static char *resolve(const char *image, const char *name)
 {
         AUTO(freep) char *joined = NULL;
+        char *real;
 
         if (name[0] == '/' || name[strcspn(name, ":/")] == ':')
-                return strdup(name);
-        if (str_printf(&joined, "%.*s/%s", (int) (strrchr(image, '/') - image), image, name) < 0)
-                return NULL;
-        return realpath(joined, NULL) ?: TAKE(joined);
+                return xstrdup(name);
+        joined = xasprintf("%.*s/%s", (int) (strrchr(image, '/') - image), image, name);
+        real = realpath(joined, NULL);
+        return real ?: TAKE(joined);
 }
 
 static int add_layer(json_object *places, const char *role, const char *name, json_object *layers)
@@ -132,7 +141,7 @@ static int add_layer(json_object *places, const char *role, const char *name, js
         json_object *layer;
 
         if (name && !json_is_utf8(name, strlen(name)))
-                return 0; /* no volume has such a name */
+                return 0; /* the name of a volume is always UTF-8 */
         layer = json_push_object(layers);
         if (!name || json_add_string(layer, "role", role) < 0 ||
             json_add_bool01(layer, "readonly", str_eq(role, "backing")) < 0)
@@ -140,7 +149,7 @@ static int add_layer(json_object *places, const char *role, const char *name, js
         return place_describe(places, name, layer);
 }
 
-/* If the volume itself is a symbolic link, its target is a layer. A link elsewhere has been resolved to the volume. */
+/* If the volume itself is a symbolic link, adds its target as a layer. Links to the volume are resolved already. */
 static int follow_link(json_object *places, const char *volid, json_object *layers)
 {
         struct stat st;
@@ -186,7 +195,10 @@ static int add_chain(json_object *places, json_object *disk, json_object *layers
         return r;
 }
 
-/* The disks of a request are on one storage. Hanging on it would cost the whole timeout, and this process. */
+/*
+ * Whether the storage of the disks hangs; all disks of a request are on one storage. Reading from it would use up the
+ * request's timeout, and block this process.
+ */
 static bool is_storage_silent(json_object *places, json_object *disks)
 {
         const char *volid = json_get_string(json_get_row(disks, 0), "volume");
@@ -215,7 +227,7 @@ int layers_find(json_object *places, json_object *disks, json_object **ret)
 
 /* --- all images in a directory */
 
-/* The storage takes care of what it has built itself, and knows it by the name in the header. */
+/* Whether the backing file's name shows a snapshot or linked clone that the storage has made, and manages itself. */
 static bool is_storages_own(const char *image, const char *backing)
 {
         const char *name = strrchr(image, '/') + 1, *below = volid_get_file_name(backing);
@@ -261,7 +273,10 @@ static int add_image(const char *path, json_object *rows)
         return r;
 }
 
-/* Hidden files are the storage's temporary ones. What is in a raw image or a container is up to its guest. */
+/*
+ * Whether to skip an entry. Hidden files are the storage's temporary files, and a guest controls the content of a raw
+ * image or a container.
+ */
 static bool is_ignored(const char *name)
 {
         return name[0] == '.' || str_ends_with(name, ".raw") || str_ends_with(name, ".subvol");
@@ -296,8 +311,8 @@ int layers_find_overlays(const char *dir, json_object **ret, struct storaged_err
 
 /* --- images that may have replaced a disk */
 
-/* A link is not followed: it may lead to a mount that hangs. */
-static int look(const char *path, struct statx *ret)
+/* Reads fresh attributes of a file. A link is not followed, because it may lead to a mount that hangs. */
+static int stat_fresh(const char *path, struct statx *ret)
 {
         const unsigned mask = STATX_TYPE | STATX_MTIME | STATX_BTIME | STATX_NLINK | STATX_SIZE;
 
@@ -309,22 +324,25 @@ static uint64_t to_ns(struct statx_timestamp t)
         return (uint64_t) t.tv_sec * NS_PER_S + t.tv_nsec;
 }
 
-/* 0 unless it is a regular file. */
+/* Returns the time of the last write, or 0 unless the path is a regular file. */
 static uint64_t get_mtime_ns(const char *path)
 {
         struct statx st;
 
-        return look(path, &st) < 0 || !S_ISREG(st.stx_mode) ? 0 : to_ns(st.stx_mtime);
+        return stat_fresh(path, &st) < 0 || !S_ISREG(st.stx_mode) ? 0 : to_ns(st.stx_mtime);
 }
 
-/* Not every file system keeps that time, which is no later than the last write. */
+/* Returns the file's creation time. If the file system keeps none, the last write serves as an upper bound. */
 static uint64_t get_birth_s(const struct statx *st)
 {
         return (uint64_t) (st->stx_mask & STATX_BTIME && st->stx_btime.tv_sec > 0 ? st->stx_btime : st->stx_mtime)
                 .tv_sec;
 }
 
-/* 1 or 0. A pool has the files of all guests, so an unreadable one counts only if it is named like an overlay. */
+/*
+ * Returns 1 if `path` is built on `image`, else 0. A pool has the files of all guests, so an unreadable file is an
+ * error only if it is named like an overlay.
+ */
 static int is_overlay_of(const char *path, const char *image)
 {
         AUTO_JSON *rows = json_object_new_array();
@@ -343,16 +361,19 @@ static int is_overlay_of(const char *path, const char *image)
 /* The search for the images that are newer than a disk. */
 typedef struct Search {
         const char *image;
-        const char *base; /* what the image is built on; or NULL */
-        uint64_t bytes;   /* its size for the guest; 0: copies are not wanted */
+        const char *base; /* the image's backing file, or NULL */
+        uint64_t bytes;   /* the image's virtual size; 0 if copies are not wanted */
         uint64_t since_ns, deadline_usec;
-        uint64_t written_s, born_s; /* a file with another name that is older is somebody else's */
-        uint64_t lost_s;            /* so is a copy that is younger */
+        uint64_t written_s, born_s; /* files written or created earlier count only if named after the image */
+        uint64_t lost_s;            /* a copy that was created after this time is unrelated */
         json_object *except, *copies;
         StrList *overlays;
 } Search;
 
-/* The folders of other guests, backups and templates may be many, and a container's is its own. */
+/*
+ * Whether to search the entry `name`. The folders of other guests, backups and templates are skipped because they may
+ * be many, and a container's folder because it belongs to the container.
+ */
 static bool may_hold_overlays(const Search *s, const char *dir, const char *name)
 {
         if (str_ends_with(dir, "/images") && !name[strspn(name, "0123456789")])
@@ -360,7 +381,7 @@ static bool may_hold_overlays(const Search *s, const char *dir, const char *name
         return !str_eq(name, "dump") && !str_eq(name, "template") && !str_eq(name, "private");
 }
 
-/* The size for the guest, and in *ret_base the backing file or NULL. */
+/* Returns the image's virtual size, and stores its backing file or NULL in *ret_base. */
 static uint64_t measure(const char *path, const char *format, uint64_t length, char **ret_base)
 {
         AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
@@ -372,7 +393,10 @@ static uint64_t measure(const char *path, const char *format, uint64_t length, c
         return info.bytes ?: length;
 }
 
-/* Whether `guest export` has written the file. Its definition names it in double quotes, which libvirt never uses. */
+/*
+ * Whether `guest export` has written the file. The exported definition then has the file's name in double quotes, which
+ * libvirt never uses.
+ */
 static bool is_exported(const char *path)
 {
         const char *name = strrchr(path, '/');
@@ -384,13 +408,14 @@ static bool is_exported(const char *path)
         return fs_read_file(definition, DOMAIN_STATUS_MAX, &xml, NULL) >= 0 && strstr(xml, mention);
 }
 
-/* What `virsh blockcopy` makes: an image of the same size, with all layers or only the top one. */
+/* Whether `virsh blockcopy` may have made the file: an image of the disk's size, with all layers or only the top. */
 static bool may_be_copy(const Search *s, const char *path, const struct statx *st)
 {
         AUTO(freep) char *base = NULL;
 
-        if (s->bytes == 0 || str_eq(path, s->image) || !json_is_utf8(path, strlen(path)) ||
-            (st->stx_mask & STATX_BTIME && get_birth_s(st) > s->lost_s))
+        if (s->bytes == 0 || str_eq(path, s->image) || !json_is_utf8(path, strlen(path)))
+                return false;
+        if (st->stx_mask & STATX_BTIME && get_birth_s(st) > s->lost_s)
                 return false;
         return (measure(path, NULL, st->stx_size, &base) == s->bytes || st->stx_size == s->bytes) &&
                (!base || str_eq(base, s->base)) && !is_exported(path);
@@ -399,30 +424,32 @@ static bool may_be_copy(const Search *s, const char *path, const struct statx *s
 static int examine(const Search *s, const char *path, const struct statx *st)
 {
         const bool is_recent = (uint64_t) st->stx_mtime.tv_sec >= s->written_s && get_birth_s(st) >= s->born_s;
-        int r;
 
-        if (to_ns(st->stx_mtime) < s->since_ns || strlist_has(s->overlays, path) ||
-            (!is_recent && !file_has_same_stem(path, s->image)))
+        if (to_ns(st->stx_mtime) < s->since_ns || strlist_has(s->overlays, path))
                 return 0;
-        r = is_ignored(volid_get_file_name(path)) ? 0 : is_overlay_of(path, s->image);
-        if (r != 0) {
-                if (r < 0)
-                        return r;
+        if (!is_recent && !file_has_same_stem(path, s->image))
+                return 0;
+        if (!is_ignored(volid_get_file_name(path)) && TRY(is_overlay_of(path, s->image)) > 0)
                 return strlist_adds(s->overlays, path);
-        }
         return is_recent && may_be_copy(s, path, st) ? json_push_unique(s->copies, path) : 0;
 }
 
-/* No file is younger than its directory. One with two links has no subdirectories, if the file system counts them. */
-static bool may_have_news(const Search *s, const char *parent, const struct statx *dir)
+/*
+ * Whether a directory may contain recently created files. No file is younger than its directory's mtime. A directory
+ * with two links has no subdirectories, if the file system counts them.
+ */
+static bool may_have_new_files(const Search *s, const char *parent, const struct statx *dir)
 {
         struct statx above;
 
-        return dir->stx_nlink != 2 || (uint64_t) dir->stx_mtime.tv_sec >= s->born_s || look(parent, &above) < 0 ||
+        return dir->stx_nlink != 2 || (uint64_t) dir->stx_mtime.tv_sec >= s->born_s || stat_fresh(parent, &above) < 0 ||
                above.stx_nlink <= 2;
 }
 
-/* It goes on after a failure, and returns the first. -ETIMEDOUT: at the deadline. */
+/*
+ * Searches a directory, and `levels` of subdirectories. Continues after an error, and returns the first error. Returns
+ * -ETIMEDOUT at the deadline.
+ */
 static int search_directory(const Search *s, const char *dir, unsigned levels)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -435,27 +462,33 @@ static int search_directory(const Search *s, const char *dir, unsigned levels)
 
                 if (now_usec() > s->deadline_usec)
                         return -ETIMEDOUT;
-                if ((*name)[0] == '.' || str_ends_with(*name, ".subvol") || json_get(s->except, *name) ||
-                    !may_hold_overlays(s, dir, *name))
+                if ((*name)[0] == '.' || str_ends_with(*name, ".subvol"))
                         continue;
-                n = str_printf(&path, "%s/%s", dir, *name) ?: look(path, &st);
-                if (n >= 0 && S_ISREG(st.stx_mode))
-                        n = examine(s, path, &st);
-                else if (n >= 0 && S_ISDIR(st.stx_mode) && levels > 0 && may_have_news(s, dir, &st))
-                        n = search_directory(s, path, levels - 1);
-                r = r ?: n == -ENOENT || n == -EACCES ? 0 : n;
+                if (json_get(s->except, *name) || !may_hold_overlays(s, dir, *name))
+                        continue;
+                path = xasprintf("%s/%s", dir, *name);
+                n = stat_fresh(path, &st);
+                if (n >= 0) {
+                        if (S_ISREG(st.stx_mode))
+                                n = examine(s, path, &st);
+                        else if (S_ISDIR(st.stx_mode) && levels > 0 && may_have_new_files(s, dir, &st))
+                                n = search_directory(s, path, levels - 1);
+                }
+                if (r == 0 && n != -ENOENT && n != -EACCES)
+                        r = n;
         }
         return r;
 }
 
-/* If the tree is a second mount of a directory above the image, its files go by the paths that the guest uses. */
+/*
+ * Searches one tree. If the tree is a second mount of a directory above the image, that directory is searched instead,
+ * so that the results have the paths that the guest uses.
+ */
 static int search_tree(const Search *s, const Lookup *top)
 {
-        AUTO(freep) char *dir = strdup(path_is_local(s->image) ? s->image : "");
+        AUTO(freep) char *dir = xstrdup(path_is_local(s->image) ? s->image : "");
         struct stat st;
 
-        if (!dir)
-                return -ENOMEM;
         for (char *slash; (slash = strrchr(dir, '/'));) {
                 *slash = '\0';
                 if (stat(dir, &st) == 0 && st.st_dev == top->st.st_dev && st.st_ino == top->st.st_ino)
@@ -479,13 +512,15 @@ static int search_trees(Search *s, json_object *args, json_object *answer)
         return 0;
 }
 
-/* Adds all but the overlays to `answer`. */
+/* Lists the image's newer overlays in `ret`, and adds the other results of the search to `answer`. */
 static int list_newer(const char *image, json_object *args, json_object *answer, StrList *ret)
 {
         AUTO(freep) char *dir = NULL, *base = NULL;
         struct statx st = { 0 };
-        const bool is_file = path_is_local(image) && !path_is_device(image) && look(image, &st) >= 0;
-        /* The cluster file system keeps whole seconds, so within that second only the image's own time tells the order.
+        const bool is_file = path_is_local(image) && !path_is_device(image) && stat_fresh(image, &st) >= 0;
+        /*
+         * "after" has whole seconds, as the cluster file system keeps them. Within that second, only the image's own
+         * mtime shows the order.
          */
         const uint64_t after_ns = (json_get_uint(args, "after", 0) + !is_file) * NS_PER_S;
         Search s = { image,
@@ -503,16 +538,17 @@ static int list_newer(const char *image, json_object *args, json_object *answer,
                 s.bytes = is_file ? measure(image, json_get_string(args, "format"), st.stx_size, &base)
                                   : json_get_uint(args, "size", 0);
         s.base = base;
-        if (r >= 0 && is_file)
-                r = str_printf(&dir, "%.*s", (int) (strrchr(image, '/') - image), image)
-                            ?: search_directory(&s, dir, 0);
+        if (r >= 0 && is_file) {
+                dir = xstrndup(image, (size_t) (strrchr(image, '/') - image));
+                r = search_directory(&s, dir, 0);
+        }
         TRY(search_trees(&s, args, answer));
         return r;
 }
 
 /*
- * libvirt names a snapshot by replacing the suffix of its base. Any other overlay may be a clone, or the scratch file
- * of a backup, which holds old data and by default has a suffix appended.
+ * Whether the overlay is named like a snapshot of libvirt, which replaces the suffix of the base. Any other overlay may
+ * be a clone, or a backup's scratch file, which holds old data and by default has a suffix appended.
  */
 static bool is_snapshot_of(const char *overlay, const char *image)
 {
@@ -521,34 +557,36 @@ static bool is_snapshot_of(const char *overlay, const char *image)
 }
 
 /*
- * A base is flushed just after its overlay is made. One in another folder is a template, which may have been touched,
- * so it counts only while args["patient"]. A device has no time.
+ * Reports a backing file that was written after the image, or a backing device, which has no mtime. FLUSH_NS allows for
+ * the flush of a base just after its overlay is made. A base in another folder is a template, which may have been
+ * touched, so it counts only with args["patient"].
  */
 static int check_bases(const char *image, json_object *args, json_object *answer)
 {
         const uint64_t since_ns = MAX(json_get_uint(args, "after", 0) * NS_PER_S, get_mtime_ns(image)) + FLUSH_NS;
         const size_t n_dir = (size_t) (volid_get_file_name(image) - image);
-        AUTO(freep) char *layer = strdup(image);
+        const bool is_patient = json_get_bool(args, "patient", false);
+        AUTO(freep) char *layer = xstrdup(image);
         ImageInfo info = { 0 };
 
-        for (unsigned i = 0; layer && i < DEPTH_MAX; i++) {
+        for (unsigned i = 0; i < DEPTH_MAX; i++) {
                 AUTO(strlist_deinit) StrList data_files = STRLIST_INIT;
                 AUTO(freep) char *above = TAKE(layer);
 
-                if (is_ignored(above) || read_header(above, info.backing_format, &info, &data_files) < 0 ||
-                    !info.backing[0] || is_storages_own(above, info.backing))
+                if (is_ignored(above) || read_header(above, info.backing_format, &info, &data_files) < 0)
+                        return 0;
+                if (!info.backing[0] || is_storages_own(above, info.backing))
                         return 0;
                 layer = resolve(above, info.backing);
-                if (layer && (!path_is_local(layer) || path_is_device(layer)))
+                if (!path_is_local(layer) || path_is_device(layer))
                         return json_add_bool01(answer, "timeless-base", true);
-                if (layer && (strncmp(layer, image, n_dir) == 0 || json_get_bool(args, "patient", false)) &&
-                    get_mtime_ns(layer) > since_ns)
+                if ((strncmp(layer, image, n_dir) == 0 || is_patient) && get_mtime_ns(layer) > since_ns)
                         return json_add_bool01(answer, "newer-base", true);
         }
         return 0;
 }
 
-/* Outside the shared storages, this node may have a file of its own with that name. */
+/* Whether the path is on a shared storage. Elsewhere, this node may have an unrelated file of the same name. */
 static bool is_shared(const char *real, json_object *args)
 {
         JSON_EACH (tree, json_get(args, "trees")) {
@@ -574,7 +612,7 @@ static bool is_up_to_date(const char *image, const char *other, json_object *arg
 int layers_find_newer(json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *image = json_get_string(args, "path") ?: "", *mirror = json_get_string(args, "mirror");
-        /* A device is not active yet, and the start reports a missing file. */
+        /* A device is not resolved, as it is not active yet. A missing file is left for the guest's start to report. */
         AUTO(freep) char *top = path_is_local(image) && !path_is_device(image) ? realpath(image, NULL) : strdup(image);
         bool is_certain = true;
         int r = (*ret = json_object_new_object()) ? 0 : -ENOMEM;
@@ -587,14 +625,17 @@ int layers_find_newer(json_object *args, json_object **ret, struct storaged_erro
                 const char *next;
 
                 if (mirror && is_up_to_date(top, mirror, args))
-                        r = json_add_bool01(*ret, "older-mirror", true);
-                r = r ?: list_newer(top, args, *ret, &newer);
+                        JSON_SET(*ret, J_BOOL01("older-mirror", true));
+                r = list_newer(top, args, *ret, &newer);
                 if (newer.n == 0)
                         break;
                 next = newer.items[0];
                 is_certain = r == 0 && newer.n == 1 && depth < DEPTH_MAX && is_snapshot_of(next, top);
-                r = json_add_string(*ret, "overlay", is_certain ? next : str_show(next, strlen(next), shown, sizeof(shown)))
-?: json_add_bool01(*ret, "certain", is_certain) ?: str_set(&top, next);
+                r = 0; /* once an overlay is found, an incomplete search only makes the answer uncertain */
+                JSON_SET(*ret,
+                         J_STRING("overlay", is_certain ? next : str_show(next, strlen(next), shown, sizeof(shown))),
+                         J_BOOL01("certain", is_certain));
+                str_assign(&top, next);
                 json_object_object_del(args, "format");
         }
         return r < 0 && r != -EACCES && r != -ENOENT

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Each lookup runs in a thread. One that does not end in time is left behind, and locks a byte of MARKS while it hangs.
- * If it can't be killed, that lock outlives the rest of its process. So later helpers leave that path alone, instead of
+ * Each lookup runs in a thread. A thread that times out is abandoned, and locks a byte of LOCK_FILE while it hangs. If
+ * the thread can't be killed, that lock outlives the rest of its process. Later helpers then avoid the path, instead of
  * hanging one after the other until no more may be started.
  */
 #include "helpers/guest/lookup.h"
@@ -26,21 +26,21 @@
 #define SUSPECT_TIMEOUT_USEC (100 * USEC_PER_MSEC)
 #define MEMORY_USEC (10 * USEC_PER_SEC)
 #define MOUNT_TABLE_MAX (16u << 20)
-#define MARKS "/run/storaged/hanging-paths"
+#define LOCK_FILE "/run/storaged/hanging-paths"
 
 typedef struct Attempt {
         char path[PATH_MAX];
-        int (*look)(const char *path, Lookup *ret);
+        int (*resolve)(const char *path, Lookup *ret);
         Lookup found;
         int result;
         uint64_t begun_usec;
-        atomic_int mark;           /* the descriptor with its lock; -EALREADY once the thread has returned */
-        atomic_bool has_one_owner; /* the thread or its caller is done with it; the other one frees it */
+        atomic_int lock_fd;        /* holds the lock in LOCK_FILE; -EALREADY once the thread has returned */
+        atomic_bool has_one_owner; /* set by the thread or the caller when done; the second frees the attempt */
 } Attempt;
 
-static char marks[PATH_MAX];
+static char lock_file[PATH_MAX];
 static StrList silent;         /* the directories that did not answer */
-static VEC(Attempt *) hanging; /* also from earlier requests */
+static VEC(Attempt *) hanging; /* the lookups that have timed out, in this or earlier requests */
 
 static void attempt_release(Attempt *a)
 {
@@ -54,8 +54,10 @@ static int follow_links(const char *path, Lookup *ret)
 {
         if (stat(path, &ret->st) < 0)
                 return -errno;
-        ret->real = realpath(path, NULL) ?: strdup(path);
-        return ret->real ? 0 : -ENOMEM;
+        ret->real = realpath(path, NULL);
+        if (!ret->real)
+                ret->real = xstrdup(path);
+        return 0;
 }
 
 static int read_spelling(const char *path, Lookup *ret)
@@ -80,11 +82,11 @@ static int read_spelling(const char *path, Lookup *ret)
 
 static void *attempt_run(void *data)
 {
-        AUTO(closep) int mark = -EBADF;
+        AUTO(closep) int lock_fd = -EBADF;
         Attempt *a = data;
 
-        a->result = a->look(a->path, &a->found);
-        mark = atomic_exchange(&a->mark, -EALREADY);
+        a->result = a->resolve(a->path, &a->found);
+        lock_fd = atomic_exchange(&a->lock_fd, -EALREADY);
         attempt_release(a);
         return NULL;
 }
@@ -111,7 +113,10 @@ static bool is_same_mount(const char *table, const char *path, const char *other
                str_eq(a.type, b.type) && str_eq(a.source, b.source);
 }
 
-/* A mount that hangs costs one timeout, not one for each path. In the root file system, a link was to blame. */
+/*
+ * Returns the timeout for a path. It is short on a mount where a lookup already hangs, so that a hung mount costs one
+ * full timeout. The root file system is exempt, because a hang there comes from a link.
+ */
 static uint64_t get_timeout_usec(const char *path)
 {
         AUTO(freep) char *table = NULL;
@@ -125,16 +130,16 @@ static uint64_t get_timeout_usec(const char *path)
         return TIMEOUT_USEC;
 }
 
-/* After any change of the mounts, the path may lead somewhere else, so it gets another byte. */
+/* Chooses the byte to lock for a path. The byte changes with the mounts, since the path may then lead elsewhere. */
 static int choose_byte(const char *path, short type, struct flock *ret)
 {
         *ret = (struct flock) { .l_type = type, .l_start = (off_t) mounts_hash(path), .l_len = 1 };
         return ret->l_start > 0 ? 0 : -EIO;
 }
 
-static bool is_marked(const char *path)
+static bool is_locked_as_hanging(const char *path)
 {
-        AUTO(closep) int fd = open(marks, O_RDONLY | O_CLOEXEC);
+        AUTO(closep) int fd = open(lock_file, O_RDONLY | O_CLOEXEC);
         struct flock any = { .l_type = F_WRLCK }, own;
 
         return fd >= 0 && fcntl(fd, F_OFD_GETLK, &any) == 0 && any.l_type != F_UNLCK &&
@@ -149,19 +154,20 @@ static int note_silence(const char *path)
         return -ETIMEDOUT;
 }
 
-static void leave_behind(Attempt *a)
+static void abandon_attempt(Attempt *a)
 {
-        int fd = open(marks, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+        int fd = open(lock_file, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         struct flock byte;
+        const bool is_locked =
+                fd >= 0 && choose_byte(a->path, F_RDLCK, &byte) >= 0 && fcntl(fd, F_OFD_SETLK, &byte) >= 0;
 
-        if (fd >= 0 && (choose_byte(a->path, F_RDLCK, &byte) < 0 || fcntl(fd, F_OFD_SETLK, &byte) < 0 ||
-                        atomic_exchange(&a->mark, fd) == -EALREADY))
+        if (fd >= 0 && (!is_locked || atomic_exchange(&a->lock_fd, fd) == -EALREADY))
                 (void) close(fd);
         if (VEC_PUSH(&hanging, a) < 0)
                 attempt_release(a);
 }
 
-static int attempt(int (*look)(const char *path, Lookup *ret), const char *path, Lookup *ret)
+static int attempt(int (*resolve)(const char *path, Lookup *ret), const char *path, Lookup *ret)
 {
         AUTO(freep) Attempt *a = calloc(1, sizeof(*a));
         struct timespec deadline;
@@ -172,10 +178,10 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
                 return a ? -ENAMETOOLONG : -ENOMEM;
         if (lookup_is_silent(path))
                 return -ETIMEDOUT;
-        if (is_marked(path))
+        if (is_locked_as_hanging(path))
                 return note_silence(path);
-        a->mark = -EBADF;
-        a->look = look;
+        a->lock_fd = -EBADF;
+        a->resolve = resolve;
         a->begun_usec = now_usec();
         memcpy(a->path, path, strlen(path));
         end_usec = get_timeout_usec(path);
@@ -185,7 +191,7 @@ static int attempt(int (*look)(const char *path, Lookup *ret), const char *path,
                 (void) attempt_run(a);
         } else if (pthread_timedjoin_np(thread, NULL, &deadline) != 0) {
                 (void) pthread_detach(thread);
-                leave_behind(TAKE(a));
+                abandon_attempt(TAKE(a));
                 return note_silence(path);
         }
         if (a->result >= 0)
@@ -210,7 +216,7 @@ void lookup_deinit(Lookup *l)
 
 void lookup_forget(const char *root)
 {
-        (void) snprintf(marks, sizeof(marks), "%s" MARKS, root);
+        (void) snprintf(lock_file, sizeof(lock_file), "%s" LOCK_FILE, root);
         strlist_deinit(&silent);
         for (size_t i = hanging.n; i-- > 0;) {
                 Attempt *a = hanging.items[i];

@@ -9,11 +9,14 @@ typedef struct Lookup {
         char *real; /* the path without links */
 } Lookup;
 
-/* The errors of stat() and realpath(), or -ETIMEDOUT after two seconds; then sooner for the paths near it. */
+/*
+ * Runs stat() and realpath(), and returns their errors, or -ETIMEDOUT after two seconds. After a timeout, nearby paths
+ * time out sooner.
+ */
 int lookup_path(const char *path, Lookup *ret);
-/* The same, but `real` keeps the links, and has each name in the case in which its directory lists it. */
+/* Like lookup_path(), but `real` keeps the links, and has each name in the letter case that its directory lists. */
 int lookup_spelling(const char *path, Lookup *ret);
-/* Whether it or a path beside it has timed out in this request. */
+/* Whether the path, or a path beside it, has timed out in this request. */
 bool lookup_is_silent(const char *path);
 void lookup_deinit(Lookup *l);
 /* A new request begins: the paths that did not answer are tried again, unless a recent lookup still hangs. */

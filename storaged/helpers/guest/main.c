@@ -24,7 +24,7 @@
 
 static Qmp *connection;
 
-/* storaged accepts only shallow JSON. What is cut off here are the deeper layers of backing chains. */
+/* Cuts off deeply nested members, because storaged accepts only shallow JSON. Only deep backing layers are lost. */
 static void prune(json_object *o, unsigned depth)
 {
         for (size_t i = 0; i < json_count_rows(o); i++)
@@ -49,7 +49,7 @@ static bool is_for_block_job(const char *op)
         return str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort");
 }
 
-/* The operation "qmp" has a single command in `args`. */
+/* Runs an operation on the guest's monitor. For the operation "qmp", `args` has a single command. */
 static int run_command(const char *op, json_object *guest, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
@@ -95,8 +95,8 @@ static int scan(const char *root, json_object *args, json_object **ret, struct s
 }
 
 /*
- * What place_describe() says for each of the "names", which may also be volume ids if "ids" is set.
- * With "subject", what place_find_indirect() says.
+ * Returns the result of place_describe() for each of args["names"], which may be volume ids if "ids" is set. With
+ * "subject", returns the results of place_find_indirect() instead.
  */
 static int locate(json_object *args, json_object **ret)
 {
@@ -114,7 +114,10 @@ static int locate(json_object *args, json_object **ret)
                 }
                 if (json_get_bool(args, "ids", false) && name[0] != '/')
                         r = place_name(places, name, &of_id);
-                r = r == -ENOENT ? 0 : r ?: place_describe(places, of_id ?: name, row);
+                if (r == -ENOENT)
+                        r = 0;
+                else if (r == 0)
+                        r = place_describe(places, of_id ?: name, row);
         }
         return r;
 }
@@ -133,9 +136,11 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
 {
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
         const char *root = json_get_string(call, "root") ?: "";
+        const bool needs_monitor =
+                str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op) || is_for_block_job(op);
 
         lookup_forget(root);
-        if (str_eq(op, "qmp") || str_skip(op, "stack-") || is_control(op) || is_for_block_job(op))
+        if (needs_monitor)
                 return run_command(op, guest, args, ret, err);
         if (str_eq(op, "scan"))
                 return scan(root, args, ret, err);

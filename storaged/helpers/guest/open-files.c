@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Locks and times miss a writer that is quiet for a while, so this asks /proc and sysfs. */
+/* Finds open volumes in /proc and sysfs, because locks and timestamps miss a writer that is idle for a while. */
 #include "helpers/guest/open-files.h"
 
 #include <fcntl.h>
@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "base/procfs.h"
+#include "base/try.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
 #include "host/guest-process.h"
@@ -26,7 +27,7 @@ typedef struct Files {
         json_object *places;
         Subject *subject;
         json_object *written, *read;
-        json_object *others; /* the rows of those who are not guests */
+        json_object *others; /* the rows for users of volumes that are not guests */
 } Files;
 
 void subject_init(Subject *s, json_object *places, const char *volid)
@@ -38,8 +39,9 @@ void subject_init(Subject *s, json_object *places, const char *volid)
 static bool subject_is_file(Subject *s)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
+        const bool needs_lookup = s->volid && !s->is_looked_up;
 
-        if (s->volid && !s->is_looked_up && lookup_path(s->path, &found) >= 0 && S_ISREG(found.st.st_mode))
+        if (needs_lookup && lookup_path(s->path, &found) >= 0 && S_ISREG(found.st.st_mode))
                 s->st = found.st;
         s->is_looked_up = true;
         return s->st.st_ino != 0;
@@ -51,8 +53,8 @@ void subject_deinit(Subject *s)
 }
 
 /*
- * The volume may have been opened through a link, another mount, or a mount that was detached since. A new mount of an
- * export may be another device, so the name has to do if the path leads to no storage.
+ * Whether an open file is the wanted volume, even if opened through a link, another mount or a detached mount. A new
+ * mount of an export may have another device number, so inode and name suffice if the path leads to no storage.
  */
 static bool is_subject(Subject *s, const OpenFile *f, bool is_located)
 {
@@ -82,13 +84,15 @@ int open_files_of_guest(pid_t pid, json_object *places, Subject *s, json_object 
         return procfs_each_file_of(pid, add_file, &(Files) { places, s, written, read });
 }
 
-/* --- whoever is not a guest */
+/* --- users of volumes that are not guests */
 
 static bool is_volume_device(const char *path)
 {
         char entry[sizeof("/sys/class/block") + NAME_MAX + 1];
 
-        /* The source of a mount may be any word. Most processes have one of the other two open. */
+        /*
+         * A mount's source may be any word. /dev/null and terminals are skipped early: most processes have them open.
+         */
         if (!path_is_device(path) || str_eq(path, "/dev/null") || str_skip(path, "/dev/pts/"))
                 return false;
         (void) snprintf(entry, sizeof(entry), "/sys/class/block%s", strrchr(path, '/'));
@@ -96,7 +100,7 @@ static bool is_volume_device(const char *path)
                access(entry, F_OK) == 0;
 }
 
-/* A node has many descriptors, so the name decides which get a closer look. */
+/* Whether the path may be a wanted volume, judged by its name. A node has too many descriptors to examine each. */
 static bool may_matter(const Subject *s, const char *path)
 {
         if (path_is_device(path))
@@ -104,7 +108,10 @@ static bool may_matter(const Subject *s, const char *path)
         return !s->volid || strstr(path, volid_get_file_name(s->volid));
 }
 
-/* Readers of devices don't count: udev reads each one that has changed. */
+/*
+ * Records a file that a process other than a guest has open. Readers of devices are ignored, because udev reads every
+ * device that has changed.
+ */
 static int add_other_file(void *userdata, const OpenFile *f)
 {
         const Files *files = userdata;
@@ -112,7 +119,7 @@ static int add_other_file(void *userdata, const OpenFile *f)
 
         if (!may_matter(files->subject, f->path) || (path_is_device(f->path) && !open_file_is_written(f)))
                 return 0;
-        /* The log of storaged's own task has the volume in its name. */
+        /* Skip storaged's own processes: the log file of a task has the volume in its name. */
         if (files->subject->volid && !guest_process_describe_foreign(f->pid, id, sizeof(id)))
                 return 0;
         return add_file(userdata, f);
@@ -123,7 +130,7 @@ static bool has_any(const Files *files)
         return json_count_rows(files->written) + json_count_rows(files->read) > 0;
 }
 
-/* Takes what `files` has collected, and leaves it empty for the next one. `id` NULL: drops it. */
+/* Moves the collected volumes from `files` into a new row for the user `id`. If `id` is NULL, discards them. */
 static int add_other(Files *files, const char *id)
 {
         AUTO_JSON *written = files->written, *read = files->read;
@@ -148,12 +155,12 @@ static int add_process(void *userdata, pid_t pid)
         char id[ID_MAX];
         int r = guest_process_is_qemu(pid) ? 0 : procfs_each_file_of(pid, add_other_file, files);
 
-        if (r == -EACCES || r == -EPERM) /* storaged does not run as root */
+        if (r == -EACCES || r == -EPERM) /* happens if storaged does not run as root */
                 r = 0;
         return r >= 0 && has_any(files) ? add_other(files, guest_process_describe_foreign(pid, id, sizeof(id))) : r;
 }
 
-/* The path in sysfs is that of the mount through which the file was attached. */
+/* Whether the wanted volume backs the loop device. Inodes are compared, as sysfs may show a path in another mount. */
 static bool loop_has_subject(Subject *s, const char *device)
 {
         AUTO(closep) int fd = subject_is_file(s) ? open(device, O_RDONLY | O_CLOEXEC) : -EBADF;
@@ -172,7 +179,7 @@ static int add_loop(Files *files, const char *name)
 
         (void) snprintf(path, sizeof(path), "/sys/block/%s/loop/backing_file", name);
         if (fs_read_file(path, 2 * PATH_MAX, &backing, NULL) < 0)
-                return 0; /* it was detached meanwhile */
+                return 0; /* the loop device was detached meanwhile */
         backing[strcspn(backing, "\n")] = '\0';
         if (!may_matter(files->subject, backing))
                 return 0;
@@ -216,13 +223,18 @@ static int add_mounts(Files *files)
         return r;
 }
 
+static int add_all_others(Files *files)
+{
+        TRY(procfs_each_process(add_process, files));
+        TRY(add_loops(files));
+        return add_mounts(files);
+}
+
 int open_files_of_others(json_object *places, Subject *s, json_object *guests)
 {
-        Files files = { places, s, json_object_new_array(), json_object_new_array(), guests };
-        int r = files.written && files.read ? procfs_each_process(add_process, &files) : -ENOMEM;
+        Files files = { places, s, json_array(), json_array(), guests };
+        int r = add_all_others(&files);
 
-        if (r >= 0)
-                r = add_loops(&files) ?: add_mounts(&files);
         json_object_put(files.written);
         json_object_put(files.read);
         return r;

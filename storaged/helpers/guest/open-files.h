@@ -5,12 +5,12 @@
 
 #include "wire/json.h"
 
-/* The one volume that matters, if it is a file or a device. Zeroed: all matter. */
+/* The volume that a scan is limited to, if it is a file or a device. A zeroed Subject means all volumes. */
 typedef struct Subject {
         const char *volid;
         char *path;
-        bool is_looked_up; /* only once an open file may be it, because its storage may hang */
-        struct stat st;    /* st_ino is 0 if it is not a file, or can't be reached */
+        bool is_looked_up; /* the lookup waits until an open file may match, because the storage may hang */
+        struct stat st;    /* st_ino is 0 if the volume is not a file, or can't be reached */
 } Subject;
 
 /* `volid` is borrowed, and may be NULL. */

@@ -18,6 +18,7 @@
 #include "helpers/guest/lookup.h"
 #include "wire/image/layer-link.h"
 #include "wire/guest.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
@@ -42,7 +43,7 @@ static void add_logical_volume(StrBuf *b, const char *map)
                 strbuf_addc(b, p[0] == '-' && p[1] != '-' ? '/' : *p);
 }
 
-/* /dev/VG/LV or rbd:POOL/IMAGE; NULL for other devices. */
+/* Returns the device's name as /dev/VG/LV or rbd:POOL/IMAGE, or NULL for other devices. */
 static char *name_device(dev_t device)
 {
         AUTO(freep) char *map = read_attribute(device, "dm/name"), *uuid = read_attribute(device, "dm/uuid");
@@ -58,10 +59,11 @@ static char *name_device(dev_t device)
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
-/* The same from the name of a link, for a device that is not active. */
+/* Derives /dev/VG/LV or rbd:POOL/IMAGE from the name of a link, for a device that is not active. */
 static char *name_link(const char *path)
 {
-        const char *map = str_skip(path, "/dev/mapper/") ?: str_skip(path, "/dev/disk/by-id/dm-name-");
+        const char *mapper_name = str_skip(path, "/dev/mapper/");
+        const char *map = mapper_name ?: str_skip(path, "/dev/disk/by-id/dm-name-");
         const char *cluster = str_skip(path, "/dev/rbd-pve/");
         const char *image = cluster && strchr(cluster, '/') ? strchr(cluster, '/') + 1 : str_skip(path, "/dev/rbd/");
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -73,7 +75,7 @@ static char *name_link(const char *path)
         return b.len > 0 ? strbuf_take(&b) : NULL;
 }
 
-/* If it hangs, the paths below it count as silent. Without the dot, those of the storages beside it would, too. */
+/* Looks up a directory as "DIR/.", so that a timeout blocks only the paths below it, and not the storages beside it. */
 static int lookup_dir(const char *dir, Lookup *ret)
 {
         AUTO(freep) char *inside = NULL;
@@ -82,7 +84,7 @@ static int lookup_dir(const char *dir, Lookup *ret)
         return lookup_path(inside, ret);
 }
 
-/* It is looked up once, and noted in the place. */
+/* Returns the storage's directory with links resolved. The result is cached in `place`. */
 static const char *get_real_dir(json_object *place)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
@@ -102,8 +104,10 @@ static char *read_wwid(dev_t device)
         AUTO(freep) char *uuid = read_attribute(device, "dm/uuid");
         char name[64], *wwid = NULL;
 
-        if (!uuid || !str_skip(uuid, "mpath-"))
-                return read_attribute(device, "device/wwid") ?: read_attribute(device, "wwid");
+        if (!uuid || !str_skip(uuid, "mpath-")) {
+                wwid = read_attribute(device, "device/wwid");
+                return wwid ?: read_attribute(device, "wwid");
+        }
         (void) snprintf(name, sizeof(name), "/sys/dev/block/%u:%u/slaves", major(device), minor(device));
         (void) fs_list_dir(name, &paths);
         for (size_t i = 0; !wwid && i < paths.n; i++) {
@@ -136,28 +140,31 @@ static const char *skip_dir(const char *path, const char *dir)
         return rest ? str_skip(rest, "/") : NULL;
 }
 
-/* The entry of that directory which leads to the device, or to one with that WWID unless it is NULL; or NULL. */
+/*
+ * Returns the entry of `dir` that leads to `device`, or to any device with the optional `wwid`. Returns NULL if none
+ * does.
+ */
 static char *find_entry(const char *dir, dev_t device, const char *wwid)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(freep) char *top = strndup(dir, has_wildcard(dir) ? (size_t) (strrchr(dir, '/') - dir) : strlen(dir));
 
         if (top)
-                (void) fs_list_dir(top, &names); /* it does not exist while no volume is active */
+                (void) fs_list_dir(top, &names); /* the directory is missing while no volume is active */
         for (size_t i = 0; i < names.n; i++) {
-                AUTO(freep) char *path = NULL;
+                AUTO(freep) char *path = xasprintf("%s/%s", top, names.items[i]);
                 struct stat st;
+                const bool is_device = skip_dir(path, dir) && stat(path, &st) >= 0 && S_ISBLK(st.st_mode);
 
-                if (str_printf(&path, "%s/%s", top, names.items[i]) >= 0 && skip_dir(path, dir) &&
-                    stat(path, &st) >= 0 && S_ISBLK(st.st_mode) && (st.st_rdev == device || has_wwid(st.st_rdev, wwid)))
+                if (is_device && (st.st_rdev == device || has_wwid(st.st_rdev, wwid)))
                         return TAKE(path);
         }
         return NULL;
 }
 
 /*
- * Sysfs does not know the names of other types' devices, but each storage that offers one has a link to it. That may
- * lead to another path of the LUN than the guest has opened: udev moves its links to the newest path.
+ * Appends each storage's link to a device that is neither LVM nor RBD, and so has no volume name in sysfs. The link may
+ * lead to another path of the LUN than the guest has opened, because udev moves its links to the newest path.
  */
 static int find_links(json_object *places, dev_t device, StrList *ret)
 {
@@ -168,15 +175,18 @@ static int find_links(json_object *places, dev_t device, StrList *ret)
                 const char *dir = json_get_string(place, "dir");
                 AUTO(freep) char *path = NULL;
 
-                if (json_get_bool(place, "flat", false) && (path_is_device(dir) || (dir = get_real_dir(place))))
-                        path = find_entry(dir, device, NULL) ?: wwid ? find_entry(dir, device, wwid) : NULL;
+                if (!json_get_bool(place, "flat", false) || (!path_is_device(dir) && !(dir = get_real_dir(place))))
+                        continue;
+                path = find_entry(dir, device, NULL);
+                if (!path && wwid)
+                        path = find_entry(dir, device, wwid);
                 if (path)
                         strlist_append(ret, path);
         }
         return 0;
 }
 
-/* The links of that LUN in each of the kernel's sessions to the target. */
+/* Appends the storages' links to an iSCSI LUN, which is searched in the kernel's sessions to `target`. */
 static int find_lun_links(json_object *places, const char *target, const char *lun, StrList *ret)
 {
         AUTO(globfree) glob_t devices = { 0 };
@@ -202,16 +212,22 @@ static int find_lun_links(json_object *places, const char *target, const char *l
         return r;
 }
 
-/* QEMU's own client has it as iscsi://PORTAL/TARGET/LUN, and libvirt as iscsi:TARGET/LUN. Any portal will do. */
+/*
+ * Appends the links to a LUN that QEMU names iscsi://PORTAL/TARGET/LUN, and libvirt iscsi:TARGET/LUN. The portal is
+ * ignored.
+ */
 static int resolve_iscsi(json_object *places, const char *name, StrList *ret)
 {
-        const char *portal = str_skip(name, "//"), *rest = portal ? str_skip(strchrnul(portal, '/'), "/") ?: "" : name;
-        AUTO(freep) char *target = strndup(rest, strcspn(rest, "/"));
+        const char *portal = str_skip(name, "//"), *rest = name;
+        AUTO(freep) char *target = NULL;
 
-        return target ? find_lun_links(places, target, str_skip(strchrnul(rest, '/'), "/") ?: "0", ret) : -ENOMEM;
+        if (portal)
+                rest = str_skip(strchrnul(portal, '/'), "/") ?: "";
+        target = xstrndup(rest, strcspn(rest, "/"));
+        return find_lun_links(places, target, str_skip(strchrnul(rest, '/'), "/") ?: "0", ret);
 }
 
-/* Appends the names by which storages may know it. Only a device can have several. */
+/* Appends the names by which storages may know the path. Only a device can have several names. */
 static int resolve(json_object *places, const char *path, StrList *ret)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
@@ -232,39 +248,43 @@ static bool is_for_loose_files(json_object *place)
         return str_eq(json_get_string(place, "prefix"), VOLNAME_LOOSE);
 }
 
-/* Whether it can have a lease under that name, or is a part of a volume. */
+/* Whether the relative path `rest` is a volume name that can have a lease, or is a part of a volume. */
 static bool fits_layout(json_object *place, const char *rest)
 {
         const bool is_of_guest = !json_get(place, "prefix") && isdigit((unsigned char) rest[0]);
         AUTO(freep) char *volname = NULL;
         struct storaged_volname parsed;
 
-        if ((is_of_guest && (strstr(rest, "/snap-") || strstr(rest, ".subvol/"))) ||
-            str_printf(&volname, "%s%s", json_get_string(place, "prefix") ?: "", rest) < 0)
+        if (is_of_guest && (strstr(rest, "/snap-") || strstr(rest, ".subvol/")))
                 return true;
+        volname = xasprintf("%s%s", json_get_string(place, "prefix") ?: "", rest);
         return (json_get(place, "prefix") || is_of_guest) &&
                volname_parse_leased(STORAGED_NAMING_FILE, volname, &parsed, NULL) >= 0;
 }
 
-/* The rest of the path, if it is in that place. */
+/* Returns the path relative to the storage's directory, or NULL if the path does not belong to `place`. */
 static const char *match(json_object *place, const char *path, bool is_resolved)
 {
         const char *dir = json_get_string(place, "dir") ?: "", *rest;
-        bool is_flat = json_get_bool(place, "flat", false); /* or it would match the volumes of its namespaces */
+        bool is_flat = json_get_bool(place, "flat", false); /* a flat pool excludes the volumes of its namespaces */
         const char *real = is_resolved && path_is_local(path) && !path_is_device(path) ? get_real_dir(place) : NULL;
 
         rest = skip_dir(path, real ?: dir);
         if (json_get_bool(place, "whole", false))
                 return rest || str_eq(path, real ?: dir) ? "any" : NULL;
-        if (!rest || (strstr(rest - 1, "/.") && !is_for_loose_files(place)) || strstr(rest - 1, "//") ||
-            (is_flat && strchr(rest, '/')))
+        if (!rest || (strstr(rest - 1, "/.") && !is_for_loose_files(place)))
+                return NULL;
+        if (strstr(rest - 1, "//") || (is_flat && strchr(rest, '/')))
                 return NULL;
         if (json_get_bool(place, "strict", false) && !fits_layout(place, rest))
                 return NULL;
         return json_is_utf8(rest, strlen(rest)) ? rest : NULL;
 }
 
-/* From the table of mounts, so that no other storage is touched. It is noted in the place. */
+/*
+ * Whether the directory's file system may be case-insensitive. The mount table is read, so that no storage is accessed.
+ * The result is cached in `place`.
+ */
 static bool may_ignore_case(json_object *place, const char *dir)
 {
         static const char *const types[] = { "cifs", "smb3", "exfat", "vfat", "ntfs3", "fuseblk", "fuse" };
@@ -282,7 +302,7 @@ static bool may_ignore_case(json_object *place, const char *dir)
         return is_listed;
 }
 
-/* These are in lower case on every storage. */
+/* Whether the name has the form VMID/vm-VMID-disk-N.FORMAT, which is in lower case on every storage. */
 static bool is_generated_name(const char *rest)
 {
         int end = 0;
@@ -291,15 +311,16 @@ static bool is_generated_name(const char *rest)
         return end > 0 && rest[end] == '\0';
 }
 
-/* A guest may name a file in any case that the file system accepts. Returns the storage's own spelling, or NULL. */
+/* Returns the path in the storage's own letter case, or NULL. A guest may use any case that the file system accepts. */
 static char *respell(json_object *place, const char *path)
 {
         AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
         const char *dir = json_get_string(place, "dir") ?: "";
         size_t n = strlen(dir);
+        const bool is_below_dir =
+                dir[0] == '/' && !path_is_device(dir) && strncasecmp(path, dir, n) == 0 && path[n] == '/';
 
-        if (dir[0] != '/' || path_is_device(dir) || strncasecmp(path, dir, n) != 0 || path[n] != '/' ||
-            is_generated_name(skip_dir(path, dir) ?: "") || !may_ignore_case(place, dir))
+        if (!is_below_dir || is_generated_name(skip_dir(path, dir) ?: "") || !may_ignore_case(place, dir))
                 return NULL;
         if (lookup_spelling(path, &file) < 0 || lookup_spelling(dir, &top) < 0 || !str_skip(file.real, top.real))
                 return NULL;
@@ -321,7 +342,7 @@ static bool is_hinted(json_object *place, const char *name)
         return false;
 }
 
-/* What lies inside a container's directory belongs to that volume. */
+/* Returns the length of the volume's name in `rest`. A file inside a container's directory belongs to that volume. */
 static int length_of_name(const char *rest)
 {
         const char *inside = strstr(rest, ".subvol/");
@@ -329,7 +350,10 @@ static int length_of_name(const char *rest)
         return (int) (inside ? (size_t) (inside - rest) + strlen(".subvol") : strlen(rest));
 }
 
-/* Returns the number of places. Two Ceph clusters may have the same pool: those that `name` points to are preferred. */
+/*
+ * Appends the path's volume id on each matching storage, and returns their number. Two Ceph clusters may have pools of
+ * the same name, so the storages that `name` hints at are preferred.
+ */
 static int collect(json_object *places, const char *name, const char *path, bool is_resolved, json_object *volids)
 {
         int n = 0;
@@ -352,7 +376,18 @@ static int collect(json_object *places, const char *name, const char *path, bool
         return n;
 }
 
-/* Another file system that is mounted below the storage may be local. If the storage hangs, the name has to do. */
+/* Like collect(). Tries the storages' directories as they are configured, and then with links resolved. */
+static int collect_either(json_object *places, const char *path, json_object *volids)
+{
+        int n = TRY(collect(places, path, path, false, volids));
+
+        return n > 0 ? n : collect(places, path, path, true, volids);
+}
+
+/*
+ * Whether the path is not a regular file of the storage's own file system. A mount below the storage may be local.
+ * If the storage hangs, the path is taken to belong to it.
+ */
 static bool is_foreign(const char *dir, const char *path)
 {
         AUTO(lookup_deinit) Lookup top = { 0 }, file = { 0 };
@@ -361,7 +396,10 @@ static bool is_foreign(const char *dir, const char *path)
                (!S_ISREG(file.st.st_mode) || (lookup_dir(dir, &top) >= 0 && top.st.st_dev != file.st.st_dev));
 }
 
-/* For a path without links that is no volume. Returns the number of places. */
+/*
+ * Appends the ids of a file that lies on storages but outside their layout, and returns their number. `path` has no
+ * links.
+ */
 static int collect_loose(json_object *places, const char *path, bool may_touch, json_object *volids)
 {
         int n = 0;
@@ -373,7 +411,9 @@ static int collect_loose(json_object *places, const char *path, bool may_touch, 
                 if (!is_for_loose_files(place))
                         continue;
                 listed = may_touch ? respell(place, path) : NULL;
-                rest = match(place, listed ?: path, false) ?: match(place, path, true);
+                rest = match(place, listed ?: path, false);
+                if (!rest)
+                        rest = match(place, path, true);
                 if (!rest || (may_touch && is_foreign(json_get_string(place, "dir"), path)))
                         continue;
                 volid = xasprintf("%s:" VOLNAME_LOOSE "%s", json_get_string(place, "storage"), rest);
@@ -384,30 +424,34 @@ static int collect_loose(json_object *places, const char *path, bool may_touch, 
         return n;
 }
 
-/* The file may be on a storage by the path that another mount gives it. */
+/* Appends the file's volume ids, also trying the paths that other mounts give the file. */
 static int collect_by_mounts(json_object *places, const char *real, json_object *volids)
 {
         AUTO(strlist_deinit) StrList paths = STRLIST_INIT;
-        int r = mounts_list_aliases(real, &paths), n = 0;
+        int n = 0;
 
-        VEC_EACH (path, &paths) {
-                if (r >= 0)
-                        r = collect(places, *path, *path, false, volids) ?: collect(places, *path, *path, true, volids);
-                n += r > 0;
-        }
-        r = r ?: n ?: collect_loose(places, real, true, volids);
+        TRY(mounts_list_aliases(real, &paths));
         VEC_EACH (path, &paths)
-                r = r ?: collect_loose(places, *path, true, volids);
-        return r;
+                n += TRY(collect_either(places, *path, volids));
+        if (n == 0)
+                n = TRY(collect_loose(places, real, true, volids));
+        for (size_t i = 0; n == 0 && i < paths.n; i++)
+                n = TRY(collect_loose(places, paths.items[i], true, volids));
+        return n;
 }
 
-/* Such a place also has the files that are missing, or whose mount hangs. */
+/* Whether a place covers its whole directory, including files that are missing or whose mount hangs. */
 static bool has_whole_place(json_object *places)
 {
         JSON_EACH (place, places)
                 if (json_get_bool(place, "whole", false))
                         return true;
         return false;
+}
+
+static bool is_file_path(const char *path)
+{
+        return path_is_local(path) && !path_is_device(path);
 }
 
 int place_find(json_object *places, const char *name, json_object *volids)
@@ -419,16 +463,16 @@ int place_find(json_object *places, const char *name, json_object *volids)
 
         if (r >= 0 && path)
                 r = collect(places, name, layer_skip_detour(path), false, volids);
-        /* udev's names belong to no storage, so others may offer that LUN, too. */
+        /* A name in /dev/disk is resolved even after a match, because other storages may offer the same LUN. */
         if (r >= 0 && path && (r == 0 ? path[0] == '/' : str_skip(path, "/dev/disk/") != NULL))
                 r = resolve(places, path, &real);
         else if (r == 0 && path && str_skip(path, "iscsi:"))
                 r = resolve_iscsi(places, str_skip(path, "iscsi:"), &real);
         for (size_t i = 0; r >= 0 && i < real.n; i++)
                 r = collect(places, name, real.items[i], true, volids);
-        if (r == 0 && real.n == 1 && path_is_local(real.items[0]) && !path_is_device(real.items[0]))
+        if (r == 0 && real.n == 1 && is_file_path(real.items[0]))
                 r = collect_by_mounts(places, real.items[0], volids);
-        if (r == 0 && real.n == 0 && path_is_local(path) && !path_is_device(path))
+        if (r == 0 && real.n == 0 && is_file_path(path))
                 r = has_whole_place(places) ? collect_by_mounts(places, layer_skip_detour(path), volids)
                                             : collect_loose(places, layer_skip_detour(path), true, volids);
         if (r < 0)
@@ -438,15 +482,10 @@ int place_find(json_object *places, const char *name, json_object *volids)
 
 int place_find_open(json_object *places, const char *path, bool is_of_guest, json_object *volids)
 {
-        int r;
-
         if (str_skip(path, "/dev/"))
                 return place_find(places, path, volids);
-        r = collect(places, path, path, false, volids) ?: collect(places, path, path, true, volids);
-        if (r == 0 && is_of_guest)
-                r = collect_loose(places, path, false, volids);
-        if (r < 0)
-                return r;
+        if (TRY(collect_either(places, path, volids)) == 0 && is_of_guest)
+                TRY(collect_loose(places, path, false, volids));
         return 0;
 }
 
@@ -480,7 +519,10 @@ int place_name(json_object *places, const char *volid, char **ret)
         return *ret ? 0 : -ENOMEM;
 }
 
-/* Two mounts of one export may be different devices. */
+/*
+ * Whether two files are in the same directory. Two mounts of one export may have different device numbers, so an equal
+ * ctime counts, too. Cuts the file names off both arguments.
+ */
 static bool is_same_directory(char *file, char *other)
 {
         AUTO(lookup_deinit) Lookup a = { 0 }, b = { 0 };
@@ -495,14 +537,16 @@ static bool is_same_directory(char *file, char *other)
 int place_is_same(json_object *places, const char *volid, const char *other)
 {
         AUTO(freep) char *a = NULL, *b = NULL;
-        int r = place_name(places, volid, &a) ?: place_name(places, other, &b);
+        int r = place_name(places, volid, &a);
 
+        if (r == 0)
+                r = place_name(places, other, &b);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         return str_eq(a, b) || (a[0] == '/' && b[0] == '/' && is_same_directory(a, b));
 }
 
-/* The file of that name is looked for first, so that the other path, which may hang, is rarely touched. */
+/* Whether two paths name the same directory entry. `own` is looked up first, so `other`, which may hang, rarely is. */
 static bool is_same_entry(const char *own, const char *other)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
@@ -512,7 +556,7 @@ static bool is_same_entry(const char *own, const char *other)
                lookup_path(own, &found) >= 0 && is_same_directory(a, b);
 }
 
-/* The id that the file would have in that place; in a tree, images lie one directory deeper. */
+/* Returns the volume id that the file would have in `place`. Unless that is flat, an image's id includes its folder. */
 static int guess_id(json_object *place, const char *path, char **ret)
 {
         const char *prefix = json_get_string(place, "prefix"), *name = strrchr(path, '/');
@@ -532,7 +576,7 @@ static int add_if_same(json_object *places, const char *volid, const char *path,
         return is_same_entry(own, path) ? json_add_string(row, "volume", volid) : 0;
 }
 
-/* The files of a volume's chain lie beside it. */
+/* Sets "volume" in `row` if the path leads to the volume, or to one of the snapshot files beside the volume. */
 static int add_if_part_of(json_object *places, const char *volid, const char *path, json_object *row)
 {
         const char *name = strrchr(path, '/') + 1, *own = volid_get_file_name(volid);
@@ -576,7 +620,7 @@ int place_find_indirect(json_object *places, const char *subject, const char *na
         return add_if_subject(places, subject, path, row);
 }
 
-/* Only a volume is known by its name alone. Any other path may be a link. */
+/* Whether a hung lookup leaves the path unidentified. Only a volume is known by name; any other path may be a link. */
 static bool is_unresolved(const char *path, json_object *volids)
 {
         const char *volid = json_object_get_string(json_get_row(volids, 0));
@@ -586,18 +630,15 @@ static bool is_unresolved(const char *path, json_object *volids)
 
 int place_describe(json_object *places, const char *name, json_object *disk)
 {
-        AUTO_JSON *volids = json_object_new_array(), *file = NULL;
-        int r = volids ? qemu_file_parse(name, &file) : -ENOMEM;
+        AUTO_JSON *volids = json_array(), *file = NULL;
 
-        if (r >= 0)
-                r = place_find(places, name, volids);
-        if (r >= 0)
-                r = json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL });
-        if (r >= 0 && is_unresolved(json_get_string(file, "path"), volids))
-                r = json_add_bool01(disk, "unresolved", true);
-        if (r >= 0 && json_get(file, "has_offset"))
-                r = json_add_string(disk, "pinned", "it sees only a part of the volume: stop the guest first");
-        if (r >= 0)
-                r = json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0)));
-        return r >= 0 && json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : r;
+        TRY(qemu_file_parse(name, &file));
+        TRY(place_find(places, name, volids));
+        TRY(json_copy_members(disk, file, (const char *const[]) { "path", "format", NULL }));
+        if (is_unresolved(json_get_string(file, "path"), volids))
+                TRY(json_add_bool01(disk, "unresolved", true));
+        if (json_get(file, "has_offset"))
+                TRY(json_add_string(disk, "pinned", "it sees only a part of the volume: stop the guest first"));
+        TRY(json_add_string(disk, "volume", json_object_get_string(json_get_row(volids, 0))));
+        return json_count_rows(volids) > 1 ? json_add(disk, "aliases", TAKE(volids)) : 0;
 }

@@ -26,7 +26,7 @@ static int spawn(char **argv, int log)
         sigset_t all;
         int r;
 
-        (void) signal(SIGCHLD, SIG_IGN);  /* nobody waits for it */
+        (void) signal(SIGCHLD, SIG_IGN);  /* nobody waits for the child */
         (void) unsetenv("NOTIFY_SOCKET"); /* systemd-run would report there as if it were storaged */
         (void) sigfillset(&all);
         (void) posix_spawn_file_actions_init(&actions);
@@ -73,7 +73,7 @@ int qm_get_status(json_object *args, json_object **ret, struct storaged_error *e
         off_t size;
         ssize_t n;
 
-        if (log < 0) /* it was never started, or before the last boot */
+        if (log < 0) /* without a log, qm has not been started since the last boot */
                 return errno == ENOENT ? 0 : error_set(err, -errno, "can't open %s: %m", path);
         *ret = json_object_new_object();
         JSON_SET(*ret, J_BOOL01("running", flock(log, LOCK_SH | LOCK_NB) < 0));

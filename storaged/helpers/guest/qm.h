@@ -5,7 +5,7 @@
 
 #include "wire/json.h"
 
-/* `args` also has "argv". */
+/* Starts the command args["argv"] in the background. */
 int qm_start(const char *root, json_object *args, struct storaged_error *err);
-/* {"running", "last"?: the last line of its output} */
+/* Returns {"running", "last"?: the last line of qm's output}. */
 int qm_get_status(json_object *args, json_object **ret, struct storaged_error *err);

@@ -20,7 +20,7 @@
 #include "wire/qemu-args.h"
 
 #define QUERY_TIMEOUT_S 10
-#define COMMAND_TIMEOUT_S 60 /* it may open or flush a disk */
+#define COMMAND_TIMEOUT_S 60 /* a command may open or flush a disk */
 #define MESSAGE_MAX (16u << 20)
 
 struct Qmp {
@@ -28,7 +28,7 @@ struct Qmp {
         json_tokener *tokener;
         char buffer[16384];
         size_t at, len;
-        size_t n_parsed; /* bytes, while waiting for one message */
+        size_t n_parsed; /* the bytes parsed while waiting for one message */
 };
 
 static int fill(Qmp *q, uint64_t deadline)
@@ -66,7 +66,7 @@ static int receive_any(Qmp *q, uint64_t deadline, json_object **ret)
         return -EMSGSIZE;
 }
 
-/* Skips all but the answer with this id, or the greeting if it is NULL. */
+/* Waits for the answer with this `id`, or for the greeting if `id` is NULL. Other messages are skipped. */
 static int receive(Qmp *q, const char *id, unsigned timeout_s, json_object **ret)
 {
         uint64_t deadline = now_usec() + timeout_s * USEC_PER_SEC;
@@ -137,9 +137,9 @@ static int flush_if_failed(Qmp *q, struct storaged_error *err)
 
 int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err)
 {
-        int r = str_eq(command, "cont") ? flush_if_failed(q, err) : 0;
-
-        return r < 0 ? r : execute(q, command, args, ret, err);
+        if (str_eq(command, "cont"))
+                TRY(flush_if_failed(q, err));
+        return execute(q, command, args, ret, err);
 }
 
 static int connect_to(Qmp *q, const char *path, int flags, struct ucred *ret_peer)
@@ -152,7 +152,9 @@ static int connect_to(Qmp *q, const char *path, int flags, struct ucred *ret_pee
                 return -ENAMETOOLONG;
         memcpy(address.sun_path, path, strlen(path));
         q->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
-        if (q->fd < 0 || setsockopt(q->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
+        if (q->fd < 0)
+                return -errno;
+        if (setsockopt(q->fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0 ||
             connect(q->fd, (struct sockaddr *) &address, sizeof(address)) < 0 ||
             getsockopt(q->fd, SOL_SOCKET, SO_PEERCRED, ret_peer, &len) < 0)
                 return errno == EAGAIN ? -ETIMEDOUT : -errno;
@@ -171,7 +173,9 @@ static int open_monitor(Qmp **ret, const char *path, pid_t pid, bool is_waiting,
         r = q->tokener ? connect_to(q, path, is_waiting ? 0 : SOCK_NONBLOCK, &peer) : -ENOMEM;
         if (r >= 0 && peer.pid != pid)
                 return error_set(err, -EPERM, "QMP socket %s belongs to process %d, not %d", path, peer.pid, pid);
-        /* Its answers decide which volume is deleted. The uid is that from before -runas. */
+        /*
+         * Trust no other user's QEMU, as its answers decide which volume is deleted. -runas does not change peer.uid.
+         */
         if (r >= 0 && peer.uid != 0 && peer.uid != geteuid())
                 return error_set(err, -EPERM, "QEMU was started by user %u, not by root", peer.uid);
         if (r >= 0 && is_waiting)

@@ -9,20 +9,20 @@
 
 typedef struct Qmp Qmp;
 
-/* -EPERM: the socket is not served by that process, or QEMU was started by an unprivileged user. */
+/* Connects to a monitor. Returns -EPERM if `pid` does not serve the socket, or an unprivileged user started QEMU. */
 int qmp_new(Qmp **ret, const char *path, pid_t pid, struct storaged_error *err);
 Qmp *qmp_free(Qmp *q);
 DEFINE_CLEANUP(Qmp *, qmp_free)
 
 /*
- * `args` and `ret` may be NULL. -EREMOTEIO: QEMU refused. After other errors the connection is unusable.
- * If a disk has failed, "cont" flushes first, or QEMU could lose later writes (decision 0076).
+ * Runs a command. `args` and `ret` may be NULL. Returns -EREMOTEIO if QEMU refuses; after other errors the connection
+ * is unusable. If a disk has failed, "cont" flushes first, or QEMU could lose later writes (decision 0076).
  */
 int qmp_call(Qmp *q, const char *command, json_object *args, json_object **ret, struct storaged_error *err);
-/* `blocks`: the answer to "query-block", or NULL. */
+/* Whether a disk has had an I/O error. `blocks` is the answer to "query-block", or NULL. */
 bool qmp_has_failed_disk(json_object *blocks);
 
-/* For events only. None of these waits: poll the descriptor, and take messages until -ETIMEDOUT. */
+/* A listener only receives events, and never blocks. Poll its descriptor, and take messages until -ETIMEDOUT. */
 int qmp_new_listener(Qmp **ret, const char *path, pid_t pid);
 int qmp_get_fd(const Qmp *q);
 int qmp_take_message(Qmp *q, json_object **ret);

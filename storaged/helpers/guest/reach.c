@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A reader outlives the call and this process. For as long as it lives, that one read has not returned. */
+/* A child process reads each guest's disks, and may outlive this process. While the child lives, its read hangs. */
 #include "helpers/guest/reach.h"
 
 #include <fcntl.h>
@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "host/guest-process.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define PATIENCE_USEC (5 * USEC_PER_SEC)
@@ -20,7 +21,7 @@
 #define EXIT_LOST 3
 #define EXIT_LOCK_LOST 4
 
-/* Other errors, such as those of root_squash, say nothing about the guest. */
+/* Whether the error means that the storage is lost. Other errors, as from root_squash, say nothing about the guest. */
 static bool is_loss(int code)
 {
         return code == -EIO || code == -ESTALE || code == -ENOTCONN || code == -ENXIO || code == -ENOLINK ||
@@ -34,7 +35,10 @@ static int read_block(int fd)
         return fd < 0 || pread(fd, block, sizeof(block), 0) < 0 ? -errno : 0;
 }
 
-/* If an NFSv4 server has dropped the guest's lock, only its own descriptor fails, and that for good. */
+/*
+ * Reads through the guest's own descriptor. If NFSv4 has dropped the guest's lock, only that descriptor fails, for
+ * good.
+ */
 static int read_as_guest(pid_t guest, int number)
 {
         AUTO(closep) int process = (int) syscall(SYS_pidfd_open, guest, 0);
@@ -44,8 +48,10 @@ static int read_as_guest(pid_t guest, int number)
         return read_block(fd);
 }
 
-/* 0 or -errno; -ENOLCK if only the guest's descriptor fails. The mode of a link in /proc/PID/fd is that of the
- * descriptor. */
+/*
+ * Reads from a guest's descriptor if it is a writable disk, which the mode of its link in /proc/PID/fd shows. Returns 0
+ * or a negative errno; -ENOLCK if only the guest's own descriptor fails.
+ */
 static int read_disk(pid_t guest, const char *link, int number)
 {
         AUTO(closep) int fd = -EBADF;
@@ -75,7 +81,7 @@ static int run_reader(pid_t guest)
         (void) setsid();
         (void) close_range(0, ~0U, 0);
         (void) snprintf(path, sizeof(path), "/proc/%d/fd", guest);
-        (void) fs_list_dir(path, &names); /* it may have ended */
+        (void) fs_list_dir(path, &names); /* the guest may have ended */
         for (size_t i = 0; i < names.n; i++) {
                 int r;
 
@@ -126,8 +132,9 @@ static int begin(json_object *before, pid_t guest, json_object *rows)
         if (pid == 0)
                 _exit(run_reader(guest));
         reader = json_ensure(row, "reader", json_object_new_object);
-        (void) guest_process_get_start(pid, &started); /* it may have ended already */
-        return json_add_int(reader, "pid", pid) ?: json_add_string(reader, "started", started);
+        (void) guest_process_get_start(pid, &started); /* the reader may have ended already */
+        JSON_SET(reader, J_INT("pid", pid), J_STRING("started", started));
+        return 0;
 }
 
 static int finish(json_object *row, uint64_t deadline)

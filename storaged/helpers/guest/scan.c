@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "helpers/guest/fill.h"
 #include "helpers/guest/open-files.h"
@@ -12,6 +13,7 @@
 #include "helpers/guest/stack.h"
 #include "host/guest-process.h"
 #include "wire/guest.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
@@ -22,9 +24,9 @@ typedef struct Probe {
         pid_t pid;
         pthread_t thread;
         bool is_asked, has_thread;
-        json_object *written, *read; /* the volumes that it has open */
+        json_object *written, *read; /* the volumes that the process has open */
         char *socket;
-        json_object *status, *blocks; /* `blocks` is NULL if it did not answer */
+        json_object *status, *blocks; /* `blocks` is NULL if QEMU did not answer */
         struct storaged_error err;
 } Probe;
 
@@ -44,7 +46,7 @@ static void *ask(void *data)
         (void) error_set(&p->err, -ENOTSOCK,
                          "it has no QMP socket: start it with -qmp unix:PATH,server=on,wait=off; "
                          "a guest of libvirt needs libvirtd and the package storaged-libvirt");
-        /* The last one first: a monitor that was added for us follows that of the guest's manager. */
+        /* Try the last monitor first: a monitor that was added for storaged follows that of the guest's manager. */
         for (size_t i = json_count_rows(monitors); i > 0 && !p->blocks; i--) {
                 AUTO(qmp_freep) Qmp *q = NULL;
 
@@ -54,48 +56,51 @@ static void *ask(void *data)
                     qmp_new(&q, p->socket, p->pid, &p->err) >= 0 &&
                     qmp_call(q, "query-status", NULL, &p->status, &p->err) >= 0)
                         (void) qmp_call(q, "query-block", NULL, &p->blocks, &p->err);
-                (void) stack_mend_names(q, p->blocks, &p->err); /* else the volume is still seen as an open file */
+                (void) stack_fix_names(q, p->blocks, &p->err); /* on failure, the open files still show the volume */
         }
         return NULL;
 }
 
-/* A filter repeats the file name of the image below it. */
+/* Appends a disk reference for a layer. A repeated path is skipped, as a filter has the name of the image below it. */
 static int add_layer(const Probe *p, json_object *places, const char *role, const char *file, json_object *disk,
-                     json_object *needs)
+                     json_object *disk_refs)
 {
         AUTO_JSON *layer = json_object_new_object();
         AUTO(freep) char *name = NULL;
-        json_object *above = json_get_row(needs, json_count_rows(needs) - 1);
+        json_object *above = json_get_row(disk_refs, json_count_rows(disk_refs) - 1);
 
         if (!file)
                 return 0;
         if (make_absolute(p, file, &name) < 0 || place_describe(places, name, layer) < 0 ||
-            json_copy_members(layer, disk, (const char *const[]) { "key", "attached", "readonly", NULL }) < 0 ||
-            json_add_string(layer, "role", role) < 0 ||
-            (str_eq(role, "backing") && json_add_bool01(layer, "readonly", true) < 0))
+            json_copy_members(layer, disk, (const char *const[]) { "key", "attached", "readonly", NULL }) < 0)
                 return -ENOMEM;
+        JSON_SET(layer, J_STRING("role", role), J_IF(str_eq(role, "backing"), J_BOOL01("readonly", true)));
         if (str_eq(json_get_string(layer, "path"), json_get_string(above, "path")) ||
             str_eq(json_get_string(layer, "path"), json_get_string(disk, "path")))
                 return 0;
-        return json_push(needs, TAKE(layer));
+        return json_push(disk_refs, TAKE(layer));
 }
 
-static int add_layers(const Probe *p, json_object *places, json_object *image, json_object *disk, json_object *needs)
+static int add_layers(const Probe *p, json_object *places, json_object *image, json_object *disk,
+                      json_object *disk_refs)
 {
         int r = 0;
 
         for (; r >= 0 && image; image = json_get(image, "backing-image")) {
                 json_object *qcow2 = json_get(json_get(image, "format-specific"), "data");
 
-                r = add_layer(p, places, "data-file", json_get_string(qcow2, "data-file"), disk, needs);
+                r = add_layer(p, places, "data-file", json_get_string(qcow2, "data-file"), disk, disk_refs);
                 if (r >= 0)
                         r = add_layer(p, places, "backing",
-                                      json_get_string(json_get(image, "backing-image"), "filename"), disk, needs);
+                                      json_get_string(json_get(image, "backing-image"), "filename"), disk, disk_refs);
         }
         return r;
 }
 
-/* Filters are among the layers of an image, but a raw node hides those below it. Then its name describes them. */
+/*
+ * Whether QEMU decrypts any layer. Filters are listed as layers, but the nodes below a raw node appear only in its
+ * "json:" file name.
+ */
 static bool is_encrypted(json_object *image)
 {
         for (; image; image = json_get(image, "backing-image")) {
@@ -108,7 +113,7 @@ static bool is_encrypted(json_object *image)
         return false;
 }
 
-/* Devices that share one node switch together. */
+/* Forbids moving a volume that is attached through two block nodes. Devices that share one node switch together. */
 static int pin_second_paths(json_object *disks, json_object *disk)
 {
         const char *volid = json_get_string(disk, "volume");
@@ -118,10 +123,10 @@ static int pin_second_paths(json_object *disks, json_object *disk)
                 const char *node = json_get_string(other, "node-name");
 
                 if (node && !str_eq(node, json_get_string(disk, "node-name")) &&
-                    volid_is_same(json_get_string(other, "volume"), volid) &&
-                    (json_add_string(other, "pinned", GUEST_ATTACHED_TWICE) < 0 ||
-                     json_add_string(disk, "pinned", GUEST_ATTACHED_TWICE) < 0))
-                        return -ENOMEM;
+                    volid_is_same(json_get_string(other, "volume"), volid)) {
+                        JSON_SET(other, J_STRING("pinned", GUEST_ATTACHED_TWICE));
+                        JSON_SET(disk, J_STRING("pinned", GUEST_ATTACHED_TWICE));
+                }
         }
         return 0;
 }
@@ -136,35 +141,39 @@ static int add_disk(const Probe *p, json_object *places, json_object *block, jso
 
         if (!medium)
                 return 0;
-        key = device[0] ? strdup(device) : id ? strndup(id, strcspn(id, "/")) : strdup(qdev);
-        disk = json_push_object(disks);
-        if (!key || json_add_string(disk, "key", key) < 0 || json_add_text(disk, "device", device) < 0 ||
-            json_add_text(disk, "qdev", qdev) < 0 || json_add_bool01(disk, "attached", true) < 0 ||
-            json_add_string(disk, "node-name", json_get_string(medium, "node-name")) < 0 ||
-            json_add_string(disk, "format", json_get_string(medium, "drv")) < 0 ||
-            json_add_uint(disk, "size", json_get_uint(json_get(medium, "image"), "virtual-size", 0)) < 0 ||
-            json_add_bool01(disk, "readonly", is_readonly) < 0 ||
-            json_add_bool01(disk, "cdrom", is_readonly && json_get(block, "tray_open")) < 0 ||
-            json_add_string(disk, "io-status", str_eq(status, "ok") ? NULL : status) < 0 ||
-            (fill_never_pauses(block) && json_add_bool01(disk, "never-pauses", true) < 0) ||
-            (is_encrypted(json_get(medium, "image")) &&
-             json_add_string(disk, "pinned",
-                             "QEMU decrypts it, so a mirror would write clear text: stop the guest first") < 0) ||
-            make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
+        if (device[0])
+                key = xstrdup(device);
+        else
+                key = id ? xstrndup(id, strcspn(id, "/")) : xstrdup(qdev);
+        disk = JSON_OBJECT(J_STRING("key", key), J_TEXT("device", device), J_TEXT("qdev", qdev),
+                           J_BOOL01("attached", true), J_STRING("node-name", json_get_string(medium, "node-name")),
+                           J_STRING("format", json_get_string(medium, "drv")),
+                           J_UINT("size", json_get_uint(json_get(medium, "image"), "virtual-size", 0)),
+                           J_BOOL01("readonly", is_readonly),
+                           J_BOOL01("cdrom", is_readonly && json_get(block, "tray_open")),
+                           J_IF(!str_eq(status, "ok"), J_STRING("io-status", status)),
+                           J_IF(fill_never_pauses(block), J_BOOL01("never-pauses", true)));
+        json_array_append(disks, disk);
+        if (is_encrypted(json_get(medium, "image")))
+                TRY(json_add_string(disk, "pinned",
+                                    "QEMU decrypts it, so a mirror would write clear text: stop the guest first"));
+        if (make_absolute(p, json_get_string(medium, "file") ?: "", &name) < 0)
                 return -ENOMEM;
         TRY(place_describe(places, name, disk));
         TRY(pin_second_paths(disks, disk));
         return add_layers(p, places, json_get(medium, "image"), disk, disks);
 }
 
-/* QEMU has no descriptor for what it opens by a protocol: without a monitor, only the command line tells. */
-static int add_arguments(const Probe *p, json_object *places, json_object *needs)
+/*
+ * Adds the network disks on QEMU's command line. They have no descriptor, so without a monitor nothing else shows them.
+ */
+static int add_arguments(const Probe *p, json_object *places, json_object *disk_refs)
 {
         json_object *files = json_get(p->process, "files");
 
         for (size_t i = 0; i < json_count_rows(files); i++) {
                 const char *name = json_object_get_string(json_get_row(files, i));
-                AUTO_JSON *need = json_object_new_object(), *file = NULL;
+                AUTO_JSON *disk_ref = json_object_new_object(), *file = NULL;
                 const char *path;
 
                 if (qemu_file_parse(name, &file) < 0)
@@ -172,10 +181,12 @@ static int add_arguments(const Probe *p, json_object *places, json_object *needs
                 path = json_get_string(file, "path");
                 if (!path || path[strcspn(path, ":/")] != ':')
                         continue;
-                if (place_describe(places, name, need) < 0 || json_add_string(need, "role", "argument") < 0 ||
-                    json_add_string(need, "key", "command line") < 0 || json_add_bool01(need, "written", true) < 0 ||
-                    ((json_get(need, "volume") || str_skip(path, "rbd:")) && json_push(needs, TAKE(need)) < 0))
+                if (place_describe(places, name, disk_ref) < 0)
                         return -ENOMEM;
+                JSON_SET(disk_ref, J_STRING("role", "argument"), J_STRING("key", "command line"),
+                         J_BOOL01("written", true));
+                if (json_get(disk_ref, "volume") || str_skip(path, "rbd:"))
+                        json_array_append(disk_refs, TAKE(disk_ref));
         }
         return 0;
 }
@@ -195,14 +206,15 @@ static bool has_wanted(json_object *volids, const ScanFilter *only)
         for (size_t i = 0; i < json_count_rows(volids); i++) {
                 const char *volid = json_object_get_string(json_get_row(volids, i));
 
-                if (only->subject.volid ? volid_is_same(volid, only->subject.volid)
-                                        : (str_skip(volid, only->storage) ?: "")[0] == ':')
+                if (only->subject.volid && volid_is_same(volid, only->subject.volid))
+                        return true;
+                if (!only->subject.volid && (str_skip(volid, only->storage) ?: "")[0] == ':')
                         return true;
         }
         return false;
 }
 
-/* Whether QEMU can also open what is wanted with its own client, which leaves no descriptor. */
+/* Whether QEMU can open the wanted volume or storage with a built-in client, which leaves no descriptor. */
 static bool has_qemu_place(json_object *places, const ScanFilter *only)
 {
         for (size_t i = 0; i < json_count_rows(places); i++) {
@@ -216,7 +228,9 @@ static bool has_qemu_place(json_object *places, const ScanFilter *only)
         return false;
 }
 
-/* A guest that can't have the volume is not asked, so that its monitor neither is disturbed nor delays the answer. */
+/*
+ * Starts querying a guest. A guest that can't have the volume is skipped, so its monitor is not disturbed or awaited.
+ */
 static int begin_probe(Probe *p, json_object *places, ScanFilter *only)
 {
         bool wants_all = (!only->subject.volid && !only->storage) || has_qemu_place(places, only);
@@ -235,19 +249,18 @@ static int add_guest(const Probe *p, json_object *places, json_object *guests)
 {
         static const char *const members[] = { "name", "uuid", "pid", "started", "monitors", NULL };
         AUTO_JSON *guest = json_object_new_object();
-        json_object *needs = json_ensure(guest, "needs", json_object_new_array);
+        json_object *disk_refs = json_ensure(guest, "needs", json_object_new_array);
         int r;
 
-        if (!needs || json_copy_members(guest, p->process, members) < 0 ||
-            json_add_bool01(guest, "running", true) < 0 || json_add_string(guest, "qmp", p->socket) < 0 ||
-            json_add_string(guest, "state", json_get_string(p->status, "status")) < 0 ||
-            json_add_string(guest, "problem", p->blocks || !p->is_asked ? NULL : p->err.text) < 0 ||
-            json_add(guest, "open", json_object_get(p->written)) < 0 ||
-            json_add(guest, "read", json_object_get(p->read)) < 0)
-                return -ENOMEM;
-        r = p->blocks ? 0 : add_arguments(p, places, needs);
+        alloc_check(disk_refs);
+        TRY(json_copy_members(guest, p->process, members));
+        JSON_SET(guest, J_BOOL01("running", true), J_STRING("qmp", p->socket),
+                 J_STRING("state", json_get_string(p->status, "status")),
+                 J_IF(!p->blocks && p->is_asked, J_STRING("problem", p->err.text)),
+                 J_VALUE("open", json_object_get(p->written)), J_VALUE("read", json_object_get(p->read)));
+        r = p->blocks ? 0 : add_arguments(p, places, disk_refs);
         for (size_t i = 0; r >= 0 && i < json_count_rows(p->blocks); i++)
-                r = add_disk(p, places, json_get_row(p->blocks, i), needs);
+                r = add_disk(p, places, json_get_row(p->blocks, i), disk_refs);
         if (guest_process_has_ended(p->process, p->err.code == -ECONNRESET ? 1000 : 0))
                 return 0;
         if (r < 0)

@@ -27,7 +27,7 @@
 #define PROBE "storaged-probe"
 #define NAME_SIZE 32
 
-/* A layer is its part of the answer to query-blockstats. */
+/* Iterates over a disk's layers from the top down. A layer is an object in the answer to query-blockstats. */
 #define LAYER_EACH(layer, top) for (json_object *layer = (top); layer; layer = json_get(layer, "backing"))
 
 typedef struct Stack {
@@ -36,7 +36,7 @@ typedef struct Stack {
         char parking[64]; /* the path of the empty overlay */
         json_object *args, **ret;
         json_object *devices, *nodes; /* the answers to query-blockstats and query-named-block-nodes */
-        json_object *top;             /* in `devices` */
+        json_object *top;             /* the disk's top layer, borrowed from `devices` */
         struct storaged_error *err;
 } Stack;
 
@@ -46,7 +46,7 @@ static void stack_deinit(Stack *s)
         json_object_put(TAKE(s->nodes));
 }
 
-/* Takes `args`. */
+/* Runs a QMP command, and takes the reference to `args`. */
 static int execute(const Stack *s, const char *command, json_object *args, json_object **ret)
 {
         AUTO_JSON *owned = args;
@@ -54,7 +54,7 @@ static int execute(const Stack *s, const char *command, json_object *args, json_
         return owned ? qmp_call(s->qmp, command, owned, ret, s->err) : error_oom(s->err);
 }
 
-/* For a command that QEMU may refuse. */
+/* Runs a QMP command, and ignores a refusal by QEMU. */
 static int attempt(const Stack *s, const char *command, json_object *args)
 {
         int r = execute(s, command, args, NULL);
@@ -74,7 +74,7 @@ static json_object *with_no_backing(json_object *o)
         return json_add(owned, "backing", NULL) < 0 ? NULL : TAKE(owned);
 }
 
-/* --- reading */
+/* --- reading the block graph */
 
 static const char *get_name(json_object *layer)
 {
@@ -101,7 +101,10 @@ static json_object *get_bitmaps(const Stack *s, const char *node)
         return json_get(json_find_row(s->nodes, "node-name", node), "dirty-bitmaps");
 }
 
-/* QEMU 7.2 crashes if it is asked for its nodes while a stream job is concluded. QEMU 10 does not. */
+/*
+ * Reads QEMU's devices and block nodes. QEMU 7.2 crashes on this query while a stream job is concluded; QEMU 10
+ * doesn't.
+ */
 static int read_graph(Stack *s)
 {
         AUTO_JSON *jobs = NULL, *version = NULL;
@@ -123,7 +126,9 @@ static int find_top(Stack *s, json_object *args)
 {
         const char *disk = json_get_string(args, "disk") ?: "?";
 
-        s->top = json_find_row(s->devices, "device", disk) ?: json_find_row(s->devices, "qdev", disk);
+        s->top = json_find_row(s->devices, "device", disk);
+        if (!s->top)
+                s->top = json_find_row(s->devices, "qdev", disk);
         return s->top ? 0 : error_set(s->err, -ENODEV, "it no longer has the disk %s", disk);
 }
 
@@ -133,27 +138,35 @@ static int read_disk(Stack *s)
         return find_top(s, s->args);
 }
 
-int stack_mend_names(Qmp *q, json_object *blocks, struct storaged_error *err)
+int stack_fix_names(Qmp *q, json_object *blocks, struct storaged_error *err)
 {
         AUTO(stack_deinit) Stack s = { .qmp = q, .err = err };
-        int r = 0;
 
         JSON_EACH (block, blocks) {
                 json_object *medium = json_get(block, "inserted"), *node;
                 const char *file = json_get_string(medium, "file") ?: "";
 
-                if (r < 0 || !str_skip(file, "json:") || str_ends_with(file, "}"))
+                if (!str_skip(file, "json:") || str_ends_with(file, "}"))
                         continue;
-                r = s.nodes ? 0 : read_graph(&s);
+                if (!s.nodes)
+                        TRY(read_graph(&s));
                 node = json_find_row(s.devices, "node-name", get_name(medium));
-                while (json_get(node, "parent")) /* through filters and the format */
+                while (json_get(node, "parent")) /* descend through the filter and format nodes */
                         node = json_get(node, "parent");
-                r = r ?: json_add_text(medium, "file", json_get_string(get_node(&s, node), "file"));
+                TRY(json_add_text(medium, "file", json_get_string(get_node(&s, node), "file")));
         }
-        return r;
+        return 0;
 }
 
-/* QEMU does not tell whether it was given `backing: null`, which would hide a snapshot's data at the next start. */
+static bool sets_backing(const char *word)
+{
+        return strstr(word, "backing=") || strstr(word, "backing.") || strstr(word, "\"backing\"");
+}
+
+/*
+ * Fails if QEMU's command line sets a disk's backing file. `backing: null` would hide a snapshot's data at the next
+ * start, and QMP does not report that option.
+ */
 static int check_command_line(const Stack *s)
 {
         AUTO(freep) char *text = NULL;
@@ -167,15 +180,14 @@ static int check_command_line(const Stack *s)
         if (r < 0)
                 return error_set(s->err, r, "can't read %s: %s", path, strerror(-r));
         for (const char *word = text; word < text + len; option = word, word += strlen(word) + 1)
-                if ((str_ends_with(option, "-drive") || str_ends_with(option, "-blockdev")) &&
-                    (strstr(word, "backing=") || strstr(word, "backing.") || strstr(word, "\"backing\"")))
+                if ((str_ends_with(option, "-drive") || str_ends_with(option, "-blockdev")) && sets_backing(word))
                         return error_set(s->err, -EOPNOTSUPP,
                                          "its command line sets 'backing', so its next start would use the wrong "
                                          "layers: restart it without that option");
         return 0;
 }
 
-/* After -runas it is not root. */
+/* Returns the user that QEMU runs as, which is not root after -runas. */
 static uid_t get_user(const Stack *s)
 {
         char path[32];
@@ -185,7 +197,10 @@ static uid_t get_user(const Stack *s)
         return stat(path, &st) < 0 ? 0 : st.st_uid;
 }
 
-/* QEMU may have opened its disk before it gave up the right to. Once parked, it could then not return there. */
+/*
+ * Checks that QEMU can still open its disk. If it has dropped that privilege, a parked guest could not return to the
+ * disk.
+ */
 static int check_access(const Stack *s)
 {
         const char *path = get_path(s, s->top);
@@ -208,23 +223,24 @@ static int check_access(const Stack *s)
 static int op_check(Stack *s)
 {
         AUTO_JSON *jobs = NULL;
-        int r = check_command_line(s) ?: qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
 
-        if (r >= 0 && json_count_rows(jobs) > 0)
+        TRY(check_command_line(s));
+        TRY(qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err));
+        if (json_count_rows(jobs) > 0)
                 return error_set(s->err, -EBUSY, "QEMU has the job '%s': wait for it, and dismiss it",
                                  json_get_string(json_get_row(jobs, 0), "id") ?: "?");
-        r = r ?: read_disk(s);
-        if (r >= 0 && (!str_eq(json_get_string(get_node(s, s->top), "drv"), "qcow2") ||
-                       !str_eq(json_get_string(get_file(s, s->top), "drv"), "host_device")))
+        TRY(read_disk(s));
+        if (!str_eq(json_get_string(get_node(s, s->top), "drv"), "qcow2") ||
+            !str_eq(json_get_string(get_file(s, s->top), "drv"), "host_device"))
                 return error_set(s->err, -EOPNOTSUPP,
                                  "its disk %s has a filter, or is not opened as qcow2: stop the guest first",
                                  json_get_string(s->args, "disk"));
         JSON_EACH (bitmap, get_bitmaps(s, get_name(s->top)))
-                if (r >= 0 && json_get_bool(bitmap, "busy", false)) /* it would stay behind, and look valid */
+                if (json_get_bool(bitmap, "busy", false)) /* a busy bitmap would stay behind, and look valid */
                         return error_set(s->err, -EBUSY,
                                          "its disk %s has a dirty bitmap in use: wait for the end of the backup",
                                          json_get_string(s->args, "disk"));
-        return r < 0 || get_user(s) == 0 ? r : check_access(s);
+        return get_user(s) == 0 ? 0 : check_access(s);
 }
 
 static int op_show(Stack *s)
@@ -242,7 +258,7 @@ static int op_show(Stack *s)
 
 /* --- transactions */
 
-/* Takes `data`. */
+/* Appends an action to a QMP transaction, and takes the reference to `data`. */
 static int add_action(json_object *actions, const char *type, json_object *data)
 {
         return json_push(actions, json_with(TEXTS("type", type), "data", data));
@@ -261,7 +277,10 @@ static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char
         return add_action(actions, "block-dirty-bitmap-merge", TAKE(merge));
 }
 
-/* The dirty bitmaps of backup tools follow the layer that is written. Those of QEMU's jobs have no name. */
+/*
+ * Adds the actions that copy or move backup tools' dirty bitmaps to the layer that is written next. The bitmaps of
+ * QEMU's own jobs have no name, and are skipped.
+ */
 static int add_bitmaps(const Stack *s, json_object *actions, const char *from, const char *to, bool moves)
 {
         int r = 0;
@@ -287,7 +306,7 @@ static int add_switch(const Stack *s, json_object *actions, const char *overlay)
         return add_bitmaps(s, actions, get_name(s->top), overlay, true);
 }
 
-/* --- opening */
+/* --- opening layers */
 
 static void make_name(char ret[static NAME_SIZE])
 {
@@ -296,7 +315,10 @@ static void make_name(char ret[static NAME_SIZE])
         (void) snprintf(ret, NAME_SIZE, "storaged-l%" PRIx64 "-%x", now_usec(), n++ % 256);
 }
 
-/* Any layer may become the top, so all get its settings. QEMU does not tell whether that passes discards on. */
+/*
+ * Returns the options for a new node. Any layer may become the top, so each gets the top's cache mode. Discards are
+ * always passed on, because QEMU does not report the top's setting.
+ */
 static json_object *describe_node(const Stack *s, const char *driver, const char *name)
 {
         json_object *cache = json_get(get_file(s, s->top), "cache"), *copy = json_object_new_object();
@@ -312,7 +334,9 @@ static json_object *describe_device(const Stack *s, const char *name, const char
                          "auto-read-only", true);
 }
 
-/* The commit of a lower layer writes all that the guest has trimmed as data, unless its base detects zeroes. */
+/*
+ * Returns the options for a layer. A qcow2 layer detects zeroes, or a commit into it would write trimmed areas as data.
+ */
 static json_object *describe_layer(const Stack *s, const char *driver, const char *path)
 {
         bool unmaps = str_eq(json_get_string(get_node(s, s->top), "detect_zeroes"), "unmap");
@@ -370,7 +394,9 @@ static int op_resize(Stack *s)
 
 /* --- merging */
 
-/* "" if there is none, which QEMU refuses. */
+/*
+ * Returns the node name of the layer at the path args[key]. Returns "", which QEMU refuses, if there is no such layer.
+ */
 static const char *find_layer(const Stack *s, const char *key)
 {
         LAYER_EACH (layer, s->top)
@@ -384,7 +410,7 @@ static json_object *with_speed(const Stack *s, json_object *o)
         return json_with(o, "speed", json_object_new_uint64(json_get_uint(s->args, "speed", 0)));
 }
 
-/* QMP has no command for this. The human monitor reports its errors as output. */
+/* Flushes a node through the human monitor, as QMP has no such command. That monitor reports errors as output. */
 static int flush_node(const Stack *s, const char *name)
 {
         AUTO_JSON *output = NULL;
@@ -415,7 +441,7 @@ static int op_flush_all(Stack *s)
         return 0;
 }
 
-/* An earlier attempt may have filled the base, so that is flushed first (decision 0076). */
+/* Starts a merge. The base is flushed first, because an earlier attempt may have filled it (decision 0076). */
 static int op_commit(Stack *s)
 {
         json_object *args;
@@ -446,7 +472,7 @@ static bool is_ours(const Stack *s, const char *path)
         return path && (str_skip(path, LAYER_LINKS "/") || str_eq(basename(path), json_get_string(s->args, "volname")));
 }
 
-/* QEMU refuses to delete the nodes that are in use. */
+/* Cancels the merge, and tries to delete all nodes of the volume. QEMU refuses to delete the nodes that are in use. */
 static int close_unused(Stack *s)
 {
         AUTO_JSON *layers = NULL;
@@ -463,14 +489,14 @@ static int close_unused(Stack *s)
         return 0;
 }
 
-/* --- parking */
+/* --- parking the guest on an empty overlay */
 
 static bool is_parked(const Stack *s)
 {
         return json_find_row(s->devices, "node-name", PARKING);
 }
 
-/* If somebody has resumed a parked guest, this also saves what it has written. */
+/* Commits the parking overlay into the disk. If the guest was resumed meanwhile, this also saves its writes. */
 static int unpark(Stack *s)
 {
         int r = close_unused(s);
@@ -478,18 +504,18 @@ static int unpark(Stack *s)
 
         if (r < 0 || !is_parked(s))
                 return r;
-        r = execute(s, "block-commit", TEXTS("job-id", GUEST_MERGE_JOB, "device", PARKING, "base-node", get_name(base)),
-                    NULL);
-        if (r >= 0)
-                (void) carry(s, PARKING, get_name(base), true); /* else they end, but the guest has its disk */
-        r = r ?: block_job_finish(s->qmp, "pivot", GUEST_MERGE_JOB, s->err) ?: close_unused(s);
-        return r < 0 || !is_parked(s) ? r : error_set(s->err, -EIO, "QEMU can't return to its disk: check the storage");
+        TRY(execute(s, "block-commit", TEXTS("job-id", GUEST_MERGE_JOB, "device", PARKING, "base-node", get_name(base)),
+                    NULL));
+        (void) carry(s, PARKING, get_name(base), true); /* a failure loses only the dirty bitmaps */
+        TRY(block_job_finish(s->qmp, "pivot", GUEST_MERGE_JOB, s->err));
+        TRY(close_unused(s));
+        return is_parked(s) ? error_set(s->err, -EIO, "QEMU can't return to its disk: check the storage") : 0;
 }
 
 static int op_tidy(Stack *s)
 {
         TRY(unpark(s));
-        (void) unlink(s->parking); /* usually there is none */
+        (void) unlink(s->parking); /* usually the file does not exist */
         return 0;
 }
 
@@ -498,7 +524,10 @@ static json_object *describe_parking(json_object *file)
         return json_with(TEXTS("driver", "qcow2", "node-name", PARKING), "file", file);
 }
 
-/* The dirty bitmaps go along, or the guest would wait while QEMU stores them and loads them again. */
+/*
+ * Puts an empty overlay on the disk. The dirty bitmaps move to the overlay, or the guest would wait while QEMU stores
+ * and reloads them.
+ */
 static int park(const Stack *s)
 {
         AUTO_JSON *args = json_object_new_object();
@@ -523,7 +552,10 @@ static int park(const Stack *s)
         return execute(s, "transaction", TAKE(args), NULL);
 }
 
-/* A template's images have no links: they are never renamed. */
+/*
+ * Returns the options that open a chain of layers by their links. A template's images are never renamed, and have no
+ * links.
+ */
 static json_object *describe_by_links(const Stack *s, json_object *layer)
 {
         const char *path = get_path(s, layer);

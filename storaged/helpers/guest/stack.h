@@ -23,5 +23,8 @@
 #include "helpers/guest/qmp.h"
 
 int stack_run(Qmp *q, pid_t pid, const char *op, json_object *args, json_object **ret, struct storaged_error *err);
-/* QEMU cuts off the name of a deep stack. This replaces it by the top's path in the answer to query-block. */
-int stack_mend_names(Qmp *q, json_object *blocks, struct storaged_error *err);
+/*
+ * Replaces each truncated file name in the answer to query-block by the top layer's path. QEMU truncates the name of a
+ * deep stack.
+ */
+int stack_fix_names(Qmp *q, json_object *blocks, struct storaged_error *err);

@@ -16,7 +16,9 @@
 #define END_WAIT_USEC (60 * USEC_PER_SEC)
 #define POLL_MS 5
 
-/* The highest byte written to the copy's device. libvirt lists it last among the images of its disk. */
+/*
+ * Returns the highest offset written to the target of a block copy, which libvirt lists last among the disk's images.
+ */
 static uint64_t read_target_end(virDomain *domain, const char *disk)
 {
         virDomainStatsRecord **records = NULL;
@@ -37,7 +39,10 @@ static uint64_t read_target_end(virDomain *domain, const char *disk)
         return end;
 }
 
-/* `copy`: where the disk's <mirror> is; it is empty for a merge below the top, and for a stream. */
+/*
+ * Whether the job writes to args["target"]. `copy` is the location of the disk's <mirror>, and is empty for a stream or
+ * a merge below the top.
+ */
 static bool has_target(json_object *args, json_object *copy)
 {
         const char *target = json_get_string(args, "target"), *path = json_get_string(copy, "path");
@@ -47,7 +52,7 @@ static bool has_target(json_object *args, json_object *copy)
         return !target || !path || str_eq(path, target);
 }
 
-/* The first call also waits for a request that a killed process has left in libvirtd. */
+/* Reads the status of the disk's job. This also waits for a request that a killed process has left in libvirtd. */
 static int read_status(virDomain *domain, json_object *args, bool with_end, json_object **ret,
                        struct storaged_error *err)
 {
@@ -56,6 +61,7 @@ static int read_status(virDomain *domain, json_object *args, bool with_end, json
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         virDomainBlockJobInfo job = { 0 };
         const xmlNode *node, *mirror;
+        bool is_thin_device;
         int r = virDomainGetBlockJobInfo(domain, disk, &job, VIR_DOMAIN_BLOCK_JOB_INFO_BANDWIDTH_BYTES) < 0
                         ? domain_fail("read the disk's job", err)
                         : 0;
@@ -74,8 +80,9 @@ static int read_status(virDomain *domain, json_object *args, bool with_end, json
                 return (*ret = TEXTS("state", "none")) ? 0 : -ENOMEM;
         *ret = TEXTS("state", str_eq(xml_get(mirror, "ready"), "yes") ? "ready" : "running");
         path = json_get_string(copy, "path") ?: "";
-        /* The statistics make QEMU look at each file, which would stall the guest on a target that hangs. */
-        if (with_end && json_get(copy, "volume") && path_is_device(path) && str_ends_with(path, ".qcow2"))
+        is_thin_device = json_get(copy, "volume") && path_is_device(path) && str_ends_with(path, ".qcow2");
+        /* Read statistics only if needed: QEMU examines each file for them, so a hung target would stall the guest. */
+        if (with_end && is_thin_device)
                 r = json_add_uint(*ret, "target-end", read_target_end(domain, disk));
         if (r < 0)
                 return r;
@@ -94,7 +101,7 @@ static int act(virDomain *domain, const char *op, json_object *args)
         return virDomainBlockJobAbort(domain, disk, str_eq(op, "pivot") ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
 }
 
-/* libvirt refuses while the job is on standby, or is already ending. */
+/* A refused operation is not an error: libvirt refuses while the job is on standby, or is already ending. */
 int block_job_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                             struct storaged_error *err)
 {

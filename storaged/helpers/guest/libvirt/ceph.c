@@ -14,22 +14,29 @@ static bool is_readable(const char *path, uint64_t uid, uint64_t gid)
 {
         struct stat st;
 
-        return uid == 0 || (stat(path, &st) == 0 && (st.st_mode & (st.st_uid == uid   ? S_IRUSR
-                                                                   : st.st_gid == gid ? S_IRGRP
-                                                                                      : S_IROTH)));
+        if (uid == 0)
+                return true;
+        if (stat(path, &st) < 0)
+                return false;
+        if (st.st_uid == uid)
+                return st.st_mode & S_IRUSR;
+        return st.st_mode & (st.st_gid == gid ? S_IRGRP : S_IROTH);
 }
 
 int ceph_check_storage(virConnect *connection, json_object *args, struct storaged_error *err)
 {
         AUTO_JSON *file = NULL, *qemu = json_object_new_object();
-        int r = qemu_file_parse(json_get_string(args, "path"), &file) ?: fit_add_qemu_user(connection, qemu, err);
+        int r = qemu_file_parse(json_get_string(args, "path"), &file);
         json_object *options = json_get(file, "options");
         const char *id = json_get_string(args, "storage"), *name = json_get_string(file, "path") ?: "";
         const char *conf = json_get_string(options, "conf"), *user = json_get_string(options, "id");
-        uint64_t uid = json_get_uint(qemu, "uid", 0);
+        const bool has_own_login = json_get(options, "keyring") || json_get(options, "mon_host");
+        uint64_t uid;
 
         if (r < 0)
                 return r;
+        TRY(fit_add_qemu_user(connection, qemu, err));
+        uid = json_get_uint(qemu, "uid", 0);
         if (strchr(name, '/') != strrchr(name, '/'))
                 return error_set(err, -EOPNOTSUPP,
                                  "libvirt can open images in the namespace of storage '%s' only with --krbd 1", id);
@@ -43,7 +50,7 @@ int ceph_check_storage(virConnect *connection, json_object *args, struct storage
                                  "storage '%s' has a bare key: pass %s as --keyring, which converts it for libvirt", id,
                                  json_get_string(options, "keyfile"));
         /* libvirt names a user only together with a secret. Without one, QEMU looks for the administrator's key. */
-        if (!json_get(options, "keyring") && !json_get(options, "mon_host") && (uid != 0 || !str_eq(user, "admin")))
+        if (!has_own_login && (uid != 0 || !str_eq(user, "admin")))
                 return error_set(err, -EOPNOTSUPP,
                                  "libvirt gets the key of client.%s only if storage '%s' has a --keyring of its own "
                                  "(without cephx: --monhost)",
@@ -61,14 +68,15 @@ static void describe_login(const xmlNode *source, const xmlNode *auth, StrBuf *t
 /* The login that a storage has now. */
 typedef struct Login {
         const char *storage, *user, *secret;
-        const char *monitors; /* or NULL */
+        const char *monitors; /* the addresses of Ceph's monitors, or NULL */
 } Login;
 
-/* 1: it has changed. `disk` may also be a <backingStore>. */
+/* Writes the current login into a <disk> or <backingStore>. Returns 1 if the element has changed. */
 static int renew_disk(xmlNode *disk, const Login *login)
 {
         AUTO(strbuf_deinit) StrBuf before = STRBUF_INIT, after = STRBUF_INIT;
-        xmlNode *source = xml_child(disk, "source"), *auth = xml_child(source, "auth") ?: xml_child(disk, "auth");
+        xmlNode *source = xml_child(disk, "source"), *source_auth = xml_child(source, "auth");
+        xmlNode *auth = source_auth ?: xml_child(disk, "auth");
         xmlNode *secret = xml_child(auth, "secret");
 
         if (!source || !secret_name_is_of(xml_get(secret, "usage"), login->storage))

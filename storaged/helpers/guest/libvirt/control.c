@@ -6,7 +6,10 @@
 #include "base/str.h"
 #include "wire/json-build.h"
 
-/* A suspension that we have given up on may still wait for a disk. The state does not show that, but any job waits. */
+/*
+ * Waits for an abandoned suspend request that may still be blocked on a disk. The domain's state does not show such a
+ * request, but any other job of libvirt queues behind it.
+ */
 static int await_suspension(virDomain *domain, struct storaged_error *err)
 {
         virDomainMemoryStatStruct unused;
@@ -45,7 +48,7 @@ bool control_freeze(virDomain *domain)
 {
         if (virDomainFSFreeze(domain, NULL, 0, 0) >= 0)
                 return true;
-        if (virGetLastErrorCode() == VIR_ERR_AGENT_UNRESPONSIVE) /* it may yet do so */
+        if (virGetLastErrorCode() == VIR_ERR_AGENT_UNRESPONSIVE) /* the agent may still freeze them later */
                 (void) virDomainFSThaw(domain, NULL, 0, 0);
         return false;
 }
@@ -64,7 +67,7 @@ int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err)
 
         if (virDomainFSThaw(domain, NULL, 0, 0) >= 0)
                 return 0;
-        has_refused = virGetLastErrorCode() == VIR_ERR_INTERNAL_ERROR; /* the agent's own answer */
+        has_refused = virGetLastErrorCode() == VIR_ERR_INTERNAL_ERROR; /* the error comes from the agent itself */
         r = domain_fail("thaw it", err);
         return is_frozen || (!has_refused && may_have_agent(domain)) ? r : 0;
 }

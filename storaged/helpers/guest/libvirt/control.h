@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The operations of helpers/guest/control.h for libvirt. A state also has "arrived": it is active, and neither starting
- * nor being migrated. */
+/*
+ * The operations of helpers/guest/control.h for libvirt. A state also has "arrived", which means that the guest is
+ * active, and neither starting nor being migrated.
+ */
 #include "helpers/guest/libvirt/domain.h"
 
 int control_run_in_domain(virDomain *domain, const char *op, json_object *args, json_object **ret,
                           struct storaged_error *err);
-/* Whether the guest's agent has frozen its file systems for us. */
+/* Asks the guest's agent to freeze the file systems, and returns whether it has done so. */
 bool control_freeze(virDomain *domain);
-/* A failure counts if it `is_frozen` for certain, or its agent may still be busy with the freeze. */
+/* Thaws the file systems. A failure is returned only if `is_frozen` is set, or the agent may still be freezing them. */
 int control_thaw(virDomain *domain, bool is_frozen, struct storaged_error *err);

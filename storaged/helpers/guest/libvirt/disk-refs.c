@@ -13,10 +13,11 @@
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
 #include "wire/guest.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 static const struct {
-        const char *element, *role; /* no role: the user's words, or libvirt's own */
+        const char *element, *role; /* an element without a role is skipped: it has text of the user or of libvirt */
 } elements[] = {
         { "disk", "disk" },
         { "backingStore", "backing" },
@@ -45,7 +46,7 @@ typedef struct Walk {
         virConnect *connection;
         json_object *places, *disk_refs;
         const char *flag;     /* "attached" or "configured" */
-        const char *snapshot; /* or NULL */
+        const char *snapshot; /* the snapshot whose definition is read, or NULL */
         const char *role, *key;
 } Walk;
 
@@ -57,7 +58,7 @@ static json_object *find_same(const Walk *w, json_object *disk_ref)
                 json_object *known = json_get_row(w->disk_refs, i);
                 bool is_same = !json_get(known, "snapshot") == !w->snapshot;
 
-                if (str_eq(w->role, "disk")) /* it may contain each of those snapshots */
+                if (str_eq(w->role, "disk")) /* a disk is listed for each snapshot that it may contain */
                         is_same &= str_eq(json_get_string(known, "section") ?: "", w->snapshot ?: "");
                 for (size_t k = 0; k < sizeof(members) / sizeof(members[0]); k++)
                         is_same &= str_eq(json_get_string(known, members[k]), json_get_string(disk_ref, members[k]));
@@ -67,21 +68,20 @@ static json_object *find_same(const Walk *w, json_object *disk_ref)
         return NULL;
 }
 
-/* `need` is what place_describe() has made of `text`. */
-static int add_need(const Walk *w, const char *text, json_object *disk_ref)
+/* Completes and appends a disk reference, unless it is listed already. place_describe() has filled it from `text`. */
+static int add_disk_ref(const Walk *w, const char *text, json_object *disk_ref)
 {
         bool is_ours = json_get(disk_ref, "volume");
         const char *role = is_ours || text[0] == '/' ? w->role : "unknown";
+        const bool is_free_text = str_eq(role, "unknown") || str_eq(role, "argument");
         json_object *known;
 
-        if (!is_ours && !guestconf_may_name_volume(text) && (str_eq(role, "unknown") || str_eq(role, "argument")))
+        if (!is_ours && !guestconf_may_name_volume(text) && is_free_text)
                 return 0;
-        if (json_add_string(disk_ref, "role", role) < 0 || json_add_string(disk_ref, "key", w->key) < 0 ||
-            (!json_get(disk_ref, "path") && json_add_string(disk_ref, "path", text) < 0) ||
-            json_add_bool01(disk_ref, "readonly", str_eq(role, "backing")) < 0 ||
-            json_add_string(disk_ref, "section", w->snapshot) < 0 ||
-            (w->snapshot && json_add_bool01(disk_ref, "snapshot", true) < 0))
-                return -ENOMEM;
+        JSON_SET(disk_ref, J_STRING("role", role), J_STRING("key", w->key),
+                 J_IF(!json_get(disk_ref, "path"), J_STRING("path", text)),
+                 J_BOOL01("readonly", str_eq(role, "backing")), J_STRING("section", w->snapshot),
+                 J_IF(w->snapshot, J_BOOL01("snapshot", true)));
         known = find_same(w, disk_ref);
         if (json_add_bool01(known ?: disk_ref, w->flag, true) < 0)
                 return -ENOMEM;
@@ -102,21 +102,24 @@ static int add_text(const Walk *w, const char *text)
 
                 if (words.items[i][0] == '/')
                         TRY(place_describe(w->places, words.items[i], disk_ref));
-                TRY(add_need(w, words.items[i], disk_ref));
+                TRY(add_disk_ref(w, words.items[i], disk_ref));
         }
         return 0;
 }
 
-/* The disks of the domain itself are listed already, unless their pool or volume was not found. */
+/*
+ * Adds a reference for a <source>. The domain's own disks are listed already, unless their pool or volume is missing.
+ */
 static int add_source(const Walk *w, const xmlNode *source)
 {
         AUTO_JSON *disk_ref = json_object_new_object();
         int r = disk_xml_locate_source(w->connection, source, w->places, disk_ref);
         const char *path = json_get_string(disk_ref, "path"), *text = path ?: xml_get(source, "volume");
+        const bool is_listed = path && str_eq(w->role, "disk") && !w->snapshot;
 
-        if (r < 0 || !text || (path && str_eq(w->role, "disk") && !w->snapshot))
+        if (r < 0 || !text || is_listed)
                 return r;
-        return add_need(w, text, disk_ref);
+        return add_disk_ref(w, text, disk_ref);
 }
 
 static bool is_disk_source(const xmlNode *node)
@@ -128,7 +131,7 @@ static bool is_disk_source(const xmlNode *node)
 static int walk(Walk w, const xmlNode *node)
 {
         const char *name = (const char *) node->name;
-        bool is_outside = str_eq(w.role, "unknown"); /* of every element that has a role */
+        bool is_outside = str_eq(w.role, "unknown"); /* no enclosing element has a role */
         int r = 0;
 
         if (node->type != XML_ELEMENT_NODE)
@@ -142,7 +145,7 @@ static int walk(Walk w, const xmlNode *node)
                 w.key = xml_get(xml_child(node, "target"), "dev") ?: name;
         if (is_disk_source(node))
                 r = add_source(&w, node);
-        else if (!str_eq(name, "mirror")) /* its <source> repeats the file */
+        else if (!str_eq(name, "mirror")) /* a mirror's <source> repeats its file attribute */
                 for (const xmlAttr *a = node->properties; r >= 0 && a; a = a->next)
                         r = a->children ? walk(w, a->children) : 0;
         for (const xmlNode *child = node->children; r >= 0 && child; child = child->next)
@@ -174,7 +177,9 @@ static int add_snapshots(const Walk *w, virDomain *domain, struct storaged_error
         return r;
 }
 
-/* A backup is not in the domain's XML. If its scratch file fails, so do the guest's writes. */
+/*
+ * Adds the files of a running backup, which the domain's XML lacks. If a scratch file fails, so do the guest's writes.
+ */
 static int add_backup(Walk w, virDomain *domain, json_object *guest)
 {
         AUTO(freep) char *text = virDomainBackupGetXMLDesc(domain, 0);
@@ -183,7 +188,7 @@ static int add_backup(Walk w, virDomain *domain, json_object *guest)
         int r = text ? json_add_string(guest, "pinned", GUEST_IN_BACKUP) : 0;
 
         for (w.role = "scratch"; r >= 0 && disk; disk = xml_next(disk->next, "disk")) {
-                const xmlNode *file = xml_child(disk, "scratch") ?: xml_child(disk, "target");
+                const xmlNode *scratch = xml_child(disk, "scratch"), *file = scratch ?: xml_child(disk, "target");
 
                 w.key = xml_get(disk, "name");
                 r = file ? add_source(&w, file) : 0;
@@ -197,17 +202,17 @@ int disk_refs_add(virDomain *domain, xmlDoc *live, xmlDoc *stored, json_object *
         json_object *disks = json_get(guest, "disks"), *disk_refs = json_ensure(guest, "needs", json_object_new_array);
         Walk w = { virDomainGetConnect(domain), places,         disk_refs, .flag = "attached",
                    .role = "unknown",           .key = "domain" };
-        int r = disk_refs ? 0 : -ENOMEM;
 
-        for (size_t i = 0; r >= 0 && i < json_count_rows(disks); i++)
-                r = json_push(disk_refs, json_object_get(json_get_row(disks, i)));
-        if (r >= 0 && live)
-                r = walk(w, xmlDocGetRootElement(live)) ?: add_backup(w, domain, guest);
+        alloc_check(disk_refs);
+        JSON_EACH (disk, disks)
+                json_array_append(disk_refs, json_object_get(disk));
+        if (live) {
+                TRY(walk(w, xmlDocGetRootElement(live)));
+                TRY(add_backup(w, domain, guest));
+        }
         w.flag = "configured";
-        if (r >= 0 && stored)
-                r = walk(w, xmlDocGetRootElement(stored));
-        if (r < 0)
-                return r;
+        if (stored)
+                TRY(walk(w, xmlDocGetRootElement(stored)));
         return add_snapshots(&w, domain, err);
 }
 

@@ -3,10 +3,12 @@
 
 #include <libxml/parser.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/secret.h"
 #include "helpers/guest/lookup.h"
 #include "helpers/guest/place.h"
+#include "wire/json-literal.h"
 #include "wire/qemu-args.h"
 #include "wire/traits.h"
 
@@ -31,6 +33,13 @@ const char *xml_get(const xmlNode *node, const char *attribute)
         const xmlAttr *a = xmlHasProp(node, BAD_CAST attribute);
 
         return a && a->children ? (const char *) a->children->content : NULL;
+}
+
+const char *xml_get_either(const xmlNode *node, const char *first, const char *second)
+{
+        const char *value = xml_get(node, first);
+
+        return value ?: xml_get(node, second);
 }
 
 char *xml_to_text(xmlDoc *doc)
@@ -76,7 +85,10 @@ char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source)
         return path;
 }
 
-/* libvirt knows no volumes of an inactive pool, nor new files. One that is not found is still known by its name. */
+/*
+ * Returns the path of a volume that libvirt does not list, because the pool is inactive or the file is new. Returns
+ * NULL if the file is missing; the volume is then known only by its name.
+ */
 static char *find_unlisted(virStoragePool *pool, const xmlNode *source)
 {
         AUTO(freep) char *text = virStoragePoolGetXMLDesc(pool, 0);
@@ -115,7 +127,7 @@ int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_o
         else if (pooled)
                 strbuf_addf(&name, "%s%s", pooled[0] == '/' || strchr(pooled, ':') ? "" : "rbd:", pooled);
         else
-                strbuf_adds(&name, xml_get(source, "file") ?: xml_get(source, "dev") ?: "");
+                strbuf_adds(&name, xml_get_either(source, "file", "dev") ?: "");
         if (str_eq(protocol, "rbd")) {
                 strbuf_addf(&name, ":conf=%s:mon_host=", xml_get(xml_child(source, "config"), "file") ?: "");
                 for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
@@ -125,7 +137,7 @@ int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_o
         return place_describe(places, name.data ?: "", ret);
 }
 
-/* HOST, HOST:PORT, IPV6 or [IPV6]:PORT. */
+/* Adds a <host> for an address of the form HOST, HOST:PORT, IPV6 or [IPV6]:PORT. */
 static bool add_host(xmlNode *source, char *address)
 {
         char *bracket = address[0] == '[' ? strchr(address, ']') : NULL, *port = strchr(bracket ?: address, ':');
@@ -164,18 +176,20 @@ static int set_rbd(virConnect *connection, xmlNode *source, json_object *target,
         AUTO(freep) char *storage = strndup(volid, strcspn(volid, ":"));
         xmlNode *auth, *secret;
 
-        if (r < 0 || disk_xml_set_monitors(source, json_get_string(options, "mon_host")) < 0 ||
-            !xml_set(source, "protocol", "rbd") ||
-            !xml_set(source, "name", str_skip(json_get_string(file, "path") ?: "", "rbd:")) ||
-            (conf && !xml_set(xml_add(source, "config"), "file", conf)))
+        if (r < 0 || disk_xml_set_monitors(source, json_get_string(options, "mon_host")) < 0)
+                return -ENOMEM;
+        if (!xml_set(source, "protocol", "rbd") ||
+            !xml_set(source, "name", str_skip(json_get_string(file, "path") ?: "", "rbd:")))
+                return -ENOMEM;
+        if (conf && !xml_set(xml_add(source, "config"), "file", conf))
                 return -ENOMEM;
         if (!keyring)
                 return 0;
         auth = xml_add(source, "auth");
         secret = xml_add(auth, "secret");
         usage = storage ? secret_choose_name(storage, user) : NULL;
-        if (!usage || !xml_set(auth, "username", user) || !xml_set(secret, "type", "ceph") ||
-            !xml_set(secret, "usage", usage))
+        alloc_check(usage);
+        if (!xml_set(auth, "username", user) || !xml_set(secret, "type", "ceph") || !xml_set(secret, "usage", usage))
                 return -ENOMEM;
         return secret_store_ceph_key(connection, usage, keyring, user, err);
 }
@@ -193,24 +207,25 @@ int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *targ
         const char *path = json_get_string(target, "path") ?: "", *format = json_get_string(target, "format");
         bool is_rbd = str_skip(path, "rbd:"), is_device = path_is_device(path);
         xmlNode *old = xml_child(disk, "source"), *source = xml_add(disk, "source"), *label;
-        xmlNode *driver = xml_child(disk, "driver") ?: xml_add(disk, "driver");
+        xmlNode *driver = xml_child(disk, "driver");
+        const char *local_type = is_device ? "block" : "file";
 
+        if (!driver)
+                driver = xml_add(disk, "driver");
         if (!is_rbd && !path_is_local(path))
                 return error_set(err, -EOPNOTSUPP, "can't describe '%s' to libvirt: move it to another storage", path);
-        if (!source ||
-            !xml_set(disk, "type",
-                     is_rbd      ? "network"
-                     : is_device ? "block"
-                                 : "file") ||
-            (format && !xml_set(driver, "type", str_eq(format, "iso") ? "raw" : format)) ||
-            (json_get(target, "slice") && !add_slice(source, json_get(target, "slice"))))
+        if (!source || !xml_set(disk, "type", is_rbd ? "network" : local_type))
+                return -ENOMEM;
+        if (format && !xml_set(driver, "type", str_eq(format, "iso") ? "raw" : format))
+                return -ENOMEM;
+        if (json_get(target, "slice") && !add_slice(source, json_get(target, "slice")))
                 return -ENOMEM;
         while (!is_rbd && (label = xml_child(old, "seclabel"))) {
                 xmlUnlinkNode(label);
                 (void) xmlAddChild(source, label);
         }
         xml_remove(old);
-        if (format && !str_eq(format, "qcow2")) /* libvirt would not start the guest */
+        if (format && !str_eq(format, "qcow2")) /* libvirt starts no guest with a cache size on other formats */
                 xml_remove(xml_child(driver, "metadata_cache"));
         xml_remove(xml_child(disk, "auth"));
         xml_remove(xml_child(disk, "backingStore")); /* libvirt reads the new chain from the image */
@@ -228,20 +243,18 @@ int disk_xml_describe_new(virConnect *connection, json_object *args, json_object
         const char *name = json_get_string(args, "disk") ?: "";
         xmlNode *disk = xmlDocGetRootElement(doc), *target;
 
-        if (disk && text)
-                TRY(disk_xml_set_source(connection, disk, args, err));
-        else
-                return -ENOMEM;
+        alloc_check(disk && text);
+        TRY(disk_xml_set_source(connection, disk, args, err));
         target = xml_add(disk, "target");
-        if (!xml_set(target, "dev", name) || !xml_set(target, "bus", str_skip(name, "vd") ? "virtio" : "scsi") ||
-            !disk_xml_cache_tables(xml_child(disk, "driver"), json_get_uint(args, "size", 0)) ||
+        alloc_check(xml_set(target, "dev", name) && xml_set(target, "bus", str_skip(name, "vd") ? "virtio" : "scsi"));
+        if (!disk_xml_cache_tables(xml_child(disk, "driver"), json_get_uint(args, "size", 0)) ||
             xmlNodeDump(text, doc, disk, 0, true) < 0)
                 return -ENOMEM;
-        *ret = json_object_new_string((const char *) xmlBufferContent(text));
-        return *ret ? 0 : -ENOMEM;
+        *ret = json_checked(json_object_new_string((const char *) xmlBufferContent(text)));
+        return 0;
 }
 
-/* QEMU allocates all of this size. What the tables leave is for the reference counts. */
+/* The cache is sized to fit, because QEMU allocates all of it. The spare part is for the reference counts. */
 bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes)
 {
         const unsigned long long tables = disk_bytes / 8192, by_default = 32 << 20, spare = 1 << 20;

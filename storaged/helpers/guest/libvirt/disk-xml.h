@@ -9,35 +9,40 @@
 
 DEFINE_CLEANUP(xmlDoc *, xmlFreeDoc)
 
-/* These take NULL, and return what is borrowed, or NULL. xml_next() looks at `node` and its later siblings. */
+/*
+ * The getters accept a NULL node, and return a borrowed result or NULL. xml_next() searches `node` and its later
+ * siblings.
+ */
 xmlNode *xml_next(xmlNode *node, const char *name);
 xmlNode *xml_child(const xmlNode *parent, const char *name);
 const char *xml_get(const xmlNode *node, const char *attribute);
-/* These take NULL, too. */
+/* Returns the value of the attribute `first`, or else that of `second`, or NULL. */
+const char *xml_get_either(const xmlNode *node, const char *first, const char *second);
+/* The functions that change a node accept a NULL node. */
 bool xml_set(xmlNode *node, const char *attribute, const char *value);
 xmlNode *xml_add(xmlNode *parent, const char *name);
 void xml_remove(xmlNode *node);
-/* The caller frees it; NULL: out of memory. */
+/* Returns the document as text, which the caller frees, or NULL if memory is short. */
 char *xml_to_text(xmlDoc *doc);
 
 #define DISK_EACH(disk, doc)                                                                           \
         for (xmlNode *disk = xml_child(xml_child(xmlDocGetRootElement(doc), "devices"), "disk"); disk; \
              disk = xml_next(disk->next, "disk"))
 
-/* The <disk> with that target, such as vda. Borrowed, or NULL. */
+/* Returns the <disk> with this target, such as vda, or NULL. The element is borrowed. */
 xmlNode *disk_xml_find(xmlDoc *doc, const char *target);
-/* The path of the source's volume in that <pool>, which may be NULL. The caller frees it; NULL: it has none. */
+/* Returns the path of the source's volume in a <pool>, or NULL. The caller frees the path. `pool` may be NULL. */
 char *disk_xml_path_in_pool(const xmlNode *pool, const xmlNode *source);
-/* place_describe() for the source of a <disk> or <mirror>. */
+/* Finds the volume behind the source of a <disk> or <mirror>, and describes it as place_describe() does. */
 int disk_xml_locate(virConnect *connection, const xmlNode *disk, json_object *places, json_object *ret);
 int disk_xml_locate_source(virConnect *connection, const xmlNode *source, json_object *places, json_object *ret);
 /* Points the disk to `target`: {"to": volume id, "path", "format", "slice"?: use only this many bytes}. */
 int disk_xml_set_source(virConnect *connection, xmlNode *disk, json_object *target, struct storaged_error *err);
-/* The text of a new <disk>. `args` is such a target, with "disk": vda, and the volume's "size". */
+/* Returns the XML of a new <disk>. `args` is a target for disk_xml_set_source(), with "disk" (vda) and "size". */
 int disk_xml_describe_new(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err);
 /* Replaces the <host> elements. `monitors`: mon_host of QEMU's URI, or NULL. */
 int disk_xml_set_monitors(xmlNode *source, const char *monitors);
 /* Lets QEMU cache all tables of a qcow2 <driver> or <format>, unless that has a limit of its own (decision 0076). */
 bool disk_xml_cache_tables(xmlNode *format, uint64_t disk_bytes);
-/* Whether its write errors reach the guest, or are ignored. */
+/* Whether the disk's write errors reach the guest or are ignored, instead of pausing the guest. */
 bool disk_xml_never_pauses(const xmlNode *disk);

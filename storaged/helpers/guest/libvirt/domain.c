@@ -5,12 +5,14 @@
 #include <libvirt/virterror.h>
 #include <libxml/parser.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "helpers/guest/libvirt/disk-refs.h"
 #include "helpers/guest/place.h"
 #include "wire/config/guestconf.h"
 #include "wire/guest.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 int domain_fail(const char *action, struct storaged_error *err)
@@ -38,19 +40,20 @@ static const xmlNode *get_slice(const xmlNode *disk)
 }
 
 /*
- * A copy would drop what these elements say. A running guest may have the slice that an earlier move gave it, to hide
- * what its target was rounded up by; that one is not in its definition, and the plan judges it by its size.
+ * Returns the reason why the disk can't be moved, such as a setting that a copy would drop, or NULL. A running guest
+ * may have a slice from an earlier move, which hides that the target was rounded up. Such a slice is not in the stored
+ * definition, and the move's plan judges it by its size.
  */
 static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
 {
         const xmlNode *slice = get_slice(disk);
+        const bool may_be_our_slice = is_live && str_eq(xml_get(slice, "offset"), "0") &&
+                                      str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw");
 
         for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
                 if (xml_child(layer, "encryption") || xml_child(xml_child(layer, "source"), "encryption"))
                         return "libvirt encrypts the disk: move it with virsh blockcopy";
-        if (str_eq(xml_get(disk, "device"), "lun") ||
-            (slice && (!is_live || !str_eq(xml_get(slice, "offset"), "0") ||
-                       !str_eq(xml_get(xml_child(disk, "driver"), "type"), "raw"))))
+        if (str_eq(xml_get(disk, "device"), "lun") || (slice && !may_be_our_slice))
                 return "the disk is passed through or sliced: detach it first";
         if (is_live &&
             str_eq(xml_get(xml_child(disk, "driver"), "copy_on_read"), "on")) /* a pivot leaves that filter behind */
@@ -60,7 +63,10 @@ static const char *why_disk_is_pinned(const xmlNode *disk, bool is_live)
         return NULL;
 }
 
-/* These keep a copy of the definition, which would still name the old volume. */
+/*
+ * Returns the reason why no disk of the guest can be moved, or NULL. Managed saves and snapshots keep a copy of the
+ * definition, which would still name the old volume.
+ */
 static const char *why_domain_is_pinned(virDomain *domain)
 {
         if (virDomainHasManagedSaveImage(domain, 0) > 0)
@@ -69,7 +75,7 @@ static const char *why_domain_is_pinned(virDomain *domain)
                                                    : NULL;
 }
 
-/* Before 9.1, a mirror unmaps zeroes even on a disk that ignores discards. */
+/* Whether a mirror of the disk unmaps zeroes. QEMU before 9.1 does so even if the disk ignores discards. */
 static bool can_unmap(virConnect *connection, const xmlNode *driver)
 {
         unsigned long version = 0;
@@ -91,20 +97,18 @@ static int describe_disk(virConnect *connection, const xmlNode *node, bool is_li
         const char *seen = xml_get(get_slice(node), "size");
         json_object *copy = mirror ? json_ensure(disk, "mirror", json_object_new_object) : NULL;
 
-        if (json_add_string(disk, "key", xml_get(xml_child(node, "target"), "dev") ?: "") < 0 ||
-            json_add_string(disk, "format", xml_get(driver, "type")) < 0 ||
-            json_add_bool01(disk, "unmaps", is_live && can_unmap(connection, driver)) < 0 ||
-            json_add_bool01(disk, "detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")) < 0 ||
-            (!is_live && xml_child(node, "backingStore") && json_add_bool01(disk, "fixed-chain", true) < 0) ||
-            (str_eq(xml_get(xml_child(node, "source"), "startupPolicy"), "optional") &&
-             json_add_bool01(disk, "optional", true) < 0) ||
-            (disk_xml_never_pauses(node) && json_add_bool01(disk, "never-pauses", true) < 0) ||
-            (seen && json_add_uint(disk, "size", strtoull(seen, NULL, 10)) < 0) ||
-            json_add_bool01(disk, "readonly", is_only_read(node)) < 0 ||
-            json_add_bool01(disk, "shareable", xml_child(node, "shareable")) < 0 ||
-            json_add_bool01(disk, "cdrom", str_eq(xml_get(node, "device"), "cdrom")) < 0 ||
-            json_add_string(disk, "pinned", why_disk_is_pinned(node, is_live)) < 0)
-                return -ENOMEM;
+        JSON_SET(disk, J_STRING("key", xml_get(xml_child(node, "target"), "dev") ?: ""),
+                 J_STRING("format", xml_get(driver, "type")),
+                 J_BOOL01("unmaps", is_live && can_unmap(connection, driver)),
+                 J_BOOL01("detect-zeroes", str_eq(xml_get(driver, "detect_zeroes"), "unmap")),
+                 J_IF(!is_live && xml_child(node, "backingStore"), J_BOOL01("fixed-chain", true)),
+                 J_IF(str_eq(xml_get(xml_child(node, "source"), "startupPolicy"), "optional"),
+                      J_BOOL01("optional", true)),
+                 J_IF(disk_xml_never_pauses(node), J_BOOL01("never-pauses", true)),
+                 J_IF(seen, J_UINT("size", strtoull(seen, NULL, 10))), J_BOOL01("readonly", is_only_read(node)),
+                 J_BOOL01("shareable", xml_child(node, "shareable")),
+                 J_BOOL01("cdrom", str_eq(xml_get(node, "device"), "cdrom")),
+                 J_STRING("pinned", why_disk_is_pinned(node, is_live)));
         if (mirror && (json_add_string(copy, "ready", xml_get(mirror, "ready")) < 0 ||
                        disk_xml_locate(connection, mirror, places, copy) < 0))
                 return -ENOMEM;
@@ -121,22 +125,24 @@ int domain_add_disks(virConnect *connection, xmlDoc *doc, const char *flag, json
                 const char *by = json_get(disk, "volume") ? "volume" : "path", *name = json_get_string(disk, by);
                 json_object *known = json_find_row(disks, by, name);
 
-                if (r >= 0 && known && !json_get(known, "pinned"))
-                        r = json_add_string(known, "pinned",
-                                            is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned"));
-                if (r >= 0 && known && !is_only_read(node))
-                        r = json_add_bool01(known, "readonly", false);
-                if (r >= 0 && name)
-                        r = json_add_bool01(known ?: disk, flag, true);
-                if (r >= 0 && name && !known)
-                        r = json_push(disks, TAKE(disk));
                 if (r < 0)
                         return r;
+                if (known && !json_get(known, "pinned"))
+                        JSON_SET(known,
+                                 J_STRING("pinned", is_live ? GUEST_ATTACHED_TWICE : json_get_string(disk, "pinned")));
+                if (known && !is_only_read(node))
+                        JSON_SET(known, J_BOOL01("readonly", false));
+                if (name)
+                        JSON_SET(known ?: disk, J_BOOL01(flag, true));
+                if (name && !known)
+                        TRY(json_push(disks, TAKE(disk)));
         }
         return 0;
 }
 
-/* The next start uses the definition in the managed save. If that is damaged, libvirt can't restore it either. */
+/*
+ * Adds the disks in the managed save, which the next start uses. A damaged save is ignored: libvirt can't restore it.
+ */
 static int add_saved_disks(virDomain *domain, json_object *places, json_object *disks)
 {
         AUTO(freep) char *text = virDomainManagedSaveGetXMLDesc(domain, 0);
@@ -161,7 +167,7 @@ static int add_errors(virDomain *domain, json_object *disks)
         return r;
 }
 
-/* The human monitor reports errors as output. */
+/* A text result counts as a failure, because QEMU's human monitor reports errors as output. */
 int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err)
 {
@@ -221,7 +227,9 @@ const char *domain_state_to_string(int state, int reason)
 {
         if (state == VIR_DOMAIN_PAUSED)
                 return reason == VIR_DOMAIN_PAUSED_IOERROR ? "io-error" : "paused";
-        return state == VIR_DOMAIN_RUNNING ? "running" : state == VIR_DOMAIN_PMSUSPENDED ? "suspended" : "shutdown";
+        if (state == VIR_DOMAIN_RUNNING)
+                return "running";
+        return state == VIR_DOMAIN_PMSUSPENDED ? "suspended" : "shutdown";
 }
 
 int domain_describe(virDomain *domain, json_object *places, json_object **ret, struct storaged_error *err)
@@ -229,38 +237,37 @@ int domain_describe(virDomain *domain, json_object *places, json_object **ret, s
         AUTO(xmlFreeDocp) xmlDoc *live = NULL, *stored = NULL;
         AUTO_JSON *guest = json_object_new_object();
         json_object *disks = json_ensure(guest, "disks", json_object_new_array);
-        int state, reason, r, is_persistent = virDomainIsPersistent(domain);
+        int state, reason, is_persistent = virDomainIsPersistent(domain);
         char uuid[VIR_UUID_STRING_BUFLEN];
         bool is_running;
 
         if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
             virDomainGetUUIDString(domain, uuid) < 0)
                 return domain_fail("read the state", err);
-        r = domain_read_xml(domain, 0, &live, err);
-        if (r >= 0 && is_persistent)
-                r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err);
-        if (r < 0)
-                return r;
-        is_running = xml_get(xmlDocGetRootElement(live), "id"); /* from the same moment as the disks */
-        if (!disks || json_add_string(guest, "name", virDomainGetName(domain)) < 0 ||
-            json_add_string(guest, "uuid", uuid) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
-            json_add_bool01(guest, "running", is_running) < 0 ||
-            json_add_bool01(guest, "persistent", is_persistent) < 0 ||
-            json_add_string(guest, "state", is_running ? domain_state_to_string(state, reason) : NULL) < 0 ||
-            json_add_string(guest, "pinned", why_domain_is_pinned(domain)) < 0 ||
-            (is_running && domain_add_disks(virDomainGetConnect(domain), live, "attached", places, disks) < 0) ||
-            (stored && domain_add_disks(virDomainGetConnect(domain), stored, "configured", places, disks) < 0) ||
-            (!is_running && str_eq(json_get_string(guest, "pinned"), GUEST_SAVED) &&
-             add_saved_disks(domain, places, disks) < 0) ||
-            (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0))
+        TRY(domain_read_xml(domain, 0, &live, err));
+        if (is_persistent)
+                TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE, &stored, err));
+        is_running = xml_get(xmlDocGetRootElement(live), "id"); /* read from the XML, so that it matches the disks */
+        alloc_check(disks);
+        JSON_SET(guest, J_STRING("name", virDomainGetName(domain)), J_STRING("uuid", uuid),
+                 J_STRING("owner", "libvirt"), J_BOOL01("running", is_running), J_BOOL01("persistent", is_persistent),
+                 J_IF(is_running, J_STRING("state", domain_state_to_string(state, reason))),
+                 J_STRING("pinned", why_domain_is_pinned(domain)));
+        if (is_running && domain_add_disks(virDomainGetConnect(domain), live, "attached", places, disks) < 0)
                 return -ENOMEM;
-        r = disk_refs_add(domain, is_running ? live : NULL, stored, places, guest, err);
-        if (r >= 0)
-                *ret = TAKE(guest);
-        return r;
+        if (stored && domain_add_disks(virDomainGetConnect(domain), stored, "configured", places, disks) < 0)
+                return -ENOMEM;
+        if (!is_running && str_eq(json_get_string(guest, "pinned"), GUEST_SAVED) &&
+            add_saved_disks(domain, places, disks) < 0)
+                return -ENOMEM;
+        if (str_eq(json_get_string(guest, "state"), "io-error") && add_errors(domain, disks) < 0)
+                return -ENOMEM;
+        TRY(disk_refs_add(domain, is_running ? live : NULL, stored, places, guest, err));
+        *ret = TAKE(guest);
+        return 0;
 }
 
-/* 1 if the path is that of the pair's old volume. */
+/* Returns 1 if the path leads to the pair's old volume. Sets *is_found if it leads to either volume. */
 static int is_old_file(json_object *places, const char *path, json_object *pair, bool *is_found)
 {
         AUTO_JSON *file = json_object_new_object();
@@ -273,22 +280,21 @@ static int is_old_file(json_object *places, const char *path, json_object *pair,
         return is_old;
 }
 
-/* The file is its text or its <source>. If it is missing at a start, libvirt silently makes a new one. */
+/*
+ * Points <nvram> to the new volume. The path is in the element's text or in its <source>. If the file were missing at a
+ * start, libvirt would silently create a new file.
+ */
 static int switch_nvram(virConnect *connection, xmlNode *nvram, json_object *places, json_object *pair, bool *is_found)
 {
         const xmlChar *path = BAD_CAST json_get_string(pair, "path");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram);
         AUTO_JSON *source = json_object_new_object();
-        int r = is_old_file(places, xml_get(nvram, "template"), pair, is_found);
 
-        if (r > 0 && !xmlSetProp(nvram, BAD_CAST "template", path))
-                return -ENOMEM;
-        if (r >= 0)
-                r = disk_xml_locate(connection, nvram, places, source);
-        if (r >= 0)
-                r = is_old_file(places, json_get_string(source, "path") ?: text, pair, is_found);
-        if (r <= 0)
-                return r;
+        if (TRY(is_old_file(places, xml_get(nvram, "template"), pair, is_found)) > 0)
+                alloc_check(xmlSetProp(nvram, BAD_CAST "template", path));
+        TRY(disk_xml_locate(connection, nvram, places, source));
+        if (TRY(is_old_file(places, json_get_string(source, "path") ?: text, pair, is_found)) == 0)
+                return 0;
         (void) xmlUnsetProp(nvram, BAD_CAST "type");
         xmlNodeSetContent(nvram, NULL);
         return xmlAddChild(nvram, xmlNewText(path)) ? 0 : -ENOMEM;
@@ -305,21 +311,19 @@ static int switch_volume(virConnect *connection, xmlDoc *doc, json_object *place
                 return -ENOMEM;
         DISK_EACH (node, doc) {
                 AUTO_JSON *disk = json_object_new_object();
-                int r = disk_xml_locate(connection, node, places, disk);
-                bool is_new = guestconf_disk_is(disk, to);
+                bool is_new;
 
+                TRY(disk_xml_locate(connection, node, places, disk));
+                is_new = guestconf_disk_is(disk, to);
                 is_found |= is_new;
-                /* A pivot leaves an empty one, which would hide the data below a later snapshot from the guest. */
+                /* A pivot leaves an empty <backingStore>, which would hide the data below a later snapshot. */
                 if (is_new && !xml_child(xml_child(node, "backingStore"), "source"))
                         xml_remove(xml_child(node, "backingStore"));
-                /* The slice that a copy needed would hide any later growth of the volume. */
-                if (r >= 0 &&
-                    (guestconf_disk_is(disk, from) || (is_new && xml_child(xml_child(node, "source"), "slices")))) {
-                        r = disk_xml_set_source(connection, node, pair, err);
+                /* This also drops the slice that a copy needed, which would hide any later growth of the volume. */
+                if (guestconf_disk_is(disk, from) || (is_new && xml_child(xml_child(node, "source"), "slices"))) {
+                        TRY(disk_xml_set_source(connection, node, pair, err));
                         is_found = true;
                 }
-                if (r < 0)
-                        return r;
         }
         return is_found ? 0 : error_set(err, -ESTALE, "its definition names neither '%s' nor '%s'", from, to);
 }
@@ -343,7 +347,7 @@ int domain_switch(virDomain *domain, json_object *places, json_object *pairs, st
         TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err));
         for (size_t i = 0; i < json_count_rows(pairs); i++)
                 TRY(switch_volume(connection, doc, places, json_get_row(pairs, i), err));
-        /* Even if nothing has changed: after a pivot, libvirt ignores a failure to write its file. */
+        /* Store even an unchanged definition: after a pivot, libvirt ignores a failure to write its file. */
         return domain_store(connection, doc, err);
 }
 
@@ -358,12 +362,14 @@ static bool has_io_thread(const xmlNode *disk)
         return xml_get(xml_child(device, "driver"), "iothread");
 }
 
-/* Before 9.0 it closes the client in the disk's thread, and the fix for CVE-2024-7409 asserts that it does not. */
+/* QEMU before 9.0 closes an NBD client in the disk's I/O thread, which trips an assertion added for CVE-2024-7409. */
 int domain_check_nbd(virConnect *connection, const xmlNode *disk, struct storaged_error *err)
 {
         unsigned long version = 0;
 
-        if (!disk || !has_io_thread(disk) || (virConnectGetVersion(connection, &version) >= 0 && version >= 9000000))
+        if (!disk || !has_io_thread(disk))
+                return 0;
+        if (virConnectGetVersion(connection, &version) >= 0 && version >= 9000000)
                 return 0;
         return error_set(err, -EOPNOTSUPP,
                          "disk %s has an I/O thread, with which QEMU before 9.0 crashes when it is copied over NBD: "

@@ -8,22 +8,22 @@ DEFINE_CLEANUP(virDomainSnapshot *, virDomainSnapshotFree)
 
 /* Reports libvirt's last error. -ESRCH: there is no such domain. */
 int domain_fail(const char *action, struct storaged_error *err);
-/* The caller frees *ret. */
+/* Parses a domain's XML. The caller frees *ret. */
 int domain_parse(const char *xml, xmlDoc **ret, struct storaged_error *err);
 int domain_read_xml(virDomain *domain, unsigned flags, xmlDoc **ret, struct storaged_error *err);
 /*
- * A command of QEMU's monitor, for what libvirt has no call; it then lists the guest as tainted. Takes `args`. `ret`
- * may be NULL.
+ * Sends a QMP command for which libvirt has no call. libvirt then lists the guest as tainted. Takes the reference to
+ * `args`. `ret` may be NULL.
  */
 int domain_run_qmp(virDomain *domain, const char *command, json_object *args, json_object **ret,
                    struct storaged_error *err);
 /* The answer to query-named-block-nodes. */
 int domain_list_nodes(virDomain *domain, json_object **ret, struct storaged_error *err);
-/* Flushes its qcow2 images, whether it runs or not. */
+/* Flushes the guest's qcow2 images, whether the guest is running or paused. */
 int domain_flush(virDomain *domain, struct storaged_error *err);
-/* If a disk has failed, it flushes first, or QEMU could lose later writes (decision 0076). */
+/* Resumes the guest. If a disk has failed, flushes first, or QEMU could lose later writes (decision 0076). */
 int domain_resume(virDomain *domain, struct storaged_error *err);
-/* In QEMU's words. */
+/* Translates libvirt's state of a domain into QEMU's name for that state. */
 const char *domain_state_to_string(int state, int reason);
 /*
  * The domain as a guest (wire/guest.h), with "persistent". Its disks also have "configured": the persistent

@@ -18,7 +18,10 @@ static const char *get_target(const xmlNode *disk)
         return xml_get(xml_child(disk, "target"), "dev") ?: "";
 }
 
-/* A link is valid only for the QEMU that it was made for. Another one gets the volume. 1 if there was a link. */
+/*
+ * Replaces a link to a layer by the volume's path, because a link is valid only for the QEMU that it was made for.
+ * Returns 1 if the disk had a link.
+ */
 static int replace_link(xmlNode *disk)
 {
         for (xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore")) {
@@ -46,7 +49,7 @@ static bool has_last_layer(const xmlNode *layer)
         return !xml_child(layer, "source");
 }
 
-/* 1 if the disk has changed. */
+/* Replaces the disk's links, and flattens the disk on request. Returns 1 if the disk has changed. */
 static int rewrite_disk(xmlNode *disk, json_object *args, json_object *answer)
 {
         int r = replace_link(disk);
@@ -70,18 +73,12 @@ int event_read(const char *root, json_object *args, json_object **ret, struct st
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *xml = NULL;
         bool is_changed = false;
-        int r;
 
-        r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
-        if (r < 0)
-                return r;
+        TRY(domain_parse(json_get_string(args, "xml") ?: "", &doc, err));
         DISK_EACH (disk, doc) {
-                r = rewrite_disk(disk, args, answer);
-                if (r < 0)
-                        return r;
-                is_changed |= r > 0;
+                is_changed |= TRY(rewrite_disk(disk, args, answer)) > 0;
                 if (json_get_bool(args, "protect", false))
-                        (void) stack_protect(disk, &unprotected); /* it must not keep the guest from its leases */
+                        (void) stack_protect(disk, &unprotected); /* a failure must not cost the guest its leases */
         }
         if (is_changed && !(xml = xml_to_text(doc)))
                 return -ENOMEM;

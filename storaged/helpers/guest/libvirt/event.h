@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The definition that libvirt has given to its hook. libvirt is not asked: it is waiting for the hook. */
+/* Reads the definition that libvirt passes to its hook. Nothing here calls libvirt, which is waiting for the hook. */
 #include <storaged/error.h>
 
 #include "wire/json.h"
 
 /*
- * `args`: {"guest", "xml", "places", "flatten"?: the disks that lose their <backingStore>, "protect"?: makes snapshots
- * read-only}. Answers with the guest (wire/guest.h), "closed": the disks whose list of layers is complete, and "xml" if
- * that has changed. "has-links": it had links to single layers, which were replaced by their volumes.
+ * Describes and adjusts a definition. `args` is {"guest", "xml", "places", "flatten"?: the disks that lose their
+ * <backingStore>, "protect"?: makes snapshots read-only}. Returns the guest (wire/guest.h), with "closed": the disks
+ * whose list of layers is complete, "xml" if the definition has changed, and "has-links" if links to single layers were
+ * replaced by their volumes.
  */
 int event_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
-/* {"qcow2"}: whether the device at "path" begins with that header. */
+/* Returns {"qcow2"}: whether the device at args["path"] begins with a qcow2 header. */
 int event_probe(json_object *args, json_object **ret);

@@ -20,6 +20,7 @@
 #include "wire/domain-xml.h"
 #include "wire/guest.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define SCRATCH "/var/lib/libvirt/images"
@@ -32,12 +33,12 @@ typedef struct Export {
         virDomain *domain;
         const char *root, *directory;
         char uuid[VIR_UUID_STRING_BUFLEN];
-        char stamp[24]; /* in the names of the files, so that a renamed export never finds those of a later one */
+        char stamp[24]; /* part of each file name, so that a renamed export never uses a later export's files */
         json_object *args, **ret;
         struct storaged_error *err;
 } Export;
 
-/* --- the directory */
+/* --- the export directory */
 
 static int add_file(const Export *x, const char *name, const char *data, size_t len)
 {
@@ -47,7 +48,7 @@ static int add_file(const Export *x, const char *name, const char *data, size_t 
         path = xasprintf("%s/%s" PARTIAL, x->directory, name);
         fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd >= 0)
-                errno = ENOSPC; /* for a short write */
+                errno = ENOSPC; /* reported for a short write, which sets no errno */
         if (fd < 0 || write(fd, data, len) != (ssize_t) len || fsync(fd) < 0)
                 return error_set(x->err, -errno, "can't write %s: %m", path);
         return 0;
@@ -67,6 +68,7 @@ static int add_firmware(const Export *x, xmlDoc *doc)
         xmlNode *nvram = xml_child(xml_child(xmlDocGetRootElement(doc), "os"), "nvram");
         AUTO(freep) char *text = (char *) xmlNodeGetContent(nvram), *copy = NULL, *pattern = NULL;
         AUTO(globfree) glob_t states = { 0 };
+        const char *file = xml_get(xml_child(nvram, "source"), "file") ?: text;
         int r;
 
         copy = xasprintf("%s/" NVRAM_EXPORTED "%s", x->directory, x->stamp);
@@ -77,7 +79,7 @@ static int add_firmware(const Export *x, xmlDoc *doc)
         }
         if (!nvram)
                 return 0;
-        r = add_copy(x, xml_get(xml_child(nvram, "source"), "file") ?: text ?: "", strrchr(copy, '/') + 1);
+        r = add_copy(x, file ?: "", strrchr(copy, '/') + 1);
         (void) xmlUnsetProp(nvram, BAD_CAST "type");
         xmlNodeSetContent(nvram, NULL);
         return r < 0 || xmlAddChild(nvram, xmlNewText(BAD_CAST copy)) ? r : -ENOMEM;
@@ -86,15 +88,12 @@ static int add_firmware(const Export *x, xmlDoc *doc)
 static int add_disk(const Export *x, xmlNode *disk)
 {
         const char *target = xml_get(xml_child(disk, "target"), "dev") ?: "";
-        AUTO(freep) char *path = NULL;
-        AUTO_JSON *copy = str_printf(&path, "%s/%s-%s.qcow2", x->directory, target, x->stamp) < 0
-                                  ? NULL
-                                  : TEXTS("path", path, "format", "qcow2");
+        const bool is_encrypted = xml_child(disk, "encryption") || xml_child(xml_child(disk, "source"), "encryption");
+        AUTO(freep) char *path = xasprintf("%s/%s-%s.qcow2", x->directory, target, x->stamp);
+        AUTO_JSON *copy = JSON_OBJECT(J_STRING("path", path), J_STRING("format", "qcow2"));
 
-        if (!copy || json_push_unique(json_ensure(*x->ret, "disks", json_object_new_array), target) < 0)
-                return -ENOMEM;
-        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || xml_child(disk, "encryption") ||
-            xml_child(xml_child(disk, "source"), "encryption"))
+        TRY(json_push_unique(json_ensure(*x->ret, "disks", json_object_new_array), target));
+        if (str_eq(xml_get(disk, "device"), "lun") || xml_child(disk, "shareable") || is_encrypted)
                 return error_set(x->err, -EOPNOTSUPP,
                                  "its disk %s is encrypted, shared or passed through: back it up from inside the guest",
                                  target);
@@ -122,11 +121,25 @@ static int op_discard(const Export *x)
         return 0;
 }
 
+static int create_files(const Export *x)
+{
+        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
+        AUTO(freep) char *text = NULL;
+
+        TRY(domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err));
+        DISK_EACH (disk, doc)
+                if (is_exported(disk))
+                        TRY(add_disk(x, disk));
+                else if (str_eq(xml_get(disk, "device"), "cdrom") && xml_get(xml_child(disk, "source"), "file"))
+                        alloc_check(xml_set(xml_child(disk, "source"), "startupPolicy", "optional"));
+        TRY(add_firmware(x, doc));
+        text = xml_to_text(doc);
+        return text ? add_file(x, EXPORT_DEFINITION, text, strlen(text)) : -ENOMEM;
+}
+
 static int op_prepare(const Export *x)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
-        AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        AUTO(freep) char *text = NULL;
         int r = mkdir(x->directory, 0755) < 0 && errno != EEXIST ? -errno : fs_list_dir(x->directory, &names);
 
         if (r < 0)
@@ -134,17 +147,8 @@ static int op_prepare(const Export *x)
         if (names.n > 0)
                 return error_set(x->err, -ENOTEMPTY, "%s is not empty: choose a new directory", x->directory);
         *x->ret = TEXTS("stamp", x->stamp);
-        r = domain_read_xml(x->domain, VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE, &doc, x->err);
-        DISK_EACH (disk, doc)
-                if (r >= 0 && is_exported(disk))
-                        r = add_disk(x, disk);
-                else if (r >= 0 && str_eq(xml_get(disk, "device"), "cdrom") &&
-                         xml_get(xml_child(disk, "source"), "file"))
-                        r = xml_set(xml_child(disk, "source"), "startupPolicy", "optional") ? 0 : -ENOMEM;
-        r = r ?: add_firmware(x, doc);
-        if (r >= 0)
-                r = (text = xml_to_text(doc)) ? add_file(x, EXPORT_DEFINITION, text, strlen(text)) : -ENOMEM;
-        if (r < 0 && r != -EEXIST) /* then they are those of another export */
+        r = create_files(x);
+        if (r < 0 && r != -EEXIST) /* with -EEXIST, the files belong to another export */
                 (void) op_discard(x);
         return r;
 }
@@ -158,7 +162,7 @@ static bool publish(int dir, const char *partial)
                (fsync(dir) == 0 || errno == EINVAL);
 }
 
-/* A backup is worth having even where QEMU can't open it. */
+/* Tries to give QEMU access to an exported file. A failure is ignored, since the backup is still worth having. */
 static void grant_file(const Export *x, const char *name)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -219,8 +223,8 @@ static int op_drop(const Export *x)
                                                                                                              : -ENOMEM;
 }
 
-int export_tend_scratch(const char *root, const char *uuid, json_object *args, json_object **ret,
-                        struct storaged_error *err)
+int export_check_scratch(const char *root, const char *uuid, json_object *args, json_object **ret,
+                         struct storaged_error *err)
 {
         Export x = { .root = root, .ret = ret, .err = err };
 
@@ -235,12 +239,12 @@ static bool describe_disk(const Export *x, const char *target, xmlNode *list)
 
         if (str_printf(&path, "%s" SCRATCH "/" OURS "-%s-%s.qcow2", x->root, x->uuid, target) < 0)
                 return false;
-        (void) unlink(path); /* a power cut leaves it, and libvirt refuses one that is in its way */
+        (void) unlink(path); /* a power cut leaves the scratch file, and libvirt refuses an existing file */
         return xml_set(disk, "name", target) && xml_set(disk, "type", "file") &&
                xml_set(xml_add(disk, "scratch"), "file", path);
 }
 
-/* AppArmor and SELinux let QEMU create a socket in the guest's private directory. */
+/* Chooses a path for the NBD socket in the guest's private directory, where AppArmor and SELinux let QEMU create it. */
 static int name_socket(const Export *x, char **ret)
 {
         AUTO(globfree) glob_t found = { 0 };
@@ -252,7 +256,7 @@ static int name_socket(const Export *x, char **ret)
                         virDomainGetID(x->domain));
         if (glob(pattern, 0, NULL, &found) != 0)
                 return error_set(x->err, -ENOENT, "can't read %s: %s", pattern, strerror(ENOENT));
-        /* A crash of the host leaves the directories of other guests with this id. */
+        /* Take the newest directory: a crash of the host leaves the directories of other guests with this id. */
         for (size_t i = 0; i < found.gl_pathc; i++) {
                 FsSeen seen = { 0 };
 
@@ -270,19 +274,17 @@ static int op_begin(const Export *x)
         xmlDoc *doc = xmlReadDoc(BAD_CAST "<domainbackup mode='pull'><server transport='unix'/><disks/></domainbackup>",
                                  NULL, NULL, 0);
         AUTO(freep) char *socket = NULL, *text = NULL;
-        int r = op_check(x) ?: name_socket(x, &socket);
+        xmlNode *backup = xmlDocGetRootElement(doc);
         bool is_frozen;
+        int r;
 
+        TRY(op_check(x));
+        TRY(name_socket(x, &socket));
         JSON_EACH (target, json_get(x->args, "disks"))
-                if (r >= 0 &&
-                    !describe_disk(x, json_object_get_string(target), xml_child(xmlDocGetRootElement(doc), "disks")))
-                        r = -ENOMEM;
-        if (r < 0 || !xml_set(xml_child(xmlDocGetRootElement(doc), "server"), "socket", socket + strlen(x->root)) ||
-            !(text = xml_to_text(doc))) {
-                if (r < 0)
-                        return r;
+                if (!describe_disk(x, json_object_get_string(target), xml_child(backup, "disks")))
+                        return -ENOMEM;
+        if (!xml_set(xml_child(backup, "server"), "socket", socket + strlen(x->root)) || !(text = xml_to_text(doc)))
                 return -ENOMEM;
-        }
         is_frozen = control_freeze(x->domain);
         r = virDomainBackupBegin(x->domain, text, NULL, 0) < 0 ? domain_fail("start the copy", x->err) : 0;
         if (is_frozen && control_thaw(x->domain, true, x->err) < 0)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The steps of modules/libvirt/export.c, "export-NAME". Those with * use the argument "directory", and may hang with it.
+ * The steps of modules/libvirt/export.c, "export-NAME". Steps with * access args["directory"], which may hang.
  *
  *   prepare*  creates the files, each named NAME.partial → {"disks": their targets, "tpm"?: where its state was}
  *   begin     starts a backup of those "disks" in pull mode → {"socket", "frozen"}
@@ -14,8 +14,9 @@
 int export_run_in_domain(virDomain *domain, const char *root, const char *op, json_object *args, json_object **ret,
                          struct storaged_error *err);
 /*
- * "export-scratch", which needs no libvirtd. It fails if the scratch files are about to fill their file system. With
- * args["drop"] it empties them instead, which spoils the backup → {"exists"?, "grown"?: since they were last emptied}.
+ * Runs "export-scratch", which needs no libvirtd. Fails if the scratch files are about to fill their file system. With
+ * args["drop"] it empties the files instead, which spoils the backup, and returns {"exists"?, "grown"?: since the files
+ * were last emptied}.
  */
-int export_tend_scratch(const char *root, const char *uuid, json_object *args, json_object **ret,
-                        struct storaged_error *err);
+int export_check_scratch(const char *root, const char *uuid, json_object *args, json_object **ret,
+                         struct storaged_error *err);

@@ -10,6 +10,7 @@
 #include "helpers/guest/fill.h"
 #include "helpers/guest/libvirt/stack.h"
 #include "host/guest-process.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 DEFINE_CLEANUP(virDomainStatsRecord **, virDomainStatsRecordListFree)
@@ -22,7 +23,7 @@ static const virTypedParameter *get_field(const virDomainStatsRecord *stats, uns
         return virTypedParamsGet(stats->params, stats->nparams, key);
 }
 
-/* During a migration, setting a threshold would wait for its end. */
+/* Whether the domain has no job. During a migration, setting a threshold would block until the migration ends. */
 static bool is_free(virDomain *domain)
 {
         virDomainJobInfo job;
@@ -30,14 +31,17 @@ static bool is_free(virDomain *domain)
         return virDomainGetJobInfo(domain, &job) == 0 && job.type == VIR_DOMAIN_JOB_NONE;
 }
 
-/* Once for each disk. No hook has seen one that was hot-plugged. */
+/*
+ * Protects a disk's snapshots, and reports its error policy and format. This runs once for each disk, because no hook
+ * has seen a hot-plugged disk.
+ */
 static int admit_disk(virDomain *domain, const char *slot, json_object *row)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
 
         if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
-                return 0; /* we are asked again */
+                return 0; /* storaged repeats the query later */
         DISK_EACH (disk, doc)
                 if (str_eq(xml_get(xml_child(disk, "target"), "dev"), slot) && stack_protect(disk, &ignored) == 0) {
                         TRY(json_add_bool01(row, "never-pauses", disk_xml_never_pauses(disk)));
@@ -54,8 +58,9 @@ static uint64_t get_number(const virDomainStatsRecord *stats, unsigned i, const 
 }
 
 /*
- * A file's length counts, because what it stores omits the holes in its clusters, and QEMU knows only the end of its
- * own writes. But the length of a preallocated one says nothing.
+ * Estimates how much data an overlay holds. For a file this is its length: the allocated size omits the holes in
+ * clusters, and QEMU knows only the end of its own writes. A preallocated file is the exception, as its length says
+ * nothing.
  */
 static uint64_t measure_overlay(const virDomainStatsRecord *stats, unsigned i)
 {
@@ -70,7 +75,7 @@ static uint64_t measure_overlay(const virDomainStatsRecord *stats, unsigned i)
         return MAX(st.stx_size, get_number(stats, i, "allocation"));
 }
 
-/* The layers of a drive have its name, and come from the top down. */
+/* Sums the overlays above layer `i`. The statistics list a drive's layers under the drive's name, from the top down. */
 static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, const char *drive)
 {
         const virTypedParameter *name;
@@ -81,19 +86,22 @@ static uint64_t measure_overlays(const virDomainStatsRecord *stats, unsigned i, 
         return sum;
 }
 
-/* The statistics list the target of a block copy, and a backup's scratch image, like the lowest layer. */
+/*
+ * Whether the path is a backing layer in the domain's XML. The statistics can't show that: they list the target of a
+ * block copy, and a backup's scratch image, like the lowest layer.
+ */
 static bool is_backing(virDomain *domain, const char *path)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
 
         if (domain_read_xml(domain, 0, &doc, &ignored) < 0)
-                return false; /* we are asked again */
+                return false; /* storaged repeats the query later */
         DISK_EACH (disk, doc)
                 for (const xmlNode *layer = disk; (layer = xml_child(layer, "backingStore"));) {
                         const xmlNode *source = xml_child(layer, "source");
 
-                        if (str_eq(xml_get(source, "dev") ?: xml_get(source, "file"), path))
+                        if (str_eq(xml_get_either(source, "dev", "file"), path))
                                 return true;
                 }
         return false;
@@ -105,27 +113,30 @@ static int add_drive(const virDomainStatsRecord *stats, unsigned i, json_object 
         const virTypedParameter *end = get_field(stats, i, "allocation");
         char device[GUEST_DEVICE_SIZE];
         uint64_t threshold, above;
+        bool needs_threshold;
         json_object *row;
 
-        if (!name || !path || !end || !str_skip(path->value.s, "/dev/") ||
-            !guest_process_name_device(path->value.s, device) || !json_get(disks, device))
+        if (!name || !path || !end)
+                return 0;
+        if (!str_skip(path->value.s, "/dev/") || !guest_process_name_device(path->value.s, device) ||
+            !json_get(disks, device))
                 return 0;
         threshold = json_get_uint(json_get(disks, device), "threshold", 0);
         above = measure_overlays(stats, i, name->value.s);
         if (above > 0 && !is_backing(stats->dom, path->value.s))
                 return 0;
         row = json_ensure(rows, device, json_object_new_object);
-        if (threshold > 0 && above == 0 && is_free(stats->dom) &&
-            virDomainSetBlockThreshold(stats->dom, name->value.s, threshold, 0) == 0 &&
-            json_add_string(row, "alert", name->value.s) < 0)
-                return -ENOMEM;
+        needs_threshold = threshold > 0 && above == 0;
+        if (needs_threshold && is_free(stats->dom) &&
+            virDomainSetBlockThreshold(stats->dom, name->value.s, threshold, 0) == 0)
+                TRY(json_add_string(row, "alert", name->value.s));
         if (json_get_bool(json_get(disks, device), "policy", false) && admit_disk(stats->dom, name->value.s, row) < 0)
                 return -ENOMEM;
         TRY(json_add_uint(row, "end", end->value.ul));
         return json_add_uint(row, "above", above);
 }
 
-/* In QEMU's words. */
+/* Translates libvirt's state of an active domain into QEMU's name for that state. */
 static const char *name_state(int state, int reason)
 {
         if (state != VIR_DOMAIN_PAUSED)
@@ -160,10 +171,10 @@ int fill_ask_domain(virDomain *domain, json_object *disks, json_object **ret, st
         return r;
 }
 
-/* --- listening */
+/* --- listening for events */
 
 static virConnect *connection;
-static json_object *events; /* of the call that is running */
+static json_object *events; /* the events that the current call has collected */
 
 static void on_threshold(virConnect *c, virDomain *domain, const char *drive, const char *path,
                          unsigned long long threshold, unsigned long long excess, void *userdata)
@@ -173,8 +184,8 @@ static void on_threshold(virConnect *c, virDomain *domain, const char *drive, co
 
         (void) c, (void) path, (void) userdata;
         (void) virDomainGetUUIDString(domain, uuid);
-        /* Without memory the event is lost, which only costs time. */
-        (void) (json_add_string(row, "source", uuid) ?: json_add_string(row, "alert", drive) ?: json_add_uint(row, "end", threshold + excess));
+        if (row) /* a lost event only costs time */
+                JSON_SET(row, J_STRING("source", uuid), J_STRING("alert", drive), J_UINT("end", threshold + excess));
 }
 
 static void on_io_error(virConnect *c, virDomain *domain, const char *path, const char *alias, int action,
@@ -196,6 +207,15 @@ static bool subscribe(int event, void (*fn)(void))
                                                 NULL, NULL) >= 0;
 }
 
+static bool start_listening(virConnect *(*connect)(const char *root), const char *root)
+{
+        if (virEventRegisterDefaultImpl() < 0)
+                return false;
+        connection = connect(root);
+        return connection && subscribe(VIR_DOMAIN_EVENT_ID_BLOCK_THRESHOLD, (void (*)(void)) on_threshold) &&
+               subscribe(VIR_DOMAIN_EVENT_ID_IO_ERROR, (void (*)(void)) on_io_error);
+}
+
 int fill_listen_to_libvirt(virConnect *(*connect)(const char *root), const char *root, json_object **ret,
                            struct storaged_error *err)
 {
@@ -203,9 +223,7 @@ int fill_listen_to_libvirt(virConnect *(*connect)(const char *root), const char 
         bool is_over = false;
         int timer;
 
-        if (!connection && (virEventRegisterDefaultImpl() < 0 || !(connection = connect(root)) ||
-                            !subscribe(VIR_DOMAIN_EVENT_ID_BLOCK_THRESHOLD, (void (*)(void)) on_threshold) ||
-                            !subscribe(VIR_DOMAIN_EVENT_ID_IO_ERROR, (void (*)(void)) on_io_error)))
+        if (!connection && !start_listening(connect, root))
                 return domain_fail("subscribe to events", err);
         timer = virEventAddTimeout(FILL_LISTEN_MS, on_timeout, &is_over, NULL);
         if (timer < 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Only libvirt's default places count: any other may be a volume, which needs no copy. */
+/* Only firmware files in libvirt's default directories are copied. Any other may be a volume, which needs no copy. */
 #include "helpers/guest/libvirt/firmware.h"
 
 #include <errno.h>
@@ -35,7 +35,7 @@ enum kind { KIND_NVRAM, KIND_TPM, KIND_MAX };
 static const char *const kinds[KIND_MAX] = { "nvram", "tpm" };
 
 typedef struct Files {
-        char *paths[KIND_MAX]; /* NULL: the guest has none on its node */
+        char *paths[KIND_MAX]; /* NULL if the guest has no local file of that kind */
 } Files;
 
 static void files_deinit(Files *f)
@@ -56,7 +56,9 @@ static bool is_cluster_file_system(const struct statfs *st)
         return false;
 }
 
-/* A site may share the file, or any directory above it, by a mount or a link. Then a copy could only be older. */
+/*
+ * Whether a mount or a link shares the file, or a directory above it, between nodes. A copy could then only be older.
+ */
 static bool is_shared(const char *path)
 {
         char above[PATH_MAX];
@@ -65,7 +67,7 @@ static bool is_shared(const char *path)
 
         (void) snprintf(above, sizeof(above), "%s", path);
         while (statfs(above, &fs) < 0) {
-                if (lstat(above, &st) == 0) /* a link to what is not mounted yet */
+                if (lstat(above, &st) == 0) /* a link into a file system that is not mounted yet */
                         return true;
                 if (!strchr(above, '/'))
                         return false;
@@ -74,14 +76,15 @@ static bool is_shared(const char *path)
         return is_cluster_file_system(&fs);
 }
 
-/* With firmware='efi', libvirt may name the file only while the guest runs. */
+/* Finds the file with the UEFI variables. With firmware='efi', libvirt may name the file only while the guest runs. */
 static int locate_nvram(const char *root, const xmlNode *domain, char **ret)
 {
         const xmlNode *os = xml_child(domain, "os"), *nvram = xml_child(os, "nvram"),
                       *source = xml_child(nvram, "source");
         AUTO(freep)
         char *name = (char *) xmlNodeGetContent(xml_child(domain, "name")), *text = (char *) xmlNodeGetContent(nvram);
-        const char *path = (source ? xml_get(source, "file") : text) ?: "", *file = str_skip(path, NVRAM_DIRECTORY);
+        const char *given = source ? xml_get(source, "file") : text;
+        const char *path = given ?: "", *file = str_skip(path, NVRAM_DIRECTORY);
 
         if ((!nvram && !str_eq(xml_get(os, "firmware"), "efi")) || !name)
                 return 0;
@@ -104,19 +107,20 @@ static int locate_tpm(const char *root, const xmlNode *domain, char **ret)
 static int locate(const char *root, json_object *args, Files *ret, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = domain_parse(json_get_string(args, "xml") ?: "", &doc, err);
 
-        if (r >= 0)
-                r = locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]);
-        if (r >= 0)
-                r = locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]);
+        TRY(domain_parse(json_get_string(args, "xml") ?: "", &doc, err));
+        TRY(locate_nvram(root, xmlDocGetRootElement(doc), &ret->paths[KIND_NVRAM]));
+        TRY(locate_tpm(root, xmlDocGetRootElement(doc), &ret->paths[KIND_TPM]));
         for (size_t i = 0; i < KIND_MAX; i++) {
                 AUTO(freep) char *path = TAKE(ret->paths[i]);
+                char *real;
 
-                if (path && !is_shared(path)) /* a new file must not take the place of a link */
-                        ret->paths[i] = realpath(path, NULL) ?: TAKE(path);
+                if (!path || is_shared(path))
+                        continue;
+                real = realpath(path, NULL); /* so that writing the file does not replace a link */
+                ret->paths[i] = real ?: TAKE(path);
         }
-        return r;
+        return 0;
 }
 
 int packed_encode(const char *data, size_t len, char **ret)
@@ -146,7 +150,7 @@ int packed_decode(const char *text, char **ret, size_t *ret_len)
         return 0;
 }
 
-/* QEMU writes in place, so only two equal readings are of one moment. */
+/* Reads and encodes a file. QEMU writes in place, so the content is consistent only if two reads agree. */
 static int pack(const char *path, char **ret)
 {
         AUTO(freep) char *data = NULL, *again = NULL;
@@ -174,14 +178,17 @@ int firmware_read(const char *root, json_object *args, json_object **ret, struct
                         return error_set(err, r, "can't read %s: %s", files.paths[i], strerror(-r));
                 if (before && json_get_bool(args, "may-reset", false))
                         before = "";
-                r = json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i], text ?: before)
-                            ?: json_push_unique(json_ensure(answer, "paths", json_object_new_array), files.paths[i]);
+                TRY(json_add_string(json_ensure(answer, "firmware", json_object_new_object), kinds[i], text ?: before));
+                r = json_push_unique(json_ensure(answer, "paths", json_object_new_array), files.paths[i]);
         }
         *ret = TAKE(answer);
         return r;
 }
 
-/* swtpm runs as another user, who must get through the new directories. libvirt hands it the last one at a start. */
+/*
+ * Writes a firmware file. New directories get mode 0711, because swtpm runs as another user. libvirt gives the
+ * innermost directory to that user when the guest starts.
+ */
 static int store(const char *path, const char *data, size_t len)
 {
         AUTO(freep) char *copy = strdup(path);
@@ -232,7 +239,10 @@ int firmware_write(const char *root, json_object *args, struct storaged_error *e
         return r;
 }
 
-/* The usual name may be taken: by the guest that this one was restored from, or by one that was renamed. */
+/*
+ * The copy's name has a timestamp. The usual name may belong to the original of a restored guest, or to a renamed
+ * guest.
+ */
 int firmware_copy_nvram(virDomain *domain, const char *root, json_object *args, json_object **ret,
                         struct storaged_error *err)
 {

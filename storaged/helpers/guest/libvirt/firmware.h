@@ -10,12 +10,14 @@
 
 #include "wire/json.h"
 
-/* Compressed, and in Base64. The caller frees *ret. */
+/* Compresses the data, and encodes it in Base64. The caller frees *ret. */
 int packed_encode(const char *data, size_t len, char **ret);
 int packed_decode(const char *text, char **ret, size_t *ret_len);
 
-/* Answers {"firmware": that of `args`, updated from the files that exist; "paths": where they would be}. With
- * args["may-reset"], a missing file counts as deleted. */
+/*
+ * Reads the guest's firmware files. Returns {"firmware": args["firmware"], updated from the files that exist; "paths":
+ * where the files belong}. With args["may-reset"], a missing file counts as deleted.
+ */
 int firmware_read(const char *root, json_object *args, json_object **ret, struct storaged_error *err);
 /* Creates the missing files. With args["replace"] it also replaces those that differ, and keeps them as *.replaced. */
 int firmware_write(const char *root, json_object *args, struct storaged_error *err);

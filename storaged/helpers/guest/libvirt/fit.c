@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* libvirt would find most of this itself, but only after the disks were opened to a second node, or not at all. */
+/*
+ * Checks a guest's requirements early. libvirt finds most of these problems only after a second node has got access to
+ * the disks, and some not at all.
+ */
 #include "helpers/guest/libvirt/fit.h"
 
 #include <libvirt/virterror.h>
@@ -31,7 +34,7 @@ static char *get_text(const xmlNode *parent, const char *name)
         return (char *) xmlNodeGetContent(xml_child(parent, name));
 }
 
-/* What libvirt wants to know to tell what a hypervisor can do. */
+/* The arguments that libvirt needs to report a hypervisor's capabilities. */
 typedef struct Machine {
         char *emulator, *type;
         const char *arch, *machine;
@@ -51,7 +54,7 @@ static Machine machine_of(const xmlNode *root)
                            xml_get(os, "arch"), xml_get(os, "machine") };
 }
 
-/* --- the source */
+/* --- on the source node */
 
 static int add_element(json_object *o, const char *key, xmlNode *node)
 {
@@ -62,7 +65,7 @@ static int add_element(json_object *o, const char *key, xmlNode *node)
         return json_add_string(o, key, (const char *) xmlBufferContent(buffer));
 }
 
-/* A guest that got the host's processor may use all of its features. */
+/* Adds the host's processor model as "cpu". A guest that was given the host's processor may use all of its features. */
 static int add_host_cpu(virConnect *connection, const xmlNode *root, json_object *o, struct storaged_error *err)
 {
         AUTO(machine_deinit) Machine m = machine_of(root);
@@ -112,9 +115,9 @@ int fit_describe(virDomain *domain, json_object **ret, struct storaged_error *er
         return xml_child(cpu, "model") ? add_element(*ret, "cpu", cpu) : 0;
 }
 
-/* --- the target */
+/* --- on the target node */
 
-/* 1 if the guest is defined here, else 0. */
+/* Returns 1 if the guest is defined on this node, else 0. Fails if another guest has its UUID. */
 static int check_uuid(virConnect *connection, const xmlNode *root, struct storaged_error *err)
 {
         AUTO(freep) char *name = get_text(root, "name"), *uuid = get_text(root, "uuid");
@@ -125,7 +128,9 @@ static int check_uuid(virConnect *connection, const xmlNode *root, struct storag
         return by_uuid != NULL;
 }
 
-/* An old definition of the same guest is replaced. */
+/*
+ * Checks the guest's name and UUID for conflicts. An old definition of the same guest is fine, as it will be replaced.
+ */
 static int check_names(virConnect *connection, const xmlNode *root, struct storaged_error *err)
 {
         AUTO(freep) char *name = get_text(root, "name");
@@ -143,7 +148,7 @@ static int check_names(virConnect *connection, const xmlNode *root, struct stora
         return 0;
 }
 
-/* What the guest needs of OVMF and swtpm, and the capabilities in `offer` lack; or NULL. */
+/* Returns the package, OVMF or swtpm, that the guest needs and the capabilities in `offer` lack, or NULL. */
 static const char *find_missing_package(const xmlNode *root, const char *offer)
 {
         const xmlNode *backend = xml_child(xml_child(xml_child(root, "devices"), "tpm"), "backend");
@@ -209,7 +214,10 @@ static int check_networks(virConnect *connection, const xmlNode *root, struct st
         return 0;
 }
 
-/* A pool lists a volume that another node has made only after a refresh, and libvirt starts no guest without that. */
+/*
+ * Checks that the disks' pools are active, and refreshes a pool that lacks a volume. libvirt needs that refresh to
+ * start a guest on a volume that another node has created.
+ */
 static int check_pools(virConnect *connection, xmlDoc *doc, struct storaged_error *err)
 {
         DISK_EACH (disk, doc) {
@@ -229,7 +237,9 @@ static int check_pools(virConnect *connection, xmlDoc *doc, struct storaged_erro
         return 0;
 }
 
-/* Of the size in the definition, which libvirt gives in KiB; without one, of any. */
+/*
+ * Returns the free bytes in huge pages of the size that the definition gives in KiB, or of all sizes if it gives none.
+ */
 static uint64_t count_free_huge_pages(const xmlNode *pages)
 {
         const uint64_t wanted_kib = strtoull(xml_get(xml_child(pages, "page"), "size") ?: "0", NULL, 10);
@@ -239,11 +249,11 @@ static uint64_t count_free_huge_pages(const xmlNode *pages)
         (void) fs_list_dir(HUGE_PAGES, &pools);
         VEC_EACH (pool, &pools) {
                 const uint64_t kib = strtoull(str_skip(*pool, "hugepages-") ?: "0", NULL, 10);
-                AUTO(freep) char *path = NULL, *text = NULL;
+                const bool is_usable =
+                        kib == wanted_kib || wanted_kib == 0 || xml_next(xml_child(pages, "page")->next, "page");
+                AUTO(freep) char *path = xasprintf(HUGE_PAGES "/%s/free_hugepages", *pool), *text = NULL;
 
-                if ((kib == wanted_kib || wanted_kib == 0 || xml_next(xml_child(pages, "page")->next, "page")) &&
-                    str_printf(&path, HUGE_PAGES "/%s/free_hugepages", *pool) >= 0 &&
-                    fs_read_file(path, 4096, &text, NULL) >= 0)
+                if (is_usable && fs_read_file(path, 4096, &text, NULL) >= 0)
                         bytes += strtoull(text, NULL, 10) * kib * 1024;
         }
         return bytes;
@@ -328,16 +338,19 @@ int fit_check(virConnect *connection, json_object *args, json_object **ret, stru
         return fit_add_qemu_user(connection, *ret, err);
 }
 
-/* --- a guest that would boot here */
+/* --- checking whether a guest would boot on this node */
 
-/* What the files of a guest are looked for in. */
+/* The node on which a guest's files and ports are checked. */
 typedef struct Host {
         const char *top;
         json_object *inactive; /* the directories of storages that are not mounted, or don't answer */
-        bool runs_guest;       /* so its ports and huge pages are taken */
+        bool runs_guest;       /* the guest runs here, so it occupies its own ports and huge pages */
 } Host;
 
-/* What a link leads to may appear only when its volume is activated. The lookup does not hang on a dead mount. */
+/*
+ * Whether a file is missing. A dangling link counts as present, because its target may appear when the volume is
+ * activated. The lookup does not hang on a dead mount.
+ */
 static bool is_missing(const char *path)
 {
         AUTO(lookup_deinit) Lookup found = { 0 };
@@ -362,7 +375,9 @@ static int check_file(const Host *h, const char *path, struct storaged_error *er
                          path);
 }
 
-/* For a file that QEMU creates. libvirt makes the folders below its own. */
+/*
+ * Checks that the folder exists in which QEMU will create `path`. libvirt creates the folders in its own directories.
+ */
 static int check_folder(const Host *h, const char *path, struct storaged_error *err)
 {
         AUTO(freep) char *folder = NULL;
@@ -373,7 +388,7 @@ static int check_folder(const Host *h, const char *path, struct storaged_error *
         return check_file(h, folder, err);
 }
 
-/* A name is left to the start, since it may take long to resolve. */
+/* Checks that the guest could listen on a numeric address. A host name is skipped, since resolving it may take long. */
 static int check_address(const Host *h, const char *address, const char *port, struct storaged_error *err)
 {
         const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
@@ -396,14 +411,14 @@ static int check_address(const Host *h, const char *address, const char *port, s
         return r == -EADDRINUSE ? error_set(err, r, "port %s is taken: give the guest another, or autoport", port) : 0;
 }
 
-/* Whatever a device has of its host, apart from disks and networks. */
+/* Checks the files and addresses that a device uses on the host, apart from disks and networks. */
 static int check_device(const Host *h, const xmlNode *device, struct storaged_error *err)
 {
         const char *type = xml_get(device, "type"), *port = xml_get(device, "port");
-        int r = check_folder(h, xml_get(xml_child(device, "log"), "file"), err)
-                        ?: check_address(h, xml_get(xml_child(xml_child(device, "source"), "local"), "address"), NULL,
-                                         err);
+        int r = 0;
 
+        TRY(check_folder(h, xml_get(xml_child(device, "log"), "file"), err));
+        TRY(check_address(h, xml_get(xml_child(xml_child(device, "source"), "local"), "address"), NULL, err));
         for (xmlNode *l = xml_child(device, "listen"); r >= 0 && l; l = xml_next(l->next, "listen"))
                 if (str_eq(xml_get(l, "type"), "address"))
                         r = check_address(h, xml_get(l, "address") ?: "127.0.0.1",
@@ -424,7 +439,7 @@ static int check_device(const Host *h, const xmlNode *device, struct storaged_er
         return r;
 }
 
-/* libvirt lists a set in ascending order, and any processor of it will do. */
+/* Checks that the first processor of each pinned set exists. libvirt sorts a set, and one processor is enough. */
 static int check_pins(const xmlNode *domain, struct storaged_error *err)
 {
         const char *set = xml_get(xml_child(domain, "vcpu"), "cpuset");
@@ -450,7 +465,7 @@ static int check_numa(const Host *h, const xmlNode *domain, struct storaged_erro
         return 0;
 }
 
-/* A volume's device appears only when it is activated. */
+/* Checks that the guest's files exist. Disks in /dev are skipped: a volume's device appears only on activation. */
 static int check_files(const Host *h, xmlDoc *doc, struct storaged_error *err)
 {
         static const char *const names[] = { "loader", "kernel", "initrd", "dtb" };
@@ -490,18 +505,16 @@ int fit_check_definition(virConnect *connection, const char *root, json_object *
         AUTO(freep) char *kib = get_text(domain, "memory");
         const Host h = { root, json_get(args, "inactive"), domain && is_active(connection, domain) };
 
-        /* The other modes adapt to the host at a boot. */
-        if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
-            !str_eq(xml_get(cpu, "check"), "none"))
-                r = add_element(args, "cpu", cpu);
-        if (r >= 0 && !h.runs_guest && find_huge_pages(domain))
-                r = json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024);
-        if (r >= 0)
-                r = check_uuid(connection, domain, err);
-        if (r >= 0)
-                r = check_host(connection, doc, args, json_get_string(args, "keyrings"), err);
         if (r < 0)
                 return r;
+        /* Only a custom CPU model is checked. The other modes adapt to the host when the guest boots. */
+        if (str_eq(xml_get(domain, "type"), "kvm") && str_eq(xml_get(cpu, "mode"), "custom") &&
+            !str_eq(xml_get(cpu, "check"), "none"))
+                TRY(add_element(args, "cpu", cpu));
+        if (!h.runs_guest && find_huge_pages(domain))
+                TRY(json_add_uint(args, "memory", strtoull(kib ?: "0", NULL, 10) * 1024));
+        TRY(check_uuid(connection, domain, err));
+        TRY(check_host(connection, doc, args, json_get_string(args, "keyrings"), err));
         TRY(check_pins(domain, err));
         TRY(check_numa(&h, domain, err));
         return check_files(&h, doc, err);

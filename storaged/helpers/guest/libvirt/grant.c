@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/try.h"
 #include "helpers/guest/layers.h"
 #include "helpers/guest/libvirt/apparmor.h"
 #include "helpers/guest/libvirt/fit.h"
@@ -26,14 +27,14 @@ static const xmlNode *find_label(const xmlNode *parent)
         return label;
 }
 
-/* libvirt's API does not tell. */
+/* Reads dynamic_ownership from qemu.conf, because libvirt's API does not report that setting. */
 static bool has_dynamic_ownership(const char *root)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
         char value = '1';
 
         if (str_printf(&path, "%s/etc/libvirt/qemu.conf", root) >= 0)
-                (void) fs_read_file(path, CONF_MAX, &text, NULL); /* it is optional */
+                (void) fs_read_file(path, CONF_MAX, &text, NULL); /* the file is optional */
         for (char *rest = text; rest;)
                 if (sscanf(strsep(&rest, "\n"), " dynamic_ownership = %c", &value) == 1)
                         break;
@@ -46,7 +47,7 @@ static bool is_relabelled(const char *root, const xmlNode *domain, const xmlNode
                !str_eq(xml_get(find_label(xml_child(disk, "source")), "relabel"), "no");
 }
 
-/* A guest may have a label of its own: USER:GROUP, as names or numbers. */
+/* Finds the user that the guest's QEMU runs as. A guest may have its own label: USER:GROUP, as names or numbers. */
 static int find_user(virConnect *connection, const xmlNode *domain, User *ret, struct storaged_error *err)
 {
         AUTO(freep) char *label = (char *) xmlNodeGetContent(xml_child(find_label(domain), "label"));
@@ -68,7 +69,10 @@ static int find_user(virConnect *connection, const xmlNode *domain, User *ret, s
         return r;
 }
 
-/* If libvirt changes the owner at each start, this only tries whether it can. */
+/*
+ * Gives the file to `user`, and returns whether that grants access. With `is_trial` the old owner is restored, because
+ * libvirt changes the owner itself at each start.
+ */
 static bool give_file(const char *path, const struct stat *st, User user, bool writes, bool is_trial)
 {
         bool helps;
@@ -86,18 +90,20 @@ int grant_disk(virDomain *domain, const char *root, json_object *args, struct st
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         const char *path = json_get_string(args, "path") ?: "";
         User user = { 0 };
-        int r = domain_read_xml(domain, 0, &doc, err)
-                        ?: find_user(virDomainGetConnect(domain), xmlDocGetRootElement(doc), &user, err);
-        const xmlNode *disk = disk_xml_find(doc, json_get_string(args, "disk"));
-        const bool writes = !xml_child(disk, "readonly");
+        const xmlNode *disk;
         struct stat st;
+        bool writes;
 
-        /* A new device may have the number of a layer that the guest once had. */
-        if (r >= 0)
-                r = apparmor_remove_denial(domain, root, path, err);
-        if (r < 0 || user.uid == 0 || stat(path, &st) < 0 || !layers_is_denied(path, user.uid, user.gid, writes) ||
-            give_file(path, &st, user, writes, is_relabelled(root, xmlDocGetRootElement(doc), disk)))
-                return r;
+        TRY(domain_read_xml(domain, 0, &doc, err));
+        TRY(find_user(virDomainGetConnect(domain), xmlDocGetRootElement(doc), &user, err));
+        disk = disk_xml_find(doc, json_get_string(args, "disk"));
+        writes = !xml_child(disk, "readonly");
+        /* A new device may reuse the number of a former layer, which AppArmor still protects from writes. */
+        TRY(apparmor_remove_denial(domain, root, path, err));
+        if (user.uid == 0 || stat(path, &st) < 0 || !layers_is_denied(path, user.uid, user.gid, writes))
+                return 0;
+        if (give_file(path, &st, user, writes, is_relabelled(root, xmlDocGetRootElement(doc), disk)))
+                return 0;
         if (S_ISBLK(st.st_mode))
                 return error_set(err, -EPERM,
                                  "QEMU's user %u may not open %s, and libvirt does not change its owner: turn "

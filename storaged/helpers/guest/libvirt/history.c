@@ -70,7 +70,10 @@ static virDomainCheckpoint *redefine(virDomain *domain, xmlDoc *doc, unsigned fl
         return virDomainCheckpointCreateXML(domain, xml, VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE | flags);
 }
 
-/* libvirt deletes no bitmap if one is missing, and those that stay block their name. So it gets one disk at a time. */
+/*
+ * Deletes a checkpoint one disk at a time. If any bitmap is missing, libvirt deletes none, and the remaining bitmaps
+ * would block the checkpoint's name.
+ */
 static int delete_by_disks(virDomain *domain, xmlDoc *doc, struct storaged_error *err)
 {
         xmlNode *disks = xml_child(xmlDocGetRootElement(doc), "disks"), *next;
@@ -91,7 +94,7 @@ static int delete_by_disks(virDomain *domain, xmlDoc *doc, struct storaged_error
         return all ? 0 : -ENOMEM;
 }
 
-/* 1: it is deleted. */
+/* Deletes the checkpoint if it is inconsistent, and then returns 1. */
 static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct storaged_error *err)
 {
         AUTO(freep) char *xml = virDomainCheckpointGetXMLDesc(checkpoint, VIR_DOMAIN_CHECKPOINT_XML_SECURE);
@@ -99,7 +102,7 @@ static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct 
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         int state = VIR_DOMAIN_NOSTATE;
 
-        if (!xml) /* a backup tool has just deleted it */
+        if (!xml) /* a backup tool has just deleted the checkpoint */
                 return 0;
         if (domain_parse(xml, &doc, err) < 0)
                 return err->code;
@@ -113,7 +116,7 @@ static int prune_one(virDomain *domain, virDomainCheckpoint *checkpoint, struct 
         return 1;
 }
 
-/* A failover may have lost the newest checkpoints. Their bitmaps would block those names. */
+/* Removes inconsistent bitmaps. A failover may lose the newest checkpoints, whose bitmaps would block their names. */
 static void drop_broken_bitmaps(virDomain *domain)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -150,8 +153,9 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
         r = n < 0 ? domain_fail("list the checkpoints", err) : 0;
         for (int i = 0; i < n; i++) {
                 AUTO(virDomainCheckpointFreep) virDomainCheckpoint *checkpoint = all[i];
+                const bool is_done = is_quick && i > 0 && r == 0;
 
-                if (r > 0 || (r == 0 && (i == 0 || !is_quick)))
+                if (r >= 0 && !is_done)
                         r = prune_one(domain, checkpoint, err);
                 n_deleted += r > 0;
         }
@@ -164,7 +168,7 @@ int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct s
 
 /* --- snapshots */
 
-/* Each repeats the definition once or twice. */
+/* Adds a compressed copy of a long list of snapshots. Each snapshot repeats the guest's definition once or twice. */
 static int pack_snapshots(json_object *o)
 {
         const char *text = json_text(json_get(o, "snapshots")) ?: "";

@@ -12,14 +12,17 @@ int checkpoints_read(virDomain *domain, json_object *o, struct storaged_error *e
 /* Replaces libvirt's records with `checkpoints`, which may be NULL. It does not touch the bitmaps. */
 int checkpoints_replace(virDomain *domain, json_object *checkpoints, struct storaged_error *err);
 /*
- * Deletes the checkpoints of a running guest that have lost a bitmap, with their other ones. Adds the number "deleted",
- * or "later" if it is paused or has a job. `is_quick`: only until one is sound.
+ * Deletes each checkpoint of a running guest that has lost a bitmap, along with its remaining bitmaps. Adds the number
+ * "deleted" to `o`, or "later" if the guest is paused or has a job. With `is_quick`, stops at the first intact
+ * checkpoint.
  */
 int checkpoints_prune(virDomain *domain, bool is_quick, json_object *o, struct storaged_error *err);
 
-/* Read and replace "snapshots", with the index of the "current" one. Many are also read as one "packed" text, which may
- * take the place of the array. */
+/*
+ * Read and replace libvirt's snapshot records. `o` has the array "snapshots" and the index "current". A long array is
+ * also returned as one compressed text, "packed", which may be passed back instead of the array.
+ */
 int snapshots_read(virDomain *domain, json_object *o, struct storaged_error *err);
 int snapshots_replace(virDomain *domain, json_object *o, struct storaged_error *err);
-/* Defines those snapshots, and keeps the others that the guest has. */
+/* Defines the snapshots in `o`, and keeps the guest's other snapshots. */
 int snapshots_define(virDomain *domain, json_object *o, struct storaged_error *err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Each action makes it so, and succeeds if it already is: storaged repeats them after a crash. */
+/* Each action succeeds if the domain is already in the wanted state, because storaged repeats actions after a crash. */
 #include "helpers/guest/libvirt/lifecycle.h"
 
 #include <libvirt/virterror.h>
@@ -44,10 +44,10 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
         int state, reason, autostart, is_persistent = virDomainIsPersistent(domain);
         char uuid[VIR_UUID_STRING_BUFLEN];
         AUTO(freep) char *xml = NULL;
-        AUTO_JSON *o = json_object_new_object();
+        AUTO_JSON *o = json_empty_object();
+        const bool has_state = is_persistent >= 0 && virDomainGetState(domain, &state, &reason, 0) >= 0;
 
-        if (is_persistent < 0 || virDomainGetState(domain, &state, &reason, 0) < 0 ||
-            virDomainGetUUIDString(domain, uuid) < 0 || virDomainGetAutostart(domain, &autostart) < 0)
+        if (!has_state || virDomainGetUUIDString(domain, uuid) < 0 || virDomainGetAutostart(domain, &autostart) < 0)
                 return domain_fail("read the state", err);
         if (with_xml && !(xml = virDomainGetXMLDesc(domain, flags)))
                 return domain_fail("read the definition", err);
@@ -60,7 +60,10 @@ static int describe(virDomain *domain, bool with_xml, json_object **ret, struct 
         return 0;
 }
 
-/* The lock of QEMU, virtlockd or sanlock. libvirt passes on only the text of an error in QEMU's process. */
+/*
+ * Whether libvirt's last error was caused by a disk lock of QEMU, virtlockd or sanlock. For an error in QEMU's process,
+ * libvirt passes on only the text.
+ */
 static bool is_disk_locked(void)
 {
         static const char *const phrases[] = { "Is another process using the image", "Failed to get \"",
@@ -72,7 +75,7 @@ static bool is_disk_locked(void)
         return virGetLastErrorCode() == VIR_ERR_RESOURCE_BUSY;
 }
 
-/* -ENOLCK: a disk is locked, as it is for some time after the death of its node. */
+/* Starts the guest. Returns -ENOLCK if a disk is locked, as it is for some time after the guest's node has died. */
 static int start(virDomain *domain, struct storaged_error *err)
 {
         int r = virDomainCreate(domain) < 0 ? domain_fail("start it", err) : 0;
@@ -96,7 +99,7 @@ static int destroy(virDomain *domain, struct storaged_error *err)
         return r < 0 && virDomainIsActive(domain) != 0 ? r : 0;
 }
 
-/* Saved memory would be restored over disks that another node has written to. */
+/* Removes the definition and any saved memory, which must not be restored over disks that another node has written. */
 static int undefine(virDomain *domain, struct storaged_error *err)
 {
         const unsigned flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM |
@@ -130,7 +133,9 @@ static int define(virConnect *connection, json_object *args, struct storaged_err
         return domain ? 0 : domain_fail("store the definition", err);
 }
 
-/* Removing metadata that no guest has makes libvirt write what it has in memory. Defining it anew could undo a change.
+/*
+ * Makes libvirt write the definition that it has in memory, by removing metadata that no guest has. Defining the guest
+ * again could undo a change.
  */
 static bool try_to_save(virDomain *domain)
 {
@@ -138,7 +143,10 @@ static bool try_to_save(virDomain *domain)
                                     VIR_DOMAIN_AFFECT_CONFIG) == 0;
 }
 
-/* The file `reserve` is given up in small steps, since whatever has filled the disk takes any room. */
+/*
+ * Saves the definition, and shrinks the file `reserve` until that succeeds. The steps are small, because whatever has
+ * filled the disk takes any free space.
+ */
 static int save(virDomain *domain, const char *reserve, struct storaged_error *err)
 {
         struct stat st;
@@ -150,27 +158,23 @@ static int save(virDomain *domain, const char *reserve, struct storaged_error *e
         return 0;
 }
 
-/* All disks change at once. libvirt reads their chains from the images. */
+/* Points the defined disks to the overlays in `tops`, all at once. libvirt reads their chains from the images. */
 static int set_overlays(virDomain *domain, json_object *tops, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
-        int r = domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err);
 
-        if (r < 0)
-                return r;
+        TRY(domain_read_xml(domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, &doc, err));
         DISK_EACH (disk, doc) {
                 const char *path = json_get_string(tops, xml_get(xml_child(disk, "target"), "dev") ?: "");
-                AUTO_JSON *target = path ? TEXTS("path", path, "format", "qcow2") : NULL;
+                AUTO_JSON *target = JSON_OBJECT(J_STRING("path", path), J_STRING("format", "qcow2"));
 
-                if (r >= 0 && path)
-                        r = target ? disk_xml_set_source(virDomainGetConnect(domain), disk, target, err) : -ENOMEM;
+                if (path)
+                        TRY(disk_xml_set_source(virDomainGetConnect(domain), disk, target, err));
         }
-        if (r < 0)
-                return r;
         return domain_store(virDomainGetConnect(domain), doc, err);
 }
 
-/* A policy that the administrator has set stays. */
+/* Ejects the media in `slots`, or makes them optional. A startupPolicy that the administrator has set is kept. */
 static int make_optional(virDomain *domain, json_object *slots, struct storaged_error *err)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;

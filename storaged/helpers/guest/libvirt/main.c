@@ -34,7 +34,7 @@ DEFINE_CLEANUP(virConnect *, virConnectClose)
 typedef struct Call {
         virDomain *domain;
         json_object *args, *places;
-        const char *disk; /* its target: vda */
+        const char *disk; /* the disk's target, such as vda */
         json_object **ret;
 } Call;
 
@@ -48,7 +48,7 @@ static int op_switch(const Call *c, struct storaged_error *err)
         return domain_switch(c->domain, c->places, json_get(c->args, "pairs"), err);
 }
 
-/* Not SYNCHRONOUS_WRITES: cancelling such a copy can crash QEMU 7.2. */
+/* Starts a block copy. SYNCHRONOUS_WRITES is not used, because cancelling such a copy can crash QEMU 7.2. */
 static int op_copy(const Call *c, struct storaged_error *err)
 {
         virTypedParameter params[] = {
@@ -137,6 +137,8 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         AUTO(virDomainFreep) virDomain *domain = NULL;
         json_object *guest = json_get(call, "guest"), *args = json_get(call, "args");
         Call c = { NULL, args, json_get(args, "places"), json_get_string(args, "disk"), ret };
+        const bool is_for_block_job =
+                str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort");
         char point[64];
 
         if (str_eq(op, "list"))
@@ -173,7 +175,7 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
         if (str_eq(op, "fill"))
                 return fill_ask_domain(domain, args, ret, err);
         (void) snprintf(point, sizeof(point), "guest.libvirt.sent.%s", op);
-        if (str_eq(op, "job") || str_eq(op, "speed") || str_eq(op, "pivot") || str_eq(op, "abort")) {
+        if (is_for_block_job) {
                 TRY(block_job_run_in_domain(domain, op, args, ret, err));
                 return fault_point(point);
         }
@@ -182,8 +184,10 @@ static int run_connected(virConnect *connection, const char *op, json_object *ca
                 return fault_point(point);
         }
         for (size_t i = 0; i < sizeof(ops) / sizeof(ops[0]); i++)
-                if (str_eq(ops[i].name, op))
-                        return ops[i].run(&c, err) ?: fault_point(point);
+                if (str_eq(ops[i].name, op)) {
+                        TRY(ops[i].run(&c, err));
+                        return fault_point(point);
+                }
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation '%s'", op);
 }
 
@@ -196,7 +200,7 @@ static int connect_and_run(const char *op, json_object *call, json_object **ret,
                 return error_set(err, -ECONNREFUSED, "can't connect to libvirt: %s", virGetLastErrorMessage());
         secrets_share_names(json_get_bool(call, "has-older-nodes", false));
         r = run_connected(connection, op, call, ret, err);
-        /* Asking for a job changes nothing, so it may count as never sent. */
+        /* Querying a job changes nothing, so a lost connection is reported as if the request was never sent. */
         if (r < 0 && str_eq(op, "job") && virConnectIsAlive(connection) != 1)
                 r = err->code = -ECONNREFUSED;
         return r;
@@ -214,9 +218,9 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
         if (str_eq(op, "write-firmware"))
                 return firmware_write(json_get_string(call, "root") ?: "", json_get(call, "args"), err);
         if (str_eq(op, "export-scratch"))
-                return export_tend_scratch(json_get_string(call, "root") ?: "",
-                                           json_get_string(json_get(call, "guest"), "uuid"), json_get(call, "args"),
-                                           ret, err);
+                return export_check_scratch(json_get_string(call, "root") ?: "",
+                                            json_get_string(json_get(call, "guest"), "uuid"), json_get(call, "args"),
+                                            ret, err);
         if (str_eq(op, "fingerprint"))
                 return migrate_fingerprint(json_get(call, "args"), ret, err);
         if (str_eq(op, "probe"))
@@ -231,7 +235,7 @@ static int run(const char *op, json_object *call, json_object **ret, struct stor
 
 static void ignore_error(void *userdata, virError *error)
 {
-        (void) userdata, (void) error; /* the caller reports it */
+        (void) userdata, (void) error; /* the caller of the failed function reports the error */
 }
 
 int main(void)

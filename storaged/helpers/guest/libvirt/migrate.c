@@ -34,7 +34,7 @@
 #define FLAGS \
         (VIR_MIGRATE_PEER2PEER | VIR_MIGRATE_LIVE | VIR_MIGRATE_AUTO_CONVERGE | VIR_MIGRATE_PAUSED | VIR_MIGRATE_UNSAFE)
 
-/* Until it is joined, all but `state` and `thread` belong to the thread. */
+/* The migration that this process runs. Until the thread is joined, it owns all members but `state` and `thread`. */
 static struct {
         const char *state; /* NULL, "running", "succeeded" or "failed" */
         pthread_t thread;
@@ -55,12 +55,14 @@ static void *migrate(void *data)
         return data;
 }
 
-/* libvirt counts whole MiB. */
+/* Returns the rate limit in whole MiB/s, which is libvirt's unit. */
 static unsigned long get_speed(json_object *args)
 {
         uint64_t rate = json_get_uint(args, "rate", 0);
 
-        return rate == 0 ? UNLIMITED_MIB : (rate >> 20) ?: 1;
+        if (rate == 0)
+                return UNLIMITED_MIB;
+        return (rate >> 20) ?: 1;
 }
 
 static int add_param(const char *name, const char *value)
@@ -69,8 +71,8 @@ static int add_param(const char *name, const char *value)
 }
 
 /*
- * The guest's XML for the target. *ret stays NULL if it needs no change. The mirror sends preallocated clusters as
- * data, which would fill a sparse file.
+ * Returns the guest's XML for the target node. *ret stays NULL if the XML needs no change. Copied disks get zero
+ * detection, because the mirror sends preallocated clusters as data, which would fill a sparse file.
  */
 static int describe_for_target(virDomain *domain, json_object *disks, char **ret, struct storaged_error *err)
 {
@@ -85,22 +87,26 @@ static int describe_for_target(virDomain *domain, json_object *disks, char **ret
                 json_object *row = json_find_row(disks, "slot", xml_get(xml_child(disk, "target"), "dev") ?: "");
                 xmlNode *driver = xml_child(disk, "driver"), *source = xml_child(disk, "source");
 
-                if (row) /* the copy gets the data of all layers */
-                        xml_remove(xml_child(disk, "backingStore"));
+                if (!row)
+                        continue;
+                xml_remove(xml_child(disk, "backingStore")); /* the copy gets the data of all layers */
                 /* Since 9.1, QEMU allocates what the mirror zeroes unless it may discard. */
                 if (json_get(row, "sparse") &&
                     !(xml_set(driver, "discard", "unmap") && xml_set(driver, "detect_zeroes", "unmap")))
                         return error_oom(err);
-                if (row &&
-                    (!xml_set(source, xml_get(source, "dev") ? "dev" : "file", json_get_string(row, "to") ?: "") ||
-                     (!str_eq(xml_get(driver, "detect_zeroes"), "unmap") && !xml_set(driver, "detect_zeroes", "on"))))
+                if (!xml_set(source, xml_get(source, "dev") ? "dev" : "file", json_get_string(row, "to") ?: ""))
+                        return error_oom(err);
+                if (!str_eq(xml_get(driver, "detect_zeroes"), "unmap") && !xml_set(driver, "detect_zeroes", "on"))
                         return error_oom(err);
         }
         *ret = xml_to_text(doc);
         return *ret ? 0 : error_oom(err);
 }
 
-/* Both nodes' libvirt must know that parameter. It needs a target that reads as zeroes, as a new file does. */
+/*
+ * Whether the disk can use migrate_disks_detect_zeroes. libvirt must support it on both nodes, and the target must read
+ * as zeroes, as a new file does.
+ */
 static bool can_skip_zeroes(virDomain *domain, json_object *args, json_object *disk)
 {
         const unsigned long since = 10009000;
@@ -110,10 +116,20 @@ static bool can_skip_zeroes(virDomain *domain, json_object *args, json_object *d
                json_get_uint(args, "libvirt", 0) >= since && !path_is_device(json_get_string(disk, "to") ?: "");
 }
 
+static int add_disk_params(virDomain *domain, json_object *args)
+{
+        TRY(add_param(VIR_MIGRATE_PARAM_DISKS_URI, json_get_string(args, "disks-uri")));
+        JSON_EACH (disk, json_get(args, "disks")) {
+                TRY(add_param(VIR_MIGRATE_PARAM_MIGRATE_DISKS, json_get_string(disk, "slot")));
+                if (can_skip_zeroes(domain, args, disk))
+                        TRY(add_param("migrate_disks_detect_zeroes", json_get_string(disk, "slot")));
+        }
+        return 0;
+}
+
 static int add_disks(virDomain *domain, json_object *args, struct storaged_error *err)
 {
         AUTO(freep) char *xml = NULL;
-        int r;
 
         TRY(describe_for_target(domain, json_get(args, "disks"), &xml, err));
         if (add_param(VIR_MIGRATE_PARAM_DEST_XML, xml) < 0)
@@ -121,13 +137,7 @@ static int add_disks(virDomain *domain, json_object *args, struct storaged_error
         if (json_count_rows(json_get(args, "disks")) == 0)
                 return 0;
         call.more_flags = VIR_MIGRATE_NON_SHARED_DISK;
-        r = add_param(VIR_MIGRATE_PARAM_DISKS_URI, json_get_string(args, "disks-uri"));
-        JSON_EACH (disk, json_get(args, "disks")) {
-                r = r ?: add_param(VIR_MIGRATE_PARAM_MIGRATE_DISKS, json_get_string(disk, "slot"));
-                if (r >= 0 && can_skip_zeroes(domain, args, disk))
-                        r = add_param("migrate_disks_detect_zeroes", json_get_string(disk, "slot"));
-        }
-        return r < 0 ? error_oom(err) : 0;
+        return add_disk_params(domain, args) < 0 ? error_oom(err) : 0;
 }
 
 static int begin(virDomain *domain, json_object *args, struct storaged_error *err)
@@ -140,8 +150,9 @@ static int begin(virDomain *domain, json_object *args, struct storaged_error *er
         if (add_param(VIR_MIGRATE_PARAM_URI, json_get_string(args, "memory")) < 0 ||
             add_param(VIR_MIGRATE_PARAM_LISTEN_ADDRESS, json_get_string(args, "listen")) < 0 ||
             virTypedParamsAddULLong(&call.params, &call.n_params, &call.max_params, VIR_MIGRATE_PARAM_BANDWIDTH,
-                                    get_speed(args)) < 0 ||
-            virDomainRef(domain) < 0)
+                                    get_speed(args)) < 0)
+                return error_oom(err);
+        if (virDomainRef(domain) < 0)
                 return error_oom(err);
         call.domain = domain;
         if (pthread_create(&call.thread, NULL, migrate, NULL) != 0)
@@ -183,8 +194,8 @@ static int add_job(virDomain *domain, json_object *o, struct storaged_error *err
         return json_add_uint(o, "remaining", remaining);
 }
 
-/* {"call"?, "error"?, "migrating"?, "total"?, "remaining"?}. */
-static int look(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
+/* Returns the migration's progress: {"call"?, "error"?, "migrating"?, "total"?, "remaining"?}. */
+static int read_progress(virConnect *connection, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(virDomainFreep) virDomain *domain = NULL;
         int r;
@@ -203,19 +214,22 @@ static int look(virConnect *connection, json_object *args, json_object **ret, st
         return r == -ESRCH || str_eq(call.state, "running") ? 0 : r;
 }
 
-/* libvirt gives the mirrors of local disks their speed only once, and takes no call for them during a migration. */
+/*
+ * Sets the speed of the local disks' mirrors by QMP. libvirt sets it only once, and refuses calls for these jobs during
+ * a migration.
+ */
 static int limit_disks(virDomain *domain, json_object *args, struct storaged_error *err)
 {
         AUTO_JSON *jobs = NULL;
-        int r = call.more_flags ? domain_run_qmp(domain, "query-block-jobs", json_object_new_object(), &jobs, err) : 0;
 
+        if (call.more_flags)
+                TRY(domain_run_qmp(domain, "query-block-jobs", json_object_new_object(), &jobs, err));
         JSON_EACH (job, jobs)
-                r = r
-                            ?: domain_run_qmp(domain, "block-job-set-speed",
-                                              json_with(TEXTS("device", json_get_string(job, "device")), "speed",
-                                                        json_object_new_uint64((uint64_t) get_speed(args) << 20)),
-                                              NULL, err);
-        return r;
+                TRY(domain_run_qmp(domain, "block-job-set-speed",
+                                   JSON_OBJECT(J_STRING("device", json_get_string(job, "device")),
+                                               J_UINT("speed", (uint64_t) get_speed(args) << 20)),
+                                   NULL, err));
+        return 0;
 }
 
 int migrate_run(virConnect *connection, const char *op, json_object *args, json_object **ret,
@@ -226,7 +240,7 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
         if (str_eq(op, "fit"))
                 return fit_check(connection, args, ret, err);
         if (str_eq(op, "look"))
-                return look(connection, args, ret, err);
+                return read_progress(connection, args, ret, err);
         TRY(lifecycle_find(connection, args, &domain, err));
         if (str_eq(op, "describe"))
                 return fit_describe(domain, ret, err);
@@ -241,7 +255,9 @@ int migrate_run(virConnect *connection, const char *op, json_object *args, json_
         return error_set(err, -EOPNOTSUPP, "storaged-libvirt has no operation 'migrate-%s'", op);
 }
 
-/* The head of an ISO image has its name, the time it was made and its directories. A seed of cloud-init fits into it.
+/*
+ * Hashing the head is usually enough: it holds an ISO image's name, creation time and directories, and all of a
+ * cloud-init seed.
  */
 int migrate_fingerprint(json_object *args, json_object **ret, struct storaged_error *err)
 {

@@ -2,8 +2,10 @@
 #pragma once
 #include "helpers/guest/libvirt/domain.h"
 
-/* The operations whose names begin with "migrate-", without that prefix. modules/migration calls them. */
+/* Runs an operation "migrate-NAME" for modules/migration. `op` is the NAME. */
 int migrate_run(virConnect *connection, const char *op, json_object *args, json_object **ret,
                 struct storaged_error *err);
-/* For {"path", "whole"?}: {"fingerprint"}, which tells two files apart. */
+/*
+ * Returns {"fingerprint"}: the size of the file args["path"] and a hash of its head, or with "whole" of all its data.
+ */
 int migrate_fingerprint(json_object *args, json_object **ret, struct storaged_error *err);

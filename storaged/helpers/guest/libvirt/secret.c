@@ -117,7 +117,10 @@ static int list_secrets_of(virConnect *connection, const char *storage, Secrets 
         return n < 0 ? domain_fail("list its secrets", err) : 0;
 }
 
-/* A secret of 0.4.0 has no description. It has the key of the user that the storage has when 0.5.0 first starts. */
+/*
+ * Whether the secret holds the key of `user`. A secret from version 0.4.0 names no user; it belongs to the user that
+ * the storage has when 0.5.0 first starts.
+ */
 static bool belongs_to(virSecret *secret, const char *user)
 {
         AUTO(freep) char *text = virSecretGetXMLDesc(secret, 0);
@@ -265,6 +268,13 @@ int secret_remove_ours(virConnect *connection, const char *storage, json_object 
         return 0;
 }
 
+static int get_usage_type(const char *type)
+{
+        if (str_eq(type, "ceph"))
+                return VIR_SECRET_USAGE_TYPE_CEPH;
+        return str_eq(type, "iscsi") ? VIR_SECRET_USAGE_TYPE_ISCSI : VIR_SECRET_USAGE_TYPE_VOLUME;
+}
+
 int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error *err)
 {
         SECRET_EACH(node, domain)
@@ -272,9 +282,7 @@ int secrets_check(virConnect *connection, xmlDoc *domain, struct storaged_error 
                 const char *uuid = xml_get(node, "uuid"), *usage = xml_get(node, "usage"),
                            *type = xml_get(node, "type");
                 AUTO(virSecretFreep) virSecret *secret = NULL;
-                int kind = str_eq(type, "ceph")    ? VIR_SECRET_USAGE_TYPE_CEPH
-                           : str_eq(type, "iscsi") ? VIR_SECRET_USAGE_TYPE_ISCSI
-                                                   : VIR_SECRET_USAGE_TYPE_VOLUME;
+                int kind = get_usage_type(type);
 
                 if (!uuid && !usage)
                         continue;

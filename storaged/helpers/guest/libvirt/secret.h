@@ -6,14 +6,16 @@
 #include <stdbool.h>
 #include <storaged/error.h>
 
-/* For each call: whether the cluster has a node of 0.4.0, which knows only the shared name of a storage's secret. */
+/*
+ * Sets for the current request whether all users of a storage share one secret name, as nodes of version 0.4.0 expect.
+ */
 void secrets_share_names(bool is_shared);
-/* The name for a disk that gets this login now. The caller frees it; NULL: out of memory. */
+/* Returns the name of the secret for this storage and user, which the caller frees, or NULL if memory is short. */
 char *secret_choose_name(const char *storage, const char *user);
-/* Gives the key to the storage's secrets that belong to that user. Returns how many secrets the storage has. */
+/* Stores the current key in the storage's secrets that belong to `user`. Returns how many secrets the storage has. */
 int secrets_renew(virConnect *connection, const char *storage, const char *keyring, const char *user,
                   struct storaged_error *err);
-/* Gives the disks of a running guest's XML the users of its stored definition. 1: the XML has changed. */
+/* Copies the disks' Ceph users from the stored definition into a running guest's XML. Returns 1 if the XML changed. */
 int secrets_follow_definition(virDomain *domain, xmlDoc *running, struct storaged_error *err);
 /* Copies the key of client.USER from a keyring file into libvirt's secret `usage`. */
 int secret_store_ceph_key(virConnect *connection, const char *usage, const char *keyring, const char *user,

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libvirt grants access to the images by the paths in its live XML, so those must stay true when LVs are renamed. It
- * has no call that changes a path. But the target of a shallow copy may name its own layers. So the paused guest is
- * parked on an empty overlay, that is copied to one that lies on the links, and the copy is committed. No data moves.
+ * Changes the stack of images below a disk of a libvirt guest.
  *
- * libvirt applies each of these steps to the stored definition, too, if that has the same path. So for this time the
- * definition spells the path with a DETOUR. A guest that is started from it gets the same disk.
+ * libvirt grants access to images by the paths in its live XML, so those paths must stay valid when LVs are renamed.
+ * libvirt has no call that changes a path, but the target of a shallow copy may name its own layers. So the paused
+ * guest is parked on an empty overlay. That overlay is copied to a second overlay, which names the layers by stable
+ * links, and the copy is committed. No data moves.
  *
- * The links are given up in the same way when a change ends. Otherwise libvirt would leave its users' own overlays and
- * copies out of the definition.
+ * libvirt also applies each step to the stored definition, if the definition has the same path. To prevent that, the
+ * definition meanwhile spells the path with a DETOUR, which still leads to the same disk.
+ *
+ * When a change ends, the guest returns from the links to the paths by the same steps. Otherwise libvirt would leave
+ * its users' own overlays and copies out of the definition.
  */
 #include "helpers/guest/libvirt/stack.h"
 
@@ -28,6 +31,7 @@
 #include "wire/image/image.h"
 #include "wire/image/layer-link.h"
 #include "wire/json-build.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define NODE_SIZE 32
@@ -58,7 +62,7 @@ static int check_call(const Stack *s, int r, const char *action)
         return r < 0 ? domain_fail(action, s->err) : 0;
 }
 
-/* --- reading */
+/* --- reading the disk's state */
 
 static const char *get_target(const xmlNode *disk)
 {
@@ -67,7 +71,7 @@ static const char *get_target(const xmlNode *disk)
 
 static const char *get_path(const xmlNode *layer)
 {
-        return xml_get(xml_child(layer, "source"), "dev") ?: xml_get(xml_child(layer, "source"), "file") ?: "";
+        return xml_get_either(xml_child(layer, "source"), "dev", "file") ?: "";
 }
 
 static bool set_path(xmlNode *layer, const char *path)
@@ -92,7 +96,7 @@ static int read_disk(Stack *s)
         return r < 0 || s->top ? r : error_set(s->err, -ENODEV, "it no longer has the disk %s", s->disk);
 }
 
-/* *ret stays NULL for a transient domain. */
+/* Reads the stored definition. *ret stays NULL for a transient domain. */
 static int read_stored(const Stack *s, xmlDoc **ret)
 {
         int r = virDomainIsPersistent(s->domain);
@@ -101,7 +105,10 @@ static int read_stored(const Stack *s, xmlDoc **ret)
                       : domain_read_xml(s->domain, VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, ret, s->err);
 }
 
-/* Its type is 0 if there is none. This also waits for a request that a killed process has left in libvirtd. */
+/*
+ * Reads the disk and its block job, whose type is 0 if there is no job. This also waits for a request that a killed
+ * process has left in libvirtd.
+ */
 static int read_job(Stack *s, virDomainBlockJobInfo *ret)
 {
         int r = check_call(s, virDomainGetBlockJobInfo(s->domain, s->disk, ret, 0), "read the disk's job");
@@ -134,29 +141,33 @@ static int op_check(Stack *s)
 static int op_show(Stack *s)
 {
         json_object *paths = json_ensure(*s->ret = json_object_new_object(), "layers", json_object_new_array);
-        int r = paths ? read_disk(s) : -ENOMEM;
         virDomainBlockInfo info;
 
-        if (r >= 0)
-                r = json_add_uint(*s->ret, "written",
-                                  virDomainGetBlockInfo(s->domain, s->disk, &info, 0) < 0 ? 0 : info.allocation);
+        TRY(read_disk(s));
+        JSON_SET(*s->ret,
+                 J_UINT("written", virDomainGetBlockInfo(s->domain, s->disk, &info, 0) < 0 ? 0 : info.allocation));
         LAYER_EACH (layer, s->top)
-                r = r ?: json_push(paths, json_object_new_string(layer_skip_detour(get_path(layer))));
-        return r;
+                json_array_append(paths, json_object_new_string(layer_skip_detour(get_path(layer))));
+        return 0;
 }
 
 /* --- QEMU's nodes */
 
-/* `kind`: format or storage. Returns `buf`. */
+/*
+ * Writes libvirt's name for a layer's QEMU node to `buf`, and returns `buf`. `kind` is "format" or "storage", for
+ * example.
+ */
 static const char *name_node(const xmlNode *layer, const char *kind, char buf[static NODE_SIZE])
 {
-        const char *index = xml_get(layer, "index") ?: xml_get(xml_child(layer, "source"), "index");
+        const char *index = xml_get(layer, "index");
 
+        if (!index)
+                index = xml_get(xml_child(layer, "source"), "index");
         (void) snprintf(buf, NODE_SIZE, "libvirt-%s-%s", index ?: "", kind);
         return buf;
 }
 
-/* A reopened node loses the options that it is not given again. */
+/* Adds the disk's discard and cache options, because a reopened node loses every option that is not repeated. */
 static int add_settings(const xmlNode *disk, json_object *node)
 {
         const xmlNode *driver = xml_child(disk, "driver");
@@ -176,7 +187,10 @@ static const char *get_zero_detection(const xmlNode *disk)
         return str_eq(mode, "unmap") && !str_eq(xml_get(driver, "discard"), "unmap") ? "on" : mode;
 }
 
-/* For s->top, or its <backingStore> or <mirror>. Afterwards it detects zeroes, which libvirt has no call for. */
+/*
+ * Reopens the qcow2 node of s->top, a <backingStore> or the <mirror> with zero detection, for which libvirt has no
+ * call.
+ */
 static int reopen_node(const Stack *s, const xmlNode *layer, bool is_read_only)
 {
         const xmlNode *below = xml_child(layer, "backingStore");
@@ -216,8 +230,9 @@ static int raise_bitmap(const Stack *s, const char *name)
 }
 
 /*
- * libvirt continues each dirty bitmap in the new overlay, and leaves its older part in the snapshot. That is about to
- * become read-only, where no checkpoint can be deleted. A bitmap with still older parts stays: libvirt accepts no gap.
+ * Moves the dirty bitmaps from a new snapshot up into its overlay. libvirt continues each bitmap in the overlay, and
+ * leaves the older part in the snapshot. The snapshot is about to become read-only, and then no checkpoint could be
+ * deleted. A bitmap with still older parts stays, because libvirt accepts no gap.
  */
 static int raise_bitmaps(const Stack *s)
 {
@@ -226,12 +241,12 @@ static int raise_bitmaps(const Stack *s)
 
         if (domain_list_nodes(s->domain, &nodes, s->err) < 0 || !get_bitmaps(nodes, below) ||
             reopen_node(s, below, false) < 0)
-                return 0; /* the next activation gathers them */
+                return 0; /* the volume's next activation gathers the bitmaps */
         JSON_EACH (bitmap, get_bitmaps(nodes, below)) {
                 const char *name = json_get_string(bitmap, "name");
 
                 if (name && !json_find_row(get_bitmaps(nodes, xml_child(below, "backingStore")), "name", name))
-                        (void) raise_bitmap(s, name); /* likewise */
+                        (void) raise_bitmap(s, name); /* after a failure, the next activation moves the bitmap */
         }
         return reopen_node(s, below, true);
 }
@@ -267,13 +282,11 @@ static int describe_rbd_node(const xmlNode *layer, const char *name, json_object
 {
         const xmlNode *source = xml_child(layer, "source");
         const char *path = xml_get(source, "name") ?: "", *user = xml_get(xml_child(source, "auth"), "username");
-        AUTO(freep) char *pool = strndup(path, strcspn(path, "/"));
+        AUTO(freep) char *pool = xstrndup(path, strcspn(path, "/"));
 
-        if (!pool || json_add_string(node, "driver", "rbd") < 0 || json_add_string(node, "node-name", name) < 0 ||
-            json_add_string(node, "pool", pool) < 0 ||
-            json_add_string(node, "image", str_skip(path + strlen(pool), "/")) < 0 ||
-            json_add_string(node, "conf", xml_get(xml_child(source, "config"), "file")) < 0)
-                return -ENOMEM;
+        JSON_SET(node, J_STRING("driver", "rbd"), J_STRING("node-name", name), J_STRING("pool", pool),
+                 J_STRING("image", str_skip(path + strlen(pool), "/")),
+                 J_STRING("conf", xml_get(xml_child(source, "config"), "file")));
         for (xmlNode *host = xml_child(source, "host"); host; host = xml_next(host->next, "host"))
                 if (json_push(json_ensure(node, "server", json_object_new_array),
                               TEXTS("host", xml_get(host, "name"), "port", xml_get(host, "port") ?: "0")) < 0)
@@ -293,16 +306,16 @@ static int describe_top_node(json_object *nodes, const xmlNode *layer, json_obje
         return describe_rbd_node(layer, name_node(layer, "storage", name), node);
 }
 
-/* Zeroes take no space in an RBD image only if they may be unmapped. */
+/* Reopens a raw layer so that it unmaps zeroes, which would otherwise take space in an RBD image. */
 static int reopen_raw(const Stack *s, const xmlNode *layer)
 {
         AUTO_JSON *args = json_object_new_object(), *node = TEXTS("detect-zeroes", "unmap"), *nodes = NULL;
 
         TRY(domain_list_nodes(s->domain, &nodes, s->err));
-        if (describe_top_node(nodes, layer, node) < 0 || add_settings(s->top, node) < 0 ||
-            json_add_string(node, "discard", "unmap") < 0 ||
-            json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)) < 0)
-                return -ENOMEM;
+        TRY(describe_top_node(nodes, layer, node));
+        TRY(add_settings(s->top, node));
+        JSON_SET(node, J_STRING("discard", "unmap"));
+        TRY(json_push(json_ensure(args, "options", json_object_new_array), TAKE(node)));
         return domain_run_qmp(s->domain, "blockdev-reopen", TAKE(args), NULL, s->err);
 }
 
@@ -319,7 +332,7 @@ static int op_thin_copy(Stack *s)
 
 /* --- overlays */
 
-/* 0: unknown. */
+/* Returns the disk's virtual size, or 0 if it is unknown. */
 static uint64_t read_size(const Stack *s, const char *disk)
 {
         virDomainBlockInfo info;
@@ -334,7 +347,7 @@ static bool describe_overlay(xmlNode *disk, const char *path, bool is_device)
                xml_set(xml_add(disk, "source"), is_device ? "dev" : "file", path);
 }
 
-/* libvirt creates the overlays, unless they are devices. */
+/* Puts the overlays on their disks in one atomic step. libvirt creates the overlays, unless they are devices. */
 static int push(Stack *s, json_object *overlays, bool are_devices)
 {
         AUTO(xmlFreeDocp) xmlDoc *doc = xmlReadDoc(BAD_CAST "<domainsnapshot/>", NULL, NULL, 0);
@@ -346,13 +359,14 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
                 const char *path = json_get_string(json_find_row(overlays, "disk", get_target(disk)), "path");
                 xmlNode *row = xml_add(list, "disk");
 
-                if (!xml_set(row, "name", get_target(disk)) || !xml_set(row, "snapshot", path ? "external" : "no") ||
-                    (path && !describe_overlay(row, path, are_devices)))
+                if (!xml_set(row, "name", get_target(disk)) || !xml_set(row, "snapshot", path ? "external" : "no"))
+                        return -ENOMEM;
+                if (path && !describe_overlay(row, path, are_devices))
                         return -ENOMEM;
                 if (path && are_devices &&
                     !disk_xml_cache_tables(xml_child(row, "driver"), read_size(s, get_target(disk))))
                         return -ENOMEM;
-                /* The new device may have the number of a layer that the guest once had. */
+                /* The new device may reuse the number of a former layer, which AppArmor still protects from writes. */
                 if (path && are_devices && apparmor_remove_denial(s->domain, s->root, path, s->err) < 0)
                         return s->err->code;
         }
@@ -366,19 +380,17 @@ static int push(Stack *s, json_object *overlays, bool are_devices)
 
 static int op_push(Stack *s)
 {
-        int r;
-
         TRY(read_disk(s));
         TRY(fault_point("snap.added"));
         TRY(push(s, json_get(s->args, "disks"), true));
         if (virDomainListAllCheckpoints(s->domain, NULL, 0) <= 0)
                 return 0;
-        r = read_disk(s);
+        TRY(read_disk(s));
         JSON_EACH (disk, json_get(s->args, "disks")) {
                 s->top = disk_xml_find(s->live, json_get_string(disk, "disk"));
-                r = r ?: raise_bitmaps(s);
+                TRY(raise_bitmaps(s));
         }
-        return r;
+        return 0;
 }
 
 static int op_freeze(Stack *s)
@@ -391,7 +403,7 @@ static int op_thaw(Stack *s)
         return control_thaw(s->domain, json_get(s->args, "frozen"), s->err);
 }
 
-/* libvirt's own internal snapshots of a running guest always include its memory. */
+/* Adds or removes an internal snapshot by QMP, because libvirt's own would include a running guest's memory. */
 static int op_inside(Stack *s)
 {
         char node[NODE_SIZE];
@@ -420,18 +432,21 @@ static int op_resize(Stack *s)
 
 /* --- merging */
 
-/* The commit of a lower layer writes all that the guest has trimmed as data, unless its base detects zeroes. */
+/* Turns on zero detection in a merge's base. Otherwise committing a lower layer writes all trimmed areas as data. */
 static int prepare_base(Stack *s)
 {
         int r = read_disk(s);
 
         LAYER_EACH (layer, s->top)
                 if (str_eq(get_path(layer), json_get_string(s->args, "base")))
-                        (void) reopen_node(s, layer, true); /* most merges fit anyway */
+                        (void) reopen_node(s, layer, true); /* a failure is ignored: most merges fit anyway */
         return r;
 }
 
-/* Lets libvirt grant what a merge writes to: its base, and the header of a layer above. A template has no link. */
+/*
+ * Removes AppArmor's denials for the layers that are open by links, so that a merge can write to its base and to the
+ * header above. A template has no link, and stays protected.
+ */
 static int remove_denials_of_links(Stack *s)
 {
         TRY(read_disk(s));
@@ -441,31 +456,30 @@ static int remove_denials_of_links(Stack *s)
         return 0;
 }
 
-/* libvirt takes no name for the header above: it writes that of the base, and "pin" corrects it. */
+/* Starts a merge. libvirt always writes the base's path into the header above, and the operation "pin" corrects it. */
 static int op_commit(Stack *s)
 {
         unsigned flags =
                 json_get(s->args, "backing") ? VIR_DOMAIN_BLOCK_COMMIT_RELATIVE : VIR_DOMAIN_BLOCK_COMMIT_ACTIVE;
-        int r = json_get(s->args, "backing") ? prepare_base(s) : 0;
+        int r;
 
-        if (r >= 0)
-                r = remove_denials_of_links(s);
-        if (r < 0)
-                return r;
+        if (json_get(s->args, "backing"))
+                TRY(prepare_base(s));
+        TRY(remove_denials_of_links(s));
         r = virDomainBlockCommit(s->domain, s->disk, json_get_string(s->args, "base") ?: "",
                                  json_get_string(s->args, "top") ?: "", json_get_uint(s->args, "speed", 0),
                                  flags | VIR_DOMAIN_BLOCK_COMMIT_BANDWIDTH_BYTES);
         return check_call(s, r, "start the merge");
 }
 
-/* Pivots to `target`; NULL: cancels the job. The layers show what came of it. */
+/* Pivots to `target`, or cancels the job if that is NULL. Then reads the disk again, whose layers show the outcome. */
 static int end_job(Stack *s, const char *target)
 {
         TRY(block_job_finish_in_domain(s->domain, s->disk, target, s->err));
         return read_disk(s);
 }
 
-/* --- parking */
+/* --- parking the guest on an empty overlay */
 
 static int respell_definition(const Stack *s, bool has_detour)
 {
@@ -505,7 +519,7 @@ static bool is_snapshot(const xmlNode *layer)
         return xml_get(xml_child(layer, "source"), "dev") && str_skip(basename(get_path(layer)), "snap_vm-");
 }
 
-/* While snapshots are open by their links, we may have to write to them. */
+/* Makes the disk's snapshots read-only, or makes the layers that are open by links writable, as a change may need. */
 static int set_read_only(const xmlNode *disk, bool is_read_only, struct storaged_error *err)
 {
         LAYER_EACH (layer, xml_child(disk, "backingStore")) {
@@ -524,23 +538,25 @@ int stack_protect(const xmlNode *disk, struct storaged_error *err)
         return set_read_only(disk, true, err);
 }
 
-/* If somebody has resumed the guest meanwhile, this also saves what it has written. */
+/* Commits the parking overlay into the disk. If the guest was resumed meanwhile, this also saves its writes. */
 static int unpark(Stack *s)
 {
         const unsigned flags = VIR_DOMAIN_BLOCK_COMMIT_ACTIVE | VIR_DOMAIN_BLOCK_COMMIT_SHALLOW;
         AUTO(freep) char *below = NULL; /* a copy, because end_job() reads the disk anew */
-        int r = str_set(&below, get_path(xml_child(s->top, "backingStore")));
 
-        if (r >= 0 && is_parked(s))
-                r = apparmor_remove_denial(s->domain, s->root, below, s->err);
-        if (r >= 0 && is_parked(s))
-                r = check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags), "remove an overlay")
-                            ?: end_job(s, below);
-        if (r >= 0 && is_parked(s))
+        below = xstrdup(get_path(xml_child(s->top, "backingStore")));
+        if (is_parked(s)) {
+                TRY(apparmor_remove_denial(s->domain, s->root, below, s->err));
+                TRY(check_call(s, virDomainBlockCommit(s->domain, s->disk, NULL, NULL, 0, flags), "remove an overlay"));
+                TRY(end_job(s, below));
+        }
+        if (is_parked(s))
                 return error_set(s->err, -EIO, "libvirt can't merge %s into the disk: see its log", get_path(s->top));
-        for (size_t i = 0; r >= 0 && i < ELEMENTSOF(s->parking); i++)
-                (void) unlink(s->parking[i]); /* libvirt refuses one that is in its way */
-        return r ?: respell_definition(s, false) ?: set_read_only(s->top, false, s->err) ?: stack_protect(s->top, s->err);
+        for (size_t i = 0; i < ELEMENTSOF(s->parking); i++)
+                (void) unlink(s->parking[i]); /* libvirt refuses to create an overlay that already exists */
+        TRY(respell_definition(s, false));
+        TRY(set_read_only(s->top, false, s->err));
+        return stack_protect(s->top, s->err);
 }
 
 static int copy_onto_links(Stack *s)
@@ -564,13 +580,16 @@ static int copy_onto_links(Stack *s)
         text = xml_to_text(doc);
         r = virDomainBlockCopy(s->domain, s->disk, text, NULL, 0,
                                VIR_DOMAIN_BLOCK_COPY_SHALLOW | VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB);
-        r = check_call(s, r, "reopen the disk") ?: end_job(s, s->parking[1]);
-        if (r >= 0 && !str_eq(get_path(s->top), s->parking[1]))
+        TRY(check_call(s, r, "reopen the disk"));
+        TRY(end_job(s, s->parking[1]));
+        if (!str_eq(get_path(s->top), s->parking[1]))
                 return error_set(s->err, -EIO, "libvirt can't reopen the disk %s: see its log", s->disk);
-        return r;
+        return 0;
 }
 
-/* The parked guest only reads the image, and opens it anew afterwards. */
+/*
+ * Rewrites the backing file in an image's header. This is safe: the parked guest only reads the image, and reopens it.
+ */
 static int set_backing(const Stack *s, const char *path, const char *backing)
 {
         AUTO_JSON *image =
@@ -578,28 +597,31 @@ static int set_backing(const Stack *s, const char *path, const char *backing)
         AUTO(proc_result_deinit) ProcResult result = PROC_RESULT_INIT;
         AUTO(freep) char *name = NULL;
         ProcSpec spec = PROC_SPEC_INIT;
-        int r = image ? str_printf(&name, "json:%s", json_text(image)) : -ENOMEM;
 
+        name = xasprintf("json:%s", json_text(json_checked(image)));
         spec.argv = (const char *const[]) { "qemu-img", "rebase", "-u",    "-t", "none", "-b",
                                             backing,    "-F",     "qcow2", name, NULL };
         spec.deadline_ms = END_WAIT_USEC / USEC_PER_MSEC;
-        r = r ?: proc_run(&spec, &result, s->err);
-        if (r >= 0 && result.status != 0)
+        TRY(proc_run(&spec, &result, s->err));
+        if (result.status != 0)
                 return error_set(s->err, -EIO, "can't set the backing file of %s: %s", path, result.last_error);
-        return r;
+        return 0;
 }
 
-/* After a cancelled merge, QEMU 7.2 keeps its base open for writing, so that it can't be opened a second time. */
+/*
+ * Reopens the layers by their links, and retries after a lock conflict. After a cancelled merge, QEMU 7.2 keeps the
+ * base open for writing, so that it can't be opened a second time.
+ */
 static int reopen_layers(Stack *s)
 {
         int r = copy_onto_links(s);
 
         if (r >= 0 || !strstr(s->err->text, "\"write\" lock"))
                 return r;
-        /* The first is the disk's top, which parking has made read-only. */
+        /* Skip the first backing layer: it is the disk's top, which parking has made read-only. */
         LAYER_EACH (layer, xml_child(xml_child(s->top, "backingStore"), "backingStore"))
                 if (is_link(layer) || is_snapshot(layer))
-                        (void) reopen_node(s, layer, true); /* else the second attempt fails, too */
+                        (void) reopen_node(s, layer, true); /* a failure shows in the second attempt */
         (void) unlink(s->parking[1]);
         return copy_onto_links(s);
 }
@@ -607,19 +629,21 @@ static int reopen_layers(Stack *s)
 static int op_pin(Stack *s)
 {
         const char *above = json_get_string(s->args, "above");
-        int r = read_disk(s) ?: park(s);
 
-        if (r >= 0 && above)
-                r = set_backing(s, above, json_get_string(s->args, "backing"));
-        if (r >= 0)
-                r = fault_point("snap.parked") ?: reopen_layers(s);
-        r = r ?: unpark(s);
-        if (r >= 0 && !str_eq(get_zero_detection(s->top), "off")) /* libvirt has opened it as a lower layer */
+        TRY(read_disk(s));
+        TRY(park(s));
+        if (above)
+                TRY(set_backing(s, above, json_get_string(s->args, "backing")));
+        TRY(fault_point("snap.parked"));
+        TRY(reopen_layers(s));
+        TRY(unpark(s));
+        /* Restore the zero detection of the top, which libvirt has opened as a lower layer. */
+        if (!str_eq(get_zero_detection(s->top), "off"))
                 (void) reopen_node(s, s->top, false);
-        return r;
+        return 0;
 }
 
-/* A backup has begun in the middle of our change. Its job is not ours to cancel. */
+/* Fails if a backup tool has added an overlay in the middle of our change. That tool's job must not be cancelled. */
 static int refuse_foreign_overlay(const Stack *s)
 {
         if (is_link(s->top) || is_parked(s))
@@ -635,7 +659,11 @@ static int refuse_foreign_overlay(const Stack *s)
 
 static int op_tidy(Stack *s)
 {
-        TRY(virDomainIsActive(s->domain) == 0 ? 0 : read_disk(s) ?: refuse_foreign_overlay(s) ?: end_job(s, NULL));
+        if (virDomainIsActive(s->domain) != 0) {
+                TRY(read_disk(s));
+                TRY(refuse_foreign_overlay(s));
+                TRY(end_job(s, NULL));
+        }
         return unpark(s);
 }
 

@@ -30,7 +30,7 @@ static xmlDoc *read_file(const char *path)
         return xmlReadFile(path, NULL, XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 }
 
-/* Makes a volume of that RBD pool a network disk. */
+/* Rewrites a <source> that names a volume of an RBD pool as a network source. */
 static int resolve_rbd(const xmlNode *pool, xmlNode *source)
 {
         const xmlNode *servers = xml_child(pool, "source");
@@ -45,10 +45,10 @@ static int resolve_rbd(const xmlNode *pool, xmlNode *source)
         return 0;
 }
 
-/* Gives a volume of a pool its path. If the pool has none, the volume is still known by its name. */
+/* Adds the path to a <source> that names a volume of a pool. Without a path, the volume is still known by its name. */
 static int resolve_pool(const char *root, xmlNode *source, json_object *guest)
 {
-        static const char *const tops[] = { "run", "etc" }; /* a transient pool is only in the first */
+        static const char *const tops[] = { "run", "etc" }; /* a transient pool is only in /run */
         const char *name = xml_get(source, "pool");
         AUTO(xmlFreeDocp) xmlDoc *doc = NULL;
         AUTO(freep) char *path = NULL;
@@ -64,7 +64,9 @@ static int resolve_pool(const char *root, xmlNode *source, json_object *guest)
         }
         if (!doc)
                 return json_add_string(guest, "unknown-pool", name);
-        pool = xml_child(xmlDocGetRootElement(doc), "pool") ?: xmlDocGetRootElement(doc);
+        pool = xml_child(xmlDocGetRootElement(doc), "pool");
+        if (!pool)
+                pool = xmlDocGetRootElement(doc);
         if (str_eq(xml_get(pool, "type"), "rbd"))
                 return resolve_rbd(pool, source);
         path = disk_xml_path_in_pool(pool, source);
@@ -87,8 +89,8 @@ static int refuse_unreadable(const Reading *rd, const char *path)
 static int add_files(const Reading *rd, const char *top, const char *below, add_fn add, json_object *rows)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        AUTO(freep) char *dir = NULL;
-        int r = str_printf(&dir, "%s%s/%s", rd->root, top, below) ?: fs_list_dir(dir, &files);
+        AUTO(freep) char *dir = xasprintf("%s%s/%s", rd->root, top, below);
+        int r = fs_list_dir(dir, &files);
 
         if (r < 0)
                 return r == -ENOENT ? 0 : error_set(rd->err, r, "can't list %s/%s: %s", top, below, strerror(-r));
@@ -110,25 +112,25 @@ static int add_files(const Reading *rd, const char *top, const char *below, add_
         return r;
 }
 
-static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *needs)
+static int add_snapshot(const Reading *rd, xmlDoc *doc, const char *name, json_object *disk_refs)
 {
-        return disk_refs_add_stored(doc, "configured", name, rd->places, needs);
+        return disk_refs_add_stored(doc, "configured", name, rd->places, disk_refs);
 }
 
-/* `flag`: "configured" or "attached". */
+/* Fills `guest` from a definition. Its disk references get the `flag`, which is "configured" or "attached". */
 static int describe(const Reading *rd, xmlDoc *doc, const char *name, const char *flag, json_object *guest)
 {
-        json_object *needs = json_ensure(guest, "needs", json_object_new_array);
+        json_object *disk_refs = json_ensure(guest, "needs", json_object_new_array);
 
         DISK_EACH (disk, doc)
                 for (const xmlNode *layer = disk; layer; layer = xml_child(layer, "backingStore"))
                         if (resolve_pool(rd->root, xml_child(layer, "source"), guest) < 0)
                                 return -ENOMEM;
-        if (!needs || json_add_string(guest, "name", name) < 0 || json_add_string(guest, "owner", "libvirt") < 0 ||
-            json_add_string(guest, "uuid", get_text(xmlDocGetRootElement(doc), "uuid")) < 0)
-                return -ENOMEM;
-        TRY(domain_add_disks(NULL, doc, flag, rd->places, needs));
-        return disk_refs_add_stored(doc, flag, NULL, rd->places, needs);
+        alloc_check(disk_refs);
+        JSON_SET(guest, J_STRING("name", name), J_STRING("owner", "libvirt"),
+                 J_STRING("uuid", get_text(xmlDocGetRootElement(doc), "uuid")));
+        TRY(domain_add_disks(NULL, doc, flag, rd->places, disk_refs));
+        return disk_refs_add_stored(doc, flag, NULL, rd->places, disk_refs);
 }
 
 int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object *places, json_object *guest)
@@ -136,7 +138,7 @@ int stored_describe(const char *root, xmlDoc *doc, const char *name, json_object
         return describe(&(Reading) { root, places }, doc, name, "configured", guest);
 }
 
-/* The definition in a managed save may have other disks. If it is damaged, libvirt can't restore it either. */
+/* Adds the disks in the guest's managed save, which may differ. A damaged save is ignored: libvirt can't restore it. */
 static int add_saved(const Reading *rd, const char *name, json_object *guest)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
@@ -173,14 +175,14 @@ int stored_list(const char *root, json_object *places, json_object **ret, struct
         return *ret ? add_files(&(Reading) { root, places, err }, "/etc/libvirt", "qemu", add_guest, *ret) : -ENOMEM;
 }
 
-/* NULL while libvirt itself has paused or is migrating it. */
+/* Returns the guest's state, or NULL while libvirt itself has paused the guest or is migrating it. */
 static const char *read_state(const xmlNode *status)
 {
         const char *state = xml_get(status, "state"), *reason = xml_get(status, "reason");
 
         if (str_skip(xml_get(xml_child(status, "job"), "async") ?: "", "migration"))
                 return NULL;
-        /* A guest that was restored in the paused state keeps the second reason. */
+        /* A guest that was restored in the paused state keeps the reason "migration". */
         return !str_eq(state, "paused") || str_eq(reason, "user") || str_eq(reason, "migration") ? state : NULL;
 }
 
