@@ -41,7 +41,7 @@ static void add_subject(StrBuf *to, const char *text)
         }
         for (size_t len; *subject; subject += len) {
                 len = strnlen(subject, WORD_BYTES);
-                while (len > 1 && (subject[len] & 0xc0) == 0x80) /* a word holds whole characters */
+                while (len > 1 && (subject[len] & 0xc0) == 0x80) /* don't split a UTF-8 character */
                         len--;
                 strbuf_adds(to, " =?UTF-8?B?");
                 add_base64(to, subject, len);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A notification as an email. */
+/* Formats a notification as an email. */
 #include "wire/json.h"
 
 /* Appends headers and body. The addresses must be valid; the message may have any text. */

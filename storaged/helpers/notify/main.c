@@ -20,7 +20,7 @@
 #define CURLOPT_MAIL_RCPT_ALLOWFAILS CURLOPT_MAIL_RCPT_ALLLOWFAILS
 #endif
 
-/* An option that is refused, such as the demand for TLS, must stop the transfer. */
+/* Sets an option of libcurl. A refused option, such as the demand for TLS, must stop the transfer. */
 #define SET(t, option, value) ((t)->has_failed |= curl_easy_setopt((t)->curl, option, value) != CURLE_OK)
 
 typedef struct Transfer {
@@ -71,14 +71,17 @@ static void prepare_mail(Transfer *t, json_object *target, json_object *message)
                    *from = json_get_string(target, "from-address"), *to = json_get_string(target, "mailto"),
                    *mode = json_get_string(target, "mode");
         bool is_starttls = str_eq(mode, "starttls"), is_insecure = str_eq(mode, "insecure");
+        bool is_complete = server && from && to;
         AUTO(strlist_deinit) StrList recipients = STRLIST_INIT;
         AUTO(freep) char *url = NULL;
         char self[HOSTNAME_SIZE];
 
         hostname_get_full(self); /* the URL's path is the name in EHLO; without one, libcurl drops the domain */
-        if (!port)
-                port = is_insecure ? "25" : is_starttls ? "587" : "465";
-        if (!server || !from || !to || strlist_split(&recipients, to, ", ") < 0 ||
+        if (!port && is_insecure)
+                port = "25";
+        else if (!port)
+                port = is_starttls ? "587" : "465";
+        if (!is_complete || strlist_split(&recipients, to, ", ") < 0 ||
             str_printf(&url, strchr(server, ':') ? "%s://[%s]:%s/%s" : "%s://%s:%s/%s",
                        is_starttls || is_insecure ? "smtp" : "smtps", server, port, self) < 0) {
                 t->has_failed = true;
