@@ -17,6 +17,7 @@
 
 #include "base/alloc.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json.h"
@@ -32,7 +33,7 @@ typedef struct Appliance {
         const char *storage, *volname;
         bool is_archive;
         const xmlNode *envelope, *hardware;
-        json_object *answer, *args, *disks, *net, *warnings; /* all in `answer` */
+        json_object *answer, *args, *disks, *net, *warnings; /* `answer` owns the other four objects */
         StrBuf boot;
         struct storaged_error err;
 } Appliance;
@@ -54,7 +55,7 @@ static const char *text_of(const xmlNode *first)
         return first && first->content ? (const char *) first->content : "";
 }
 
-/* Like attribute(), "" if there is none. */
+/* Returns the text of the child element `name`, or "" if there is none. */
 static const char *value(const xmlNode *parent, const char *name)
 {
         const xmlNode *n = child(parent, name);
@@ -79,7 +80,7 @@ static const xmlNode *child_with(const xmlNode *parent, const char *name, const 
         return n;
 }
 
-/* 0 if it is none. */
+/* Parses a number. Returns 0 if the text is not a number. */
 static uint64_t number(const char *text)
 {
         uint64_t n;
@@ -87,7 +88,7 @@ static uint64_t number(const char *text)
         return parse_u64(text, &n) >= 0 ? n : 0;
 }
 
-/* `units` is like "byte * 2^20". 0: unknown. */
+/* Converts an amount in `units`, such as "byte * 2^20", to bytes. Returns 0 if the size is unknown. */
 static uint64_t to_bytes(const char *amount, const char *units, uint64_t default_unit)
 {
         char base[3], exponent[3];
@@ -104,7 +105,7 @@ static uint64_t to_bytes(const char *amount, const char *units, uint64_t default
         return !str_eq(units, "byte") && __builtin_mul_overflow(bytes, default_unit, &bytes) ? 0 : bytes;
 }
 
-/* By OSType of CIM_OperatingSystem. */
+/* Translates an OSType of CIM_OperatingSystem into Proxmox VE's ostype. */
 static const char *os_type(uint64_t id)
 {
         static const struct {
@@ -124,7 +125,7 @@ static const char *os_type(uint64_t id)
         return "other";
 }
 
-/* A guest's name must be a host name. */
+/* Adds the guest's name, reduced to the characters that a host name may have. */
 static int add_name(Appliance *a, const xmlNode *system)
 {
         const char *given = *value(system, "Name") ? value(system, "Name") : attribute(system, "id");
@@ -148,11 +149,15 @@ static const char *bus_of(const Appliance *a, const xmlNode *item, unsigned *ret
         while (n && !str_eq(value(n, "InstanceID"), value(item, "Parent")))
                 n = find_from(n->next, "Item");
         type = number(value(n, "ResourceType"));
-        *ret_slots = type == IDE ? 4 : type == SATA ? 6 : 31;
-        return type == IDE ? "ide" : type == SATA ? "sata" : "scsi";
+        if (type == IDE) {
+                *ret_slots = 4;
+                return "ide";
+        }
+        *ret_slots = type == SATA ? 6 : 31;
+        return type == SATA ? "sata" : "scsi";
 }
 
-/* Two controllers of one kind share a bus here, so an address may be taken. */
+/* Picks a free slot for a disk. Its own address may be taken, because all controllers of one kind share a bus here. */
 static int pick_slot(Appliance *a, const xmlNode *item, char ret[static 16])
 {
         unsigned slots, first;
@@ -202,12 +207,16 @@ static int add_disk(Appliance *a, const xmlNode *item)
         return json_add(a->disks, slot, TAKE(row));
 }
 
+static const char *choose_model(const char *given)
+{
+        if (strcasecmp(given, "vmxnet3") == 0)
+                return "vmxnet3";
+        return strcasecmp(given, "e1000e") == 0 ? "e1000e" : "e1000";
+}
+
 static int add_interface(Appliance *a, const xmlNode *item)
 {
-        const char *given = value(item, "ResourceSubType");
-        const char *model = strcasecmp(given, "vmxnet3") == 0  ? "vmxnet3"
-                            : strcasecmp(given, "e1000e") == 0 ? "e1000e"
-                                                               : "e1000";
+        const char *model = choose_model(value(item, "ResourceSubType"));
         AUTO_JSON *row = json_object_new_object();
         char slot[16];
 
@@ -216,17 +225,18 @@ static int add_interface(Appliance *a, const xmlNode *item)
         return json_add(a->net, slot, TAKE(row));
 }
 
-/* An appliance may come in several sizes. Without a default, the first one counts. */
+/* Whether the item belongs to the appliance's default size. If no size is the default, the first size counts. */
 static bool is_in_default_size(const Appliance *a, const xmlNode *item)
 {
         const xmlNode *sizes = child(a->envelope, "DeploymentOptionSection");
-        const xmlNode *marked = child_with(sizes, "Configuration", "default", "true")
-                                        ?: child_with(sizes, "Configuration", "default", "1");
+        const xmlNode *marked = child_with(sizes, "Configuration", "default", "true");
         const char *bound = attribute(item, "bound");
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
 
         if (str_eq(bound, "min") || str_eq(bound, "max"))
                 return false;
+        if (!marked)
+                marked = child_with(sizes, "Configuration", "default", "1");
         (void) strlist_split(&ids, attribute(item, "configuration"), " ,");
         return !sizes || ids.n == 0 || strlist_has(&ids, attribute(marked ?: child(sizes, "Configuration"), "id"));
 }
@@ -286,7 +296,6 @@ static int describe(Appliance *a, const xmlDoc *doc)
 {
         const xmlNode *system;
         unsigned n = 0;
-        int r;
 
         if (!doc || doc->intSubset) /* entities could name files of the node */
                 return error_set(&a->err, -EINVAL, "it is not well-formed XML, or has a document type declaration");
@@ -295,22 +304,19 @@ static int describe(Appliance *a, const xmlDoc *doc)
         a->hardware = child(system, "VirtualHardwareSection");
         if (!a->hardware)
                 return error_set(&a->err, -EINVAL, "it does not describe exactly one virtual machine");
-        r = begin_answer(a);
-        if (r >= 0)
-                r = add_name(a, system);
-        if (r >= 0)
-                r = json_add_string(a->args, "ostype",
-                                    os_type(number(attribute(child(system, "OperatingSystemSection"), "id"))));
-        for (const xmlNode *item = a->hardware->children; r >= 0 && item; item = item->next)
-                if (item->type == XML_ELEMENT_NODE)
-                        r = ++n > ITEMS_MAX ? error_set(&a->err, -EINVAL, "it has more than %d devices", ITEMS_MAX)
-                                            : add_item(a, item);
-        if (r >= 0)
-                r = add_firmware(a, system);
-        if (r >= 0)
-                r = strbuf_error(&a->boot);
-        if (r < 0)
-                return r;
+        TRY(begin_answer(a));
+        TRY(add_name(a, system));
+        JSON_SET(a->args,
+                 J_STRING("ostype", os_type(number(attribute(child(system, "OperatingSystemSection"), "id")))));
+        for (const xmlNode *item = a->hardware->children; item; item = item->next) {
+                if (item->type != XML_ELEMENT_NODE)
+                        continue;
+                if (++n > ITEMS_MAX)
+                        return error_set(&a->err, -EINVAL, "it has more than %d devices", ITEMS_MAX);
+                TRY(add_item(a, item));
+        }
+        TRY(add_firmware(a, system));
+        TRY(strbuf_error(&a->boot));
         return json_add_text(a->args, "boot", a->boot.data);
 }
 
