@@ -25,7 +25,7 @@
 #define PORT_FIRST 60000 /* Proxmox VE's ports for migrations */
 #define PORT_LAST 60050
 #define CONNECTIONS_MAX 32
-#define LOOK_MS 250
+#define POLL_MS 250
 #define CONNECT_S 10
 
 enum channel { CHANNEL_LIBVIRT, CHANNEL_MEMORY, CHANNEL_DISKS, CHANNEL_MAX };
@@ -38,11 +38,11 @@ typedef struct Greeting {
 
 typedef struct Relay {
         const char *id, *uuid, *address;
-        const char *libvirt_socket;       /* NULL on the source */
-        const char *sockets[CHANNEL_MAX]; /* in the directory */
+        const char *libvirt_socket;       /* NULL on the source node */
+        const char *sockets[CHANNEL_MAX]; /* paths relative to the relay's directory */
         unsigned port;
         TunnelKeys keys;
-        struct pollfd listeners[CHANNEL_MAX]; /* the target has only the first */
+        struct pollfd listeners[CHANNEL_MAX]; /* the target node uses only the first listener */
         atomic_bool is_used[CHANNEL_MAX];
         atomic_uint n_connections;
 } Relay;
@@ -96,7 +96,10 @@ static int open_unix(const char *path, bool is_listening)
         return open_socket((struct sockaddr *) &address, sizeof(address), is_listening);
 }
 
-/* QEMU's user can write to the directory of its socket, and must not lead us to another one. */
+/*
+ * Connects to a channel's local socket. A link in place of QEMU's socket is not followed, because QEMU's user can write
+ * to that directory.
+ */
 static int connect_near(const Relay *r, enum channel channel)
 {
         AUTO(closep)
@@ -126,17 +129,26 @@ static int serve_source(const Connection *c, struct storaged_error *err)
         return r < 0 || !tunnel_send(&t, &greeting, sizeof(greeting)) ? r : tunnel_run(&t, NULL, err);
 }
 
-/* Anybody may reach the port, so a stranger's failure is not the migration's. */
+/* Whether a new connection may use the channel. Only the channel for disks accepts more than one connection. */
+static bool claim_channel(Relay *relay, uint8_t channel)
+{
+        if (channel >= CHANNEL_MAX)
+                return false;
+        if (channel == CHANNEL_DISKS)
+                return relay->sockets[CHANNEL_DISKS] != NULL;
+        return !atomic_exchange(&relay->is_used[channel], true);
+}
+
+/* Serves a connection on the target node. Anybody may reach the port, so a rejected client is not an error. */
 static int serve_target(const Connection *c, struct storaged_error *err)
 {
         AUTO(tunnel_deinit) Tunnel t = { .near = -EBADF, .far = c->fd };
         Relay *relay = c->relay;
         Greeting greeting;
 
-        if (tunnel_shake_hands(&t, &relay->keys, true, err) < 0 || !tunnel_receive(&t, &greeting, sizeof(greeting)) ||
-            strncmp(greeting.id, relay->id, sizeof(greeting.id)) != 0 || greeting.channel >= CHANNEL_MAX ||
-            (greeting.channel == CHANNEL_DISKS ? !relay->sockets[CHANNEL_DISKS]
-                                               : atomic_exchange(&relay->is_used[greeting.channel], true)))
+        if (tunnel_shake_hands(&t, &relay->keys, true, err) < 0 || !tunnel_receive(&t, &greeting, sizeof(greeting)))
+                return 0;
+        if (strncmp(greeting.id, relay->id, sizeof(greeting.id)) != 0 || !claim_channel(relay, greeting.channel))
                 return 0;
         t.near = connect_near(relay, greeting.channel);
         if (t.near < 0)
@@ -149,10 +161,10 @@ static void *serve_connection(void *data)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
         AUTO(freep) Connection *c = data;
-        AUTO(closep) int held = dup(c->fd); /* libvirt must not see the end before the reason is written */
+        AUTO(closep) int held = dup(c->fd); /* keeps libvirt's connection open until the error is written */
 
         if ((c->relay->libvirt_socket ? serve_target : serve_source)(c, &err) < 0)
-                (void) fs_write_atomic("error", err.text, strlen(err.text), 0600); /* it only explains a failure */
+                (void) fs_write_atomic("error", err.text, strlen(err.text), 0600); /* the file is only a diagnostic */
         c->relay->n_connections--;
         return NULL;
 }
@@ -178,7 +190,10 @@ static void accept_connection(Relay *r, enum channel channel)
 
 /* --- the process */
 
-/* systemd kills all processes of storaged.service when that restarts. If this fails, a restart ends the migration. */
+/*
+ * Moves this process into its own systemd scope, because a restart of storaged.service kills all of the service's
+ * processes. If the move fails, a restart ends the migration.
+ */
 static void leave_service(const Relay *r)
 {
         __attribute__((cleanup(sd_bus_flush_close_unrefp))) sd_bus *bus = NULL;
@@ -200,7 +215,7 @@ static _Noreturn void run_in_background(Relay *r, bool is_installed)
         if (is_installed)
                 leave_service(r);
         while (access("running", F_OK) == 0)
-                if (poll(r->listeners, CHANNEL_MAX, LOOK_MS) > 0)
+                if (poll(r->listeners, CHANNEL_MAX, POLL_MS) > 0)
                         for (enum channel i = 0; i < CHANNEL_MAX; i++)
                                 if (r->listeners[i].revents)
                                         accept_connection(r, i);
@@ -236,6 +251,7 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
 {
         static Relay relay = { .listeners = { { -1, POLLIN }, { -1, POLLIN }, { -1, POLLIN } } };
         const char *directory = json_get_string(args, "directory") ?: "";
+        bool has_arguments;
         pid_t pid;
 
         relay.id = json_get_string(args, "id");
@@ -246,7 +262,8 @@ static int run(const char *op, json_object *args, json_object **ret, struct stor
         relay.sockets[CHANNEL_MEMORY] = json_get_string(args, "memory");
         relay.sockets[CHANNEL_DISKS] = json_get_string(args, "disks");
         relay.port = (unsigned) json_get_uint(args, "port", 0);
-        if (!str_eq(op, "relay") || !relay.id || !relay.uuid || !relay.address || !relay.sockets[CHANNEL_MEMORY])
+        has_arguments = relay.id && relay.uuid && relay.address && relay.sockets[CHANNEL_MEMORY];
+        if (!str_eq(op, "relay") || !has_arguments)
                 return error_set(err, -EOPNOTSUPP, "storaged-relay has no operation '%s' with these arguments", op);
         if (chdir(directory) < 0)
                 return error_set(err, -errno, "can't enter %s: %m", directory);

@@ -42,21 +42,21 @@ void tunnel_deinit(Tunnel *t)
         closep(&t->near);
 }
 
-/* The cluster's authority proves nothing: a node that was removed still has its key. */
+/* Accepts only the expected certificate. The cluster's CA proves nothing, because a removed node still has its key. */
 static int check_peer(gnutls_session_t session)
 {
         const gnutls_datum_t *expected = &((const TunnelKeys *) gnutls_session_get_ptr(session))->peer;
         unsigned n = 0;
         const gnutls_datum_t *chain = gnutls_certificate_get_peers(session, &n);
 
-        return chain && n > 0 && chain->size == expected->size && memcmp(chain->data, expected->data, chain->size) == 0
-                       ? 0
-                       : GNUTLS_E_CERTIFICATE_ERROR;
+        if (!chain || n == 0 || chain->size != expected->size)
+                return GNUTLS_E_CERTIFICATE_ERROR;
+        return memcmp(chain->data, expected->data, chain->size) == 0 ? 0 : GNUTLS_E_CERTIFICATE_ERROR;
 }
 
 static void set_option(int fd, int level, int name, int value)
 {
-        (void) setsockopt(fd, level, name, &value, sizeof(value)); /* without it, things only take longer */
+        (void) setsockopt(fd, level, name, &value, sizeof(value)); /* a missing option only causes delays */
 }
 
 int tunnel_shake_hands(Tunnel *t, const TunnelKeys *keys, bool is_server, struct storaged_error *err)
@@ -100,7 +100,7 @@ bool tunnel_send(Tunnel *t, const void *data, size_t size)
         return true;
 }
 
-/* 0: the other side has finished. */
+/* Receives up to `size` bytes. Returns 0 if the other relay has finished sending. */
 static ssize_t receive_some(Tunnel *t, void *data, size_t size)
 {
         ssize_t n;
@@ -129,7 +129,7 @@ static void cut(Tunnel *t)
         (void) shutdown(t->near, SHUT_RDWR);
 }
 
-/* Corking lets the kernel send large segments, where each record would be a small one. */
+/* Copies from the local socket to the other relay. TCP_CORK joins the small TLS records into large segments. */
 static void *copy_out(void *data)
 {
         AUTO(freep) char *buffer = malloc(BUFFER_SIZE);

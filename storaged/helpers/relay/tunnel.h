@@ -10,7 +10,7 @@ typedef struct TunnelKeys {
         gnutls_datum_t peer; /* the only certificate that is accepted, as DER */
 } TunnelKeys;
 
-/* From PEM. They last as long as the process. */
+/* Loads the certificates and the key from PEM. They last as long as the process. */
 int tunnel_keys_load(TunnelKeys *ret, const char *cert, const char *key, const char *peer, struct storaged_error *err);
 
 typedef struct Tunnel {
