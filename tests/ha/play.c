@@ -50,7 +50,7 @@ static const char *get_text(json_object *o, const char *key)
         return json_get_string(o, key) ?: "";
 }
 
-/* These fail the play, and return some valid index, if there is no such name. */
+/* For an unknown name, the find functions fail the scenario and return some valid index. */
 
 static int find_name(Play *p, const char *what, const char *const *names, size_t n, const char *name)
 {
@@ -449,7 +449,7 @@ static void play_event(Play *p, json_object *json, bool *is_waiting)
                 fail(p, -1, "unknown resource '%s'", get_text(json, "resource"));
         if (p->result)
                 return;
-        /* Without a manager nobody can take a command, so it waits for the nodes that its step has switched on. */
+        /* A command needs a manager, so first wait for the nodes that this step has powered on. */
         if (events[i].run == command && *is_waiting) {
                 world_reconcile(p->w);
                 *is_waiting = false;

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* 0; 1 if it does not end as it must; -1 if it can't be read. `why` then has the reason. */
+/* Returns 0 if the scenario ends as expected, 1 if not, and -1 if it can't be read. `why` gets the reason. */
 int play_file(const char *path, bool is_verbose, char *why, size_t size);
-/* The same for the text of a file. */
+/* Like play_file(), for a scenario in memory. */
 int play_text(const char *text, size_t len, bool is_verbose, char *why, size_t size);

@@ -18,8 +18,13 @@ int main(int argc, char **argv)
                 char why[512];
                 int r = play_file(argv[i], is_verbose, why, sizeof(why));
 
-                printf("%-5s %s%s%s\n", r == 0 ? "ok" : r > 0 ? "FAIL" : "ERROR", argv[i], r ? ": " : "", why);
-                status = r < 0 ? 2 : status ?: r;
+                const char *failure = r > 0 ? "FAIL" : "ERROR";
+
+                printf("%-5s %s%s%s\n", r == 0 ? "ok" : failure, argv[i], r ? ": " : "", why);
+                if (r < 0)
+                        status = 2;
+                else if (status == 0)
+                        status = r;
         }
         return status;
 }

@@ -29,8 +29,9 @@ int main(int argc, char **argv)
                 if (option == '?' || mutant == MUTANT_MAX)
                         return usage();
         }
-        if (optind == argc || optind + 2 < argc || parse_u64(argv[optind], &count) < 0 ||
-            (optind + 1 < argc && parse_u64(argv[optind + 1], &first) < 0))
+        if (optind == argc || optind + 2 < argc || parse_u64(argv[optind], &count) < 0)
+                return usage();
+        if (optind + 1 < argc && parse_u64(argv[optind + 1], &first) < 0)
                 return usage();
         for (uint64_t i = 0; i < count; i++) {
                 SimResult r = sim_run(first + i, mutant, is_verbose);

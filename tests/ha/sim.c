@@ -5,7 +5,7 @@
 
 #define CHAOS_USEC SECONDS(240)
 #define START_ORDERS 3
-#define STARTS_USEC SECONDS(15) /* for all guests, in their order */
+#define STARTS_USEC SECONDS(15) /* the time allowed for all guests to start in their order */
 
 const char *const mutant_names[MUTANT_MAX] = {
         "none",         "no-wait",    "no-pause",      "cached-quorum", "thaw-unasked", "no-number",
@@ -36,7 +36,7 @@ static WorldGuest *roll_guest(Sim *s)
         return &s->w->guests.items[roll(s, (int) s->w->guests.n)];
 }
 
-/* Many faults end at about the time at which the guard or the manager acts. */
+/* Picks the time at which a fault ends. Many faults end just about when the guard or the manager acts. */
 static uint64_t roll_end(Sim *s)
 {
         int ticks = (int) (USEC_PER_SEC / TICK), limits[] = { 5, 2 * (int) s->w->watchdog_s + 10, 90 };
@@ -44,7 +44,7 @@ static uint64_t roll_end(Sim *s)
         return s->w->now + TICK * (uint64_t) (1 + roll(s, ticks * limits[roll(s, 3)]));
 }
 
-/* Long enough for a failover. */
+/* Picks an end for a fault that lasts long enough for a failover. */
 static uint64_t roll_late_end(Sim *s)
 {
         return roll_end(s) + SECONDS(2 * s->w->watchdog_s);
@@ -63,7 +63,7 @@ static void add_nodes_line(Sim *s, StrBuf *b)
         strbuf_addc(b, '\n');
 }
 
-/* Some of them conflict, and are then left out. */
+/* Generates a group and affinity rules. Some rules conflict, and the policy then ignores them. */
 static void make_rules(Sim *s)
 {
         World *w = s->w;
@@ -143,7 +143,7 @@ static void make_cluster(Sim *s)
 
 /* --- chaos */
 
-/* The manager dies between two of its writes. */
+/* Kills a node's storaged, so that its manager may die between two writes. */
 static void kill_storaged(Sim *s, int node)
 {
         s->kills++;
@@ -215,7 +215,7 @@ static void inject_fault(Sim *s)
 
 static void change_request(Sim *s, WorldGuest *g)
 {
-        /* HA takes it over just as its node is lost. */
+        /* Make HA take the guest over just as the guest's node is lost. */
         if (g->record.is_released && one_in(s, 2))
                 world_set_fault(s->w, g->record.owner, FAULT_ISOLATED, roll_late_end(s));
         g->request = one_in(s, 2) ? HA_REQUEST_STARTED : roll(s, HA_REQUEST_MAX);
@@ -250,7 +250,7 @@ static void give_command(Sim *s)
                 world_write(w, &d);
 }
 
-/* Whether a process is between two steps. Chance alone would seldom hit it there. */
+/* Whether the node is in the middle of an operation. Purely random faults would seldom hit such a moment. */
 static bool is_in_mid_step(const World *w, int node)
 {
         const struct Pending *pending = w->nodes[node].manager.pending;
@@ -268,7 +268,7 @@ static void interrupt(Sim *s, int node)
 
         if (one_in(s, 2)) {
                 kill_storaged(s, node);
-        } else if (one_in(s, 4)) { /* another manager works until this one writes its old decision */
+        } else if (one_in(s, 4)) { /* the manager stalls, is replaced, and then writes its stale decision */
                 world_set_fault(s->w, node, FAULT_MANAGER_STALLS, roll_late_end(s));
                 world_set_fault(s->w, node, FAULT_MANAGER_STOPPED, roll_late_end(s));
         } else {
@@ -276,7 +276,7 @@ static void interrupt(Sim *s, int node)
         }
 }
 
-/* The target has resumed the guest, and the source is lost before it has reported that. */
+/* Isolates a migration's source after the target has resumed the guest, but before the source has reported that. */
 static void interrupt_handover(Sim *s)
 {
         VEC_EACH (g, &s->w->guests) {
@@ -390,7 +390,7 @@ static uint64_t lose_all_others(World *w, int node)
                 if (i != node)
                         world_power_off(w, i);
         run_for(w, SECONDS(2 * w->watchdog_s));
-        world_power_on(w, node); /* it may have been reset */
+        world_power_on(w, node); /* the watchdog may have reset the node */
         w->is_quorum_lowered = true;
         run_for(w, STARTS_USEC);
         for (int i = 0; i < w->n_nodes; i++) {

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The simulator: a seed picks a cluster, minutes of faults and commands, and then lets it heal. */
+/*
+ * The HA simulator. A seed picks a cluster and several minutes of faults and commands, after which the cluster heals.
+ */
 #include "world.h"
 
 typedef struct SimResult {
-        int broken; /* the invariant, or 0 */
+        int broken; /* the number of the broken invariant, or 0 */
         char complaint[256];
         unsigned failovers, moves, resets, kills;
 } SimResult;

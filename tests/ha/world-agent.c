@@ -78,13 +78,14 @@ void world_run_guard(World *w, int node)
         const QuorumCheckResult beat = { .is_quorate = n->is_called_quorate || is_forced,
                                          .votes = (uint32_t) __builtin_popcountll(n->ring),
                                          .threshold = is_forced || w->is_quorum_lowered ? 1 : majority };
+        const bool has_working_ring = n->is_whole && n->whole_usec < w->now;
         HaGuardFacts facts;
         HaGuardVerdict verdict;
 
         if (world_has_fault(w, node, FAULT_GUARD_STALLS))
                 return;
         if (quorum_check_is_majority(&beat, w->mutant == MUTANT_ANY_QUORUM ? 0 : majority) &&
-            ((n->is_whole && n->whole_usec < w->now) || w->mutant == MUTANT_CACHED_QUORUM))
+            (has_working_ring || w->mutant == MUTANT_CACHED_QUORUM))
                 ha_guard_note_quorum_check(&n->guard, w->now - TICK);
         if (w->mutant == MUTANT_THAW_UNASKED && n->guard.is_paused && ha_guard_resume(&n->guard, w->now, w->now))
                 thaw(w, node);
@@ -166,12 +167,17 @@ static void finish_stop(World *w, WorldGuest *g, int node)
         answer(w, g, node, c->state == HA_COPY_NONE ? HA_OUTCOME_STOPPED : HA_OUTCOME_FAILED);
 }
 
-/* The source kills its copy before it tells the target to resume. That word may be lost, or be late. */
+/*
+ * Advances a migration. The source kills its copy before it tells the target to resume; that message may be lost or
+ * late.
+ */
 static void continue_migration(World *w, WorldGuest *g, int node)
 {
         Copy *c = &g->copies[node], *to = &g->copies[c->work_target];
         bool is_connected = world_answers(w, c->work_target, node) && w->nodes[node].is_whole;
         bool is_heard = is_connected && !world_has_fault(w, c->work_target, FAULT_ANSWERS_LOST);
+        bool can_connect = c->work_phase == PHASE_CONNECT && is_connected && to->state != HA_COPY_RUNNING;
+        bool can_copy = c->work_phase == PHASE_COPY && is_connected && to->state == HA_COPY_INCOMING && !to->is_paused;
 
         if (c->work_phase == PHASE_RESUME) {
                 if (is_heard && to->state == HA_COPY_RUNNING)
@@ -180,14 +186,13 @@ static void continue_migration(World *w, WorldGuest *g, int node)
                         answer(w, g, node, HA_OUTCOME_STOPPED);
         } else if (c->state == HA_COPY_NONE) {
                 answer(w, g, node, HA_OUTCOME_STOPPED);
-        } else if (c->work_phase == PHASE_CONNECT && is_connected && to->state != HA_COPY_RUNNING &&
-                   passes_gate(w, g, c->work_target, HA_ENTRY_INCOMING)) {
+        } else if (can_connect && passes_gate(w, g, c->work_target, HA_ENTRY_INCOMING)) {
                 kill_copy(to);
                 to->state = HA_COPY_INCOMING;
                 c->work_phase = PHASE_COPY;
                 c->work_due = w->now + 2 * WORK_USEC;
-        } else if (c->work_phase == PHASE_COPY && is_connected && to->state == HA_COPY_INCOMING && !to->is_paused &&
-                   !((g->facts.unfit | g->refusing) & ha_node_bit(c->work_target)) && !fails(g, &g->moves, node)) {
+        } else if (can_copy && !((g->facts.unfit | g->refusing) & ha_node_bit(c->work_target)) &&
+                   !fails(g, &g->moves, node)) {
                 kill_copy(c);
                 c->is_defined = false;
                 to->is_defined = true;
@@ -203,8 +208,9 @@ static void continue_work(World *w, WorldGuest *g, int node)
 {
         const Copy *c = &g->copies[node];
 
-        if (c->work == HA_STEP_WAIT || c->is_paused || w->now < c->work_due ||
-            (c->work == HA_STEP_START && world_has_fault(w, node, FAULT_STARTS_HANG)))
+        if (c->work == HA_STEP_WAIT || c->is_paused || w->now < c->work_due)
+                return;
+        if (c->work == HA_STEP_START && world_has_fault(w, node, FAULT_STARTS_HANG))
                 return;
         if (c->work == HA_STEP_START)
                 finish_start(w, g, node);
@@ -291,13 +297,17 @@ bool world_move_by_hand(World *w, WorldGuest *g, int node)
         for (int i = 0; i < w->n_nodes; i++) {
                 const Copy *c = &g->copies[i];
 
-                if (c->work != HA_STEP_WAIT || c->is_paused || c->state == HA_COPY_INCOMING ||
-                    (c->is_defined && from != HA_NONE))
+                if (c->work != HA_STEP_WAIT || c->is_paused || c->state == HA_COPY_INCOMING)
+                        return false;
+                if (c->is_defined && from != HA_NONE)
                         return false;
                 from = c->is_defined ? i : from;
         }
-        if (from == HA_NONE || from == node || !world_answers(w, from, node) || !world_answers(w, node, from) ||
-            (g->record.state != HA_STATE_NEW && !g->record.is_released) || !passes_gate(w, g, node, HA_ENTRY_INCOMING))
+        if (from == HA_NONE || from == node)
+                return false;
+        if (!world_answers(w, from, node) || !world_answers(w, node, from))
+                return false;
+        if ((g->record.state != HA_STATE_NEW && !g->record.is_released) || !passes_gate(w, g, node, HA_ENTRY_INCOMING))
                 return false;
         g->copies[node].is_defined = true;
         if (g->copies[from].state == HA_COPY_RUNNING)
@@ -336,7 +346,7 @@ static void stand_by(World *w, WorldNode *n)
         world_note(w, "%s is on standby", n->name);
 }
 
-/* False: it is not in a state to run guests. */
+/* Joins the node to HA if needed. Returns false while the node may not run guests. */
 static bool join(World *w, int node)
 {
         WorldNode *n = &w->nodes[node];
@@ -379,18 +389,19 @@ static bool join(World *w, int node)
         return false;
 }
 
-/* True: it has stopped its guests, and does nothing else any more. */
+/* Advances the node's shutdown. Returns true once the node is stopping its guests, and does no other work. */
 static bool shut_down(World *w, int node)
 {
         WorldNode *n = &w->nodes[node];
-        bool has_files = world_has_files(w, node), reboots = n->reboots;
+        bool has_files = world_has_files(w, node), reboots = n->reboots, stays_up;
+        bool can_announce = has_files && n->has_joined;
 
-        if (has_files && n->has_joined && n->record.shutdown == HA_SHUTDOWN_NONE && n->record.state == HA_NODE_UP) {
+        if (can_announce && n->record.shutdown == HA_SHUTDOWN_NONE && n->record.state == HA_NODE_UP) {
                 ha_node_begin_shutdown(&n->record, w->shutdown_policy, reboots);
                 world_note(w, "%s has announced its shutdown", n->name);
         }
-        if (!n->stopping_usec && n->is_called_quorate && n->record.state == HA_NODE_UP &&
-            !ha_node_is_stopping(&n->record))
+        stays_up = n->record.state == HA_NODE_UP && !ha_node_is_stopping(&n->record);
+        if (!n->stopping_usec && n->is_called_quorate && stays_up)
                 return false;
         if (!n->stopping_usec) {
                 n->stopping_usec = w->now;
@@ -418,8 +429,9 @@ void world_run_agent(World *w, int node)
 
         if (world_has_fault(w, node, FAULT_STORAGED_DEAD))
                 n->asked_usec = 0;
-        if (world_has_fault(w, node, FAULT_STORAGED_DEAD) || world_has_fault(w, node, FAULT_STORAGED_STALLS) ||
-            (n->shuts_down && shut_down(w, node)))
+        if (world_has_fault(w, node, FAULT_STORAGED_DEAD) || world_has_fault(w, node, FAULT_STORAGED_STALLS))
+                return;
+        if (n->shuts_down && shut_down(w, node))
                 return;
         VEC_EACH (g, &w->guests)
                 continue_work(w, g, node);

@@ -51,8 +51,9 @@ void world_check_copies(World *w)
 void world_check_entry(World *w, const WorldGuest *g, int node)
 {
         const HaRecord *r = &g->record;
+        const bool is_other_node = r->owner != node && r->target != node;
 
-        if (r->is_guarded && ((r->owner != node && r->target != node) || r->state == HA_STATE_RECOVERY))
+        if (r->is_guarded && (is_other_node || r->state == HA_STATE_RECOVERY))
                 world_break(w, 3, "%s is started or thawed on %s, which does not own it", g->id, w->names[node]);
 }
 
@@ -85,7 +86,7 @@ static bool is_apart(const World *w, const WorldGuest *a, const WorldGuest *b)
         return false;
 }
 
-/* The rule that it breaks by running there, or NULL. */
+/* Returns the rule that the guest would break by running on `node`, or NULL. */
 static const char *find_broken_rule(const World *w, const WorldGuest *g, int node)
 {
         const HaNodeRule *rule = get_bundle(w, g)->rule;
@@ -99,14 +100,19 @@ static const char *find_broken_rule(const World *w, const WorldGuest *g, int nod
 
                 if (there == node && is_apart(w, g, other))
                         return "a rule to keep apart";
-                if (there != HA_NONE && there != node && get_bundle(w, other) == get_bundle(w, g) &&
-                    other->request == HA_REQUEST_STARTED && other->record.state != HA_STATE_ERROR)
+                if (there == HA_NONE || there == node)
+                        continue;
+                if (get_bundle(w, other) == get_bundle(w, g) && other->request == HA_REQUEST_STARTED &&
+                    other->record.state != HA_STATE_ERROR)
                         return "a rule to keep together";
         }
         return NULL;
 }
 
-/* Independently of place.c, and only where that is simple: whether a guest that runs by itself would fit there. */
+/*
+ * Whether the guest would fit on `node`. This check is independent of the real placement code, and covers only guests
+ * that need not run together with others.
+ */
 static bool has_room(const World *w, const WorldGuest *g, int node)
 {
         uint64_t memory = g->facts.memory;
@@ -137,8 +143,10 @@ static bool lacks_a_node(enum ha_reason reason)
 
 static bool is_lasting(enum ha_reason reason, bool is_healed)
 {
-        if (lacks_a_node(reason) || reason == HA_REASON_START_FAILED || reason == HA_REASON_STOP_FAILED ||
-            reason == HA_REASON_MOVE_FAILED || reason == HA_REASON_NOT_FOUND)
+        const bool has_failed =
+                reason == HA_REASON_START_FAILED || reason == HA_REASON_STOP_FAILED || reason == HA_REASON_MOVE_FAILED;
+
+        if (lacks_a_node(reason) || has_failed || reason == HA_REASON_NOT_FOUND)
                 return true;
         return !is_healed && reason != HA_REASON_NONE && reason != HA_REASON_RETRY && reason != HA_REASON_START_ORDER;
 }
@@ -148,17 +156,20 @@ static void check_guest(World *w, const WorldGuest *g, bool is_healed)
         enum ha_reason reason = g->status.reason;
         int node = world_find_running(w, g);
         const char *rule = node == HA_NONE ? NULL : find_broken_rule(w, g, node);
+        bool is_rule_explained = rule && reason == HA_REASON_TOGETHER && strstr(rule, "together");
+        bool is_away_from_owner = node != HA_NONE && node != g->record.owner;
+        bool waits_for_node = g->request == HA_REQUEST_STARTED && lacks_a_node(reason);
         bool is_excused =
                 reason == HA_REASON_IN_PROGRESS ? !world_has_files(w, g->record.owner) : is_lasting(reason, is_healed);
 
         if ((node != HA_NONE) != (g->request == HA_REQUEST_STARTED) && !is_excused)
                 world_break(w, 5, "%s is not %s, with the reason '%s'", g->id, ha_request_names[g->request],
                             ha_reason_names[reason]);
-        if (rule && !is_excused && !(reason == HA_REASON_TOGETHER && strstr(rule, "together")))
+        if (rule && !is_excused && !is_rule_explained)
                 world_break(w, 5, "%s runs on %s against %s", g->id, w->names[node], rule);
-        if (node != HA_NONE && node != g->record.owner && g->record.is_guarded && is_healed)
+        if (is_away_from_owner && g->record.is_guarded && is_healed)
                 world_break(w, 5, "%s runs on %s, which is not its owner", g->id, w->names[node]);
-        for (int i = 0; i < w->n_nodes && is_healed && g->request == HA_REQUEST_STARTED && lacks_a_node(reason); i++)
+        for (int i = 0; i < w->n_nodes && is_healed && waits_for_node; i++)
                 if (i != node && has_room(w, g, i))
                         world_break(w, 5, "%s gives the reason '%s', but could run on %s", g->id,
                                     ha_reason_names[reason], w->names[i]);
@@ -166,8 +177,9 @@ static void check_guest(World *w, const WorldGuest *g, bool is_healed)
 
 void world_check_recovered(World *w, const WorldGuest *g)
 {
-        if (!is_managed(g) || g->request != HA_REQUEST_STARTED || g->record.is_unstoppable ||
-            world_find_running(w, g) != HA_NONE)
+        const bool must_run = is_managed(g) && g->request == HA_REQUEST_STARTED && !g->record.is_unstoppable;
+
+        if (!must_run || world_find_running(w, g) != HA_NONE)
                 return;
         for (int i = 0; i < w->n_nodes; i++)
                 if (w->nodes[i].is_on && has_room(w, g, i))
@@ -177,10 +189,12 @@ void world_check_recovered(World *w, const WorldGuest *g)
 
 static bool has_guest(const World *w, int node)
 {
-        VEC_EACH (g, &w->guests)
-                if (is_managed(g) &&
-                    (g->copies[node].state != HA_COPY_NONE || (g->record.owner == node && !g->record.is_guarded)))
+        VEC_EACH (g, &w->guests) {
+                const bool is_unguarded_here = g->record.owner == node && !g->record.is_guarded;
+
+                if (is_managed(g) && (g->copies[node].state != HA_COPY_NONE || is_unguarded_here))
                         return true;
+        }
         return false;
 }
 

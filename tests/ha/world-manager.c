@@ -16,7 +16,7 @@ typedef struct Pending {
         uint64_t config_version;
 } Pending;
 
-/* --- what it sees */
+/* --- the manager's view of the cluster */
 
 static Snapshot *snapshot_new(const World *w)
 {
@@ -65,7 +65,7 @@ static void look_at_node(World *w, int viewer, int node, HaNodeFacts *f)
         }
 }
 
-/* A node holds the volumes of each copy that it has. */
+/* Returns the one node that has the guest, or HA_NONE if that is unclear. Any node with a copy holds the volumes. */
 static int find_guest(const World *w, const WorldGuest *g, HaNodeSet answering)
 {
         HaNodeSet running = 0, defined = 0, holding = 0;
@@ -145,7 +145,7 @@ static void mutate(const World *w, Snapshot *s)
                 s->facts[i].order_usec = 0;
 }
 
-/* --- what it writes and does */
+/* --- the manager's writes and actions */
 
 static void write_records(World *w, const HaCluster *read, const HaDecision *d, unsigned n_writes)
 {
@@ -257,8 +257,9 @@ void world_run_jobs(World *w, int node)
 static void commit(World *w, int node, unsigned n_writes)
 {
         Pending *p = TAKE(w->nodes[node].manager.pending);
+        const bool can_write = n_writes > 0 && world_has_files(w, node) && p->config_version == w->config_version;
 
-        if (n_writes > 0 && world_has_files(w, node) && p->config_version == w->config_version &&
+        if (can_write &&
             (w->mutant == MUTANT_NO_NUMBER || ha_cluster_is_unchanged(&p->read->cluster, world_look(w, node)))) {
                 write_records(w, &p->read->cluster, &p->decision, n_writes);
                 VEC_EACH (a, &p->decision.actions)
@@ -277,7 +278,7 @@ void world_end_manager(World *w, int node, unsigned n_writes)
         w->nodes[node].manager = (Manager) { 0 };
 }
 
-/* --- its life */
+/* --- electing and running the manager */
 
 static void decide(World *w, int node)
 {
@@ -300,7 +301,7 @@ static void decide(World *w, int node)
         m->pending = p;
 }
 
-/* Corosync delivers in order, so a pulse comes after the changes of membership before it. */
+/* Delivers Corosync's events in order, so that a quorum check arrives after the membership changes before it. */
 static void take_events(World *w, int node)
 {
         WorldNode *n = &w->nodes[node];
@@ -322,6 +323,12 @@ static void take_events(World *w, int node)
                 v->quorum_check_usec = w->now - TICK;
 }
 
+static bool can_manage(const World *w, int node)
+{
+        return !world_has_fault(w, node, FAULT_STORAGED_DEAD) && !world_has_fault(w, node, FAULT_MANAGER_STOPPED) &&
+               !world_has_fault(w, node, FAULT_FILES_FAIL) && !world_has_fault(w, node, FAULT_DISK_FULL);
+}
+
 static bool is_in_charge(const World *w, int node)
 {
         HaNodeSet members = w->nodes[node].view.members, alive = 0, fenced = 0, claiming = 0;
@@ -332,8 +339,7 @@ static bool is_in_charge(const World *w, int node)
                 fenced |= w->storages[i].fenced;
         HA_EACH_NODE (i, members) {
                 claiming |= w->nodes[i].manager.since_usec > 0 ? ha_node_bit(i) : 0;
-                if (!world_has_fault(w, i, FAULT_STORAGED_DEAD) && !world_has_fault(w, i, FAULT_MANAGER_STOPPED) &&
-                    !world_has_fault(w, i, FAULT_FILES_FAIL) && !world_has_fault(w, i, FAULT_DISK_FULL))
+                if (can_manage(w, i))
                         alive |= ha_node_bit(i);
         }
         return ha_elect(alive, fenced, claiming) == node;
@@ -350,6 +356,7 @@ int world_find_manager(const World *w)
 void world_run_manager(World *w, int node)
 {
         Manager *m = &w->nodes[node].manager;
+        bool is_due;
 
         if (world_has_fault(w, node, FAULT_STORAGED_DEAD)) {
                 world_end_manager(w, node, 0);
@@ -368,7 +375,7 @@ void world_run_manager(World *w, int node)
                 m->since_usec = w->now;
                 m->seen_changes = 0;
         }
-        if (!m->pending && world_has_files(w, node) &&
-            (m->seen_changes != w->changes || (m->wake_usec > 0 && m->wake_usec <= w->now)))
+        is_due = m->seen_changes != w->changes || (m->wake_usec > 0 && m->wake_usec <= w->now);
+        if (!m->pending && world_has_files(w, node) && is_due)
                 decide(w, node);
 }

@@ -9,7 +9,7 @@
 
 #define BOOT_USEC SECONDS(10)
 #define MERGE_USEC (2 * TICK)
-#define QUIET_USEC SECONDS(40) /* longer than anything that is not waited for with a timer */
+#define QUIET_USEC SECONDS(40) /* a cluster is at rest after this time without a change, unless a timer runs */
 #define SETTLE_MAX_USEC SECONDS(7200)
 
 void *world_alloc(size_t n, size_t size)
@@ -91,8 +91,9 @@ void world_configure(World *w)
         ha_config_deinit(&w->config);
         if (ha_config_parse(&w->config, HA_FILE_RESOURCES, text.data ?: "", text.len) < 0 ||
             ha_config_parse(&w->config, HA_FILE_GROUPS, w->groups.data ?: "", w->groups.len) < 0 ||
-            ha_config_parse(&w->config, HA_FILE_RULES, w->rules.data ?: "", w->rules.len) < 0 ||
-            ha_policy_init(&w->policy, &w->config, w->names, (size_t) w->n_nodes, NULL) < 0)
+            ha_config_parse(&w->config, HA_FILE_RULES, w->rules.data ?: "", w->rules.len) < 0)
+                abort();
+        if (ha_policy_init(&w->policy, &w->config, w->names, (size_t) w->n_nodes, NULL) < 0)
                 abort();
         VEC_EACH (g, &w->guests) {
                 char id[sizeof(g->id) + 3];
@@ -180,12 +181,12 @@ void world_shut_down(World *w, int node, bool reboots)
 static void run_hardware(World *w, int node)
 {
         WorldNode *n = &w->nodes[node];
+        const bool has_expired = n->guard.timeout_s > 0 && w->now >= n->fed_usec + SECONDS(n->guard.timeout_s);
 
         for (int i = 0; i < FAULT_MAX; i++)
                 if (n->faults[i] == w->now)
                         world_note(w, "%s: a fault has ended", n->name);
-        if (n->is_on && n->guard.timeout_s > 0 && w->now >= n->fed_usec + SECONDS(n->guard.timeout_s) &&
-            !w->are_watchdogs_broken) {
+        if (n->is_on && has_expired && !w->are_watchdogs_broken) {
                 world_note(w, "%s is reset by its watchdog", n->name);
                 n->resets++;
                 world_power_off(w, node);
@@ -209,7 +210,7 @@ bool world_is_quorate(const World *w, HaNodeSet set)
         return 2 * __builtin_popcountll(set) > w->n_nodes || w->is_quorum_lowered;
 }
 
-/* The world has one copy of the files, which a node without quorum can't know. */
+/* Nodes that are confirmed off lower the majority, but only for a node that can read the cluster's files. */
 uint32_t world_get_majority(const World *w, int node)
 {
         uint32_t votes = (uint32_t) w->n_nodes;
@@ -239,7 +240,7 @@ static bool runs_corosync(const World *w, int node)
         return w->nodes[node].is_on && !world_has_fault(w, node, FAULT_COROSYNC_HANGS);
 }
 
-/* The nodes that it hears, and that hear it. */
+/* Finds for each node the nodes that it can talk to in both directions. */
 static void find_links(const World *w, HaNodeSet ret[static WORLD_NODES])
 {
         HaNodeSet connected = 0;
@@ -346,7 +347,7 @@ void world_tick(World *w)
                         world_run_manager(w, i);
                 world_run_jobs(w, i);
         }
-        /* Nothing begins to run or write without a note. */
+        /* Check only after a change: no guest begins to run or write without a world_note(). */
         if (w->changed_usec + TICK >= w->now)
                 world_check_copies(w);
 }
@@ -357,10 +358,10 @@ void world_reconcile(World *w)
 
         for (w->changed_usec = w->now; !w->broken; world_tick(w)) {
                 int manager = world_find_manager(w);
+                const bool is_idle = manager == HA_NONE ||
+                                     (w->nodes[manager].manager.wake_usec == 0 && !w->nodes[manager].manager.pending);
 
-                if (w->now >= w->changed_usec + QUIET_USEC &&
-                    (manager == HA_NONE ||
-                     (w->nodes[manager].manager.wake_usec == 0 && !w->nodes[manager].manager.pending)))
+                if (w->now >= w->changed_usec + QUIET_USEC && is_idle)
                         return;
                 if (w->now >= limit)
                         world_break(w, 5, "the cluster does not come to rest");

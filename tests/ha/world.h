@@ -15,30 +15,30 @@
 #define SECONDS(n) ((uint64_t) (n) * USEC_PER_SEC)
 #define FOR_EVER UINT64_MAX
 
-/* Each leaves out one safeguard. */
+/* Deliberate bugs that the simulator must catch. Each mutant leaves out one safeguard. */
 enum mutant {
         MUTANT_NONE,
         MUTANT_NO_WAIT,       /* the manager does not wait for the watchdog */
-        MUTANT_NO_PAUSE,      /* the guard feeds without having paused the guests */
-        MUTANT_CACHED_QUORUM, /* it takes Corosync's last word for a pulse */
-        MUTANT_THAW_UNASKED,  /* it thaws as soon as it has a pulse */
+        MUTANT_NO_PAUSE,      /* the guard feeds the watchdog without having paused the guests */
+        MUTANT_CACHED_QUORUM, /* the guard takes Corosync's last report for a quorum check */
+        MUTANT_THAW_UNASKED,  /* the guard resumes guests as soon as a quorum check passes */
         MUTANT_NO_NUMBER,     /* a decision is written although the records have changed */
-        MUTANT_TIMERS_FIRST,  /* the manager counts up to now, not up to its pulse */
-        MUTANT_STALE_THAW,    /* the guard does not ask how old storaged's word is */
-        MUTANT_NO_FENCE,      /* the wait stands in for the storage's proof */
-        MUTANT_NO_RESET,      /* the guard feeds although a storage can't fence */
+        MUTANT_TIMERS_FIRST,  /* the manager counts time up to now, not up to its last quorum check */
+        MUTANT_STALE_THAW,    /* the guard ignores the age of storaged's request to resume */
+        MUTANT_NO_FENCE,      /* waiting replaces the proof that the storage has fenced the node */
+        MUTANT_NO_RESET,      /* the guard feeds the watchdog although a storage can't fence */
         MUTANT_UNGUARDED,     /* the manager trusts the guard with a guest that it does not know */
-        MUTANT_NO_TARGET,     /* it forgets that the guest of a lost node was migrating */
+        MUTANT_NO_TARGET,     /* the manager forgets that the guest of a lost node was migrating */
         MUTANT_ANY_QUORUM,    /* the guard takes a forced quorum for a majority */
-        /* These only keep guests down. */
+        /* The following mutants endanger no data, but keep guests from running. */
         MUTANT_ALL_FIT,       /* the manager ignores the nodes' checks */
         MUTANT_ENDLESS_ORDER, /* a start that hangs holds up the later ones for ever */
-        MUTANT_NO_PROXY,      /* no other node writes the join of one whose disk is full */
+        MUTANT_NO_PROXY,      /* no node records the join for a node whose disk is full */
         MUTANT_ALL_VOTES,     /* a majority also needs the votes of the nodes that are confirmed off */
         MUTANT_MAX,
 };
 
-/* Each lasts until a time. */
+/* The faults of a node. Each fault lasts until the time given to world_set_fault(). */
 enum fault {
         FAULT_ISOLATED,
         FAULT_COROSYNC_HANGS,
@@ -53,9 +53,9 @@ enum fault {
         FAULT_PAUSE_FAILS,
         FAULT_FENCE_FAILS,
         FAULT_POWER_AGENT_FAILS,
-        FAULT_QUORUM_FORCED, /* only its guard sees that: the world has one copy of the files */
+        FAULT_QUORUM_FORCED, /* only the node's guard sees this, as the world has one copy of the files */
         FAULT_STARTS_HANG,
-        FAULT_DISK_FULL, /* its storaged does not answer, and joins through another node */
+        FAULT_DISK_FULL, /* the node's storaged does not answer, and joins through another node */
         FAULT_MAX,
 };
 
@@ -66,7 +66,7 @@ typedef struct Copy {
         bool may_resume; /* the source has said that its copy is gone */
         enum ha_reach reach;
         uint64_t started_usec;
-        enum ha_step work; /* under way */
+        enum ha_step work; /* the step that is in progress */
         uint64_t work_order, work_due;
         int work_phase, work_target;
         HaReport report;
@@ -80,18 +80,18 @@ typedef struct WorldGuest {
         char id[64]; /* without "vm:" */
         bool is_configured;
         enum ha_request request;
-        char options[256]; /* further lines of its section */
-        int index;         /* in the policy, or HA_NONE */
+        char options[256]; /* further lines of the guest's section in resources.cfg */
+        int index;         /* the guest's index in the policy, or HA_NONE */
 
         int storages[WORLD_STORAGES];
-        HaFacts facts; /* with the last report that was heard */
+        HaFacts facts; /* includes the last report that the manager has received */
         HaRecord record;
         HaStatus status;
         Copy copies[WORLD_NODES];
 
         Failing starts, moves;
-        int fails_on;       /* HA_NONE: on all nodes */
-        HaNodeSet refusing; /* where no migration arrives, although no check shows that */
+        int fails_on;       /* the node on which starts and moves fail; HA_NONE means all nodes */
+        HaNodeSet refusing; /* the nodes to which migrations fail, although no check shows that */
         bool is_unstoppable;
         unsigned blocked_starts;
         uint64_t last_start_usec;
@@ -99,20 +99,20 @@ typedef struct WorldGuest {
 
 /* What a storaged has heard from Corosync. */
 typedef struct View {
-        HaNodeSet members, undelivered; /* nodes that have left since */
-        bool has_lost_quorum;           /* likewise */
+        HaNodeSet members, undelivered; /* `undelivered` has the nodes whose loss is not reported yet */
+        bool has_lost_quorum;           /* a loss of quorum is not reported yet */
         uint64_t lost_usec[WORLD_NODES], quorum_check_usec;
 } View;
 
 typedef struct Manager {
-        uint64_t since_usec; /* 0: it is not the manager */
+        uint64_t since_usec; /* when the node became the manager; 0 if it is not the manager */
         uint64_t seen_changes, wake_usec;
         uint64_t numbers[WORLD_NODES], read_usec[WORLD_NODES];
         struct Pending *pending; /* decided, and not yet written */
 } Manager;
 
 typedef struct NodeJob {
-        uint64_t due, fences; /* due 0: there is none */
+        uint64_t due, fences; /* `due` is 0 if there is no job */
         int manager;
         enum ha_action_kind kind;
 } NodeJob;
@@ -124,14 +124,14 @@ typedef struct WorldNode {
         HaNodeRecord record;
 
         bool is_on;
-        uint64_t boot_usec; /* when it comes up; 0: it stays off */
+        uint64_t boot_usec; /* when the node finishes booting; 0 if it stays off */
         unsigned boots;
         uint64_t faults[FAULT_MAX], deaf_until[WORLD_NODES];
-        bool stalls_after_join; /* and is cut off again: the next time that it asks for a thaw */
+        bool stalls_after_join; /* the node stalls and is isolated when it next asks to resume guests */
 
         HaNodeSet ring;
-        bool is_whole, had_quorum, is_called_quorate; /* the last: what Corosync has last said */
-        uint64_t whole_usec, out_usec;                /* since when its ring works; when it was last without quorum */
+        bool is_whole, had_quorum, is_called_quorate; /* `is_called_quorate` is Corosync's last report */
+        uint64_t whole_usec, out_usec;                /* since when the ring works; when the node last lacked quorum */
         View view;
 
         HaGuard guard;
@@ -153,13 +153,13 @@ typedef struct World {
         HaStorage storages[WORLD_STORAGES];
         int n_storages;
 
-        StrBuf groups, rules; /* the files */
+        StrBuf groups, rules; /* the texts of groups.cfg and rules.cfg */
         enum ha_shutdown_policy shutdown_policy;
         enum ha_mode mode;
         unsigned watchdog_s, fence_delay_s;
         uint64_t detect_usec, power_agent_usec;
-        bool stay_off;             /* nodes that were fenced or reset */
-        bool are_watchdogs_broken; /* then only a storage that can fence promises anything */
+        bool stay_off;             /* nodes stay off after they were fenced or reset */
+        bool are_watchdogs_broken; /* if set, only a storage that can fence protects the data */
         bool is_quorum_lowered;    /* by `pvecm expected 1` on the last node */
         enum mutant mutant;
         bool is_verbose;
@@ -174,7 +174,7 @@ typedef struct World {
         uint64_t changes, changed_usec;
         unsigned failovers, moves;
         int broken;          /* the first invariant that was broken, or 0 */
-        char complaint[256]; /* how */
+        char complaint[256]; /* describes how the invariant was broken */
 } World;
 
 /* The cluster as a node sees it. */
@@ -189,25 +189,25 @@ typedef struct Snapshot {
 
 /* --- world.c. Running out of memory ends the program. */
 
-/* With the default times, and nothing in it. */
+/* Creates an empty world with the default timeouts. */
 World *world_new(void);
 World *world_free(World *w);
 DEFINE_CLEANUP(World *, world_free)
-/* It is off. */
+/* Adds a node, which is powered off. */
 WorldNode *world_add_node(World *w, const char *name);
-/* It is not yet configured, nor defined anywhere. The pointer is valid until the next call. */
+/* Adds a guest that is neither configured nor defined on a node. The pointer is valid until the next call. */
 WorldGuest *world_add_guest(World *w, const char *id);
-/* As if it had been added to HA on that node, before the cluster was switched off. */
+/* Sets the guest up as if it had been added to HA on `node` before the cluster was powered off. */
 void world_enroll(World *w, WorldGuest *g, int node);
-/* Call it once, before the first tick. */
+/* Completes the world's setup. Call this once, before the first tick. */
 void world_begin(World *w);
-/* Writes and reads the configuration again, after a change of a guest's. */
+/* Regenerates and parses the HA configuration, after a guest's settings have changed. */
 void world_configure(World *w);
 void world_tick(World *w);
 /* Ticks until nothing happens any more; breaks invariant 5 if that takes too long. */
 void world_reconcile(World *w);
 
-/* Something has happened. */
+/* Records that something has changed in the world, and prints the message in verbose mode. */
 __attribute__((format(printf, 2, 3))) void world_note(World *w, const char *format, ...);
 bool world_has_fault(const World *w, int node, enum fault fault);
 void world_set_fault(World *w, int node, enum fault fault, uint64_t until_usec);
@@ -215,9 +215,9 @@ void world_power_on(World *w, int node);
 void world_power_off(World *w, int node);
 void world_shut_down(World *w, int node, bool reboots);
 bool world_is_quorate(const World *w, HaNodeSet set);
-/* The votes that guard, agent and manager of that node ask for. */
+/* Returns the number of votes that the node's guard, agent and manager require. */
 uint32_t world_get_majority(const World *w, int node);
-/* Whether it can read and write the cluster's files. */
+/* Whether the node can read and write the cluster's files. */
 bool world_has_files(const World *w, int node);
 /* Whether the storaged of `node` answers that of `asker`. */
 bool world_answers(const World *w, int node, int asker);
@@ -229,22 +229,22 @@ void world_run_guard(World *w, int node);
 void world_run_agent(World *w, int node);
 /* The guest's process ends by itself. */
 void world_crash_guest(World *w, WorldGuest *g);
-/* The node loses the first storage of the guest that runs there, for good. */
+/* Makes the node on which `victim` runs lose that guest's first storage for good. */
 void world_lose_storage(World *w, const WorldGuest *victim, enum ha_reach reach);
-/* Without HA, but through the gate. False: it was refused. */
+/* Moves a guest without HA, but subject to HA's start check. Returns false if the move is refused. */
 bool world_move_by_hand(World *w, WorldGuest *g, int node);
-/* The node on which it executes, or HA_NONE. */
+/* Returns the node on which the guest executes, or HA_NONE. */
 int world_find_running(const World *w, const WorldGuest *g);
 
 /* --- world-manager.c */
 
 void world_run_manager(World *w, int node);
 void world_run_jobs(World *w, int node);
-/* It may have written a part of its decision. */
+/* Ends the node's manager, after it has written `n_writes` records of its pending decision. */
 void world_end_manager(World *w, int node, unsigned n_writes);
 /* The node that is the manager and can work, or HA_NONE. */
 int world_find_manager(const World *w);
-/* For commands. Valid until the next call. */
+/* Returns the cluster as the node sees it, for a command. The result is valid until the next call. */
 const HaCluster *world_look(World *w, int node);
 /* Writes the decision of a command about the last world_look(), and frees it. */
 void world_write(World *w, HaDecision *d);
@@ -253,13 +253,16 @@ void world_free_snapshot(Snapshot *s);
 /* --- world-check.c */
 
 __attribute__((format(printf, 3, 4))) void world_break(World *w, int invariant, const char *format, ...);
-/* Invariants 1 and 2. */
+/* Checks invariants 1 and 2: a volume has one writer, and a guest executes on one node. */
 void world_check_copies(World *w);
-/* Invariant 3: the guest begins to execute on that node. */
+/* Checks invariant 3 when the guest begins to execute on `node`: only its owner may start it. */
 void world_check_entry(World *w, const WorldGuest *g, int node);
-/* Invariant 4: a manager has just decided to mark it down. */
+/* Checks invariant 4 when a manager marks `node` as down: only a lost or stuck node may be fenced. */
 void world_check_fence(World *w, int node);
-/* Invariant 7, for a guest whose time is up. */
+/* Checks invariant 7 when the time for a recovery is up: the guest runs again if a node can take it. */
 void world_check_recovered(World *w, const WorldGuest *g);
-/* Invariant 5, and that the rules hold. `is_healed`: all nodes are on, without faults. */
+/*
+ * Checks invariant 5: each guest is as requested, and obeys the rules. `is_healed` means all nodes are on, without
+ * faults.
+ */
 void world_check_rest(World *w, bool is_healed);
