@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Mount options, sources in the mount table, and the output of mount.cifs and smbclient. */
+/* Fuzzes the CIFS parsers for mount options, sources in the mount table, and the output of mount.cifs and smbclient. */
 #include "cifs/share.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

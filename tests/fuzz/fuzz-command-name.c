@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any text: only the command's name changes, and JSON stays JSON. */
+/* Fuzzes the renaming of pvesm in a text. Only the command's name may change, and JSON must stay valid. */
 #include <assert.h>
 #include <stdint.h>
 

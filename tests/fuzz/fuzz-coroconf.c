@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as corosync.conf, a link, a token or a key. What is written reads back the same. */
+/* Fuzzes the parsers for corosync.conf, links, tokens and keys. A written value must read back unchanged. */
 #include <assert.h>
 
 #include "wire/config/coroconf.h"

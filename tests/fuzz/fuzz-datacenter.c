@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as datacenter.cfg give options that can be sent as JSON. */
+/* Fuzzes the parser for datacenter.cfg. The options must always be valid JSON. */
 #include <assert.h>
 
 #include "wire/config/bwlimit.h"
@@ -7,7 +7,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Whatever the file holds, what is set is read back. */
+/* Checks that an option that was set reads back, whatever else the file holds. */
 static void check_edit(const char *text, size_t len)
 {
         AUTO(strbuf_deinit) StrBuf edited = STRBUF_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The output of `dlm_tool status`. */
+/* Fuzzes the parser for the output of `dlm_tool status`. */
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as libvirt's status file give disks with images, and a UUID that is safe in a file name. */
+/*
+ * Fuzzes the parser for libvirt's status file. Each disk must have an image, and the UUID must be safe in a file name.
+ */
 #include <assert.h>
 
 #include "wire/domain-xml.h"

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* domains.cfg from any bytes: changing or removing a realm takes effect, and leaves the others as they are. */
+/* Fuzzes domains.cfg. Changing or removing a realm must take effect, and leave the other realms unchanged. */
 #include <assert.h>
 #include <stdint.h>
 
 #include "access/login/domains.h"
 
-/* If several realms claim to be the default, a removal changes which one is. */
+/*
+ * Returns all realms but "office". Their "default" flag is dropped: if several claim it, a removal changes the winner.
+ */
 static json_object *others(const char *text)
 {
         json_object *all = NULL;
@@ -31,7 +33,7 @@ static void check(const char *before, const char *after, const char *comment)
         assert(domain_get_flag(json_get(all, "office"), "default", false) == (comment != NULL));
 }
 
-/* A realm is never closed without a word. */
+/* Checks that a realm is closed to logins only together with a warning about an ignored line. */
 static void check_lines(const char *text)
 {
         AUTO(ignored_deinit) IgnoredLines ignored = { 0 };
@@ -49,7 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         AUTO_JSON *changes = json_tokener_parse("{\"comment\":\"a:\\n%\",\"default\":\"1\",\"port\":null}");
         AUTO(strbuf_deinit) StrBuf changed = STRBUF_INIT, removed = STRBUF_INIT;
 
-        /* These bytes mean UTF-16 once their line is the first. */
+        /* Skip UTF-16 byte order marks: they would change the encoding if an edit made their line the first. */
         if (strstr(text, "\xff\xfe") || strstr(text, "\xfe\xff"))
                 return 0;
         check_lines(text);

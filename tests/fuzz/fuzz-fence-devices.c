@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as fence-devices.cfg: an agent gets one action, no secret is shown, and an edit changes only its device. */
+/* Fuzzes fence-devices.cfg. An agent gets one action, no secret is shown, and an edit changes only its own device. */
 #include <assert.h>
 
 #include "modules/fencing/device.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Sources in the mount table, the client's log, and lists of volumes. */
+/* Fuzzes the GlusterFS parsers for sources in the mount table, the client's log, and lists of volumes. */
 #include "glusterfs/texts.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

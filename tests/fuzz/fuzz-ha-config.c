@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Any bytes as resources.cfg, groups.cfg, rules.cfg and the option `ha`, with '|' between them, give a policy that does
- * not contradict itself, and a plan for it.
+ * Fuzzes resources.cfg, groups.cfg, rules.cfg and the option `ha`, which '|' separates in the input. They must always
+ * give a consistent policy, and a plan for that policy.
  */
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The scanner on any bytes: it stays within them, and finds the same items as the parser. */
+/* Fuzzes the JSON scanner. It must stay within the input, and find the same items as the parser. */
 #include <assert.h>
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A struct from any JSON: what is written of it reads as the same struct. */
+/* Fuzzes reading a struct from JSON. Writing and rereading the struct must not change it. */
 #include <assert.h>
 
 #include "../unit/wire/sample-struct.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the relay lets through to libvirtd is one whole message. */
+/* Fuzzes the relay's filter, which may pass only whole messages to libvirtd. */
 #include "wire/protocol/libvirt-rpc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

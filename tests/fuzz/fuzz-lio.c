@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A server's table of LUNs. */
+/* Fuzzes the parser for a LIO server's table of LUNs. */
 #include "zfs/table.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

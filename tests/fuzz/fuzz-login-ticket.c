@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Headers, tickets and the key file from any bytes: only what was signed is valid, and no change to it goes unnoticed.
- */
+/* Fuzzes headers, tickets and the key file. Only a signed ticket is valid, and every change to it is detected. */
 #include <assert.h>
 #include <stdint.h>
 

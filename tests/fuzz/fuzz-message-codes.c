@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any sentence: the values of its code are parts of it, and the result can be sent to another node. */
+/*
+ * Fuzzes the lookup of message codes. The extracted values are parts of the message, and can be sent to another node.
+ */
 #include <assert.h>
 #include <stdint.h>
 

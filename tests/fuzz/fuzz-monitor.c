@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as notifications.cfg, a ledger of alarms, a history file, a status's reason and an event id. */
+/* Fuzzes the parsers for notifications.cfg, the ledger of alarms, history files, status reasons and event ids. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -53,11 +53,11 @@ static json_object *ledger_parse(const char *text, size_t len)
 {
         json_object *record = NULL;
 
-        (void) record_parse(&alarms_record_kind, NULL, text, len, &record); /* a damaged one counts as missing */
+        (void) record_parse(&alarms_record_kind, NULL, text, len, &record); /* a damaged record counts as missing */
         return ledger_from_record(record);
 }
 
-/* What was sent is not due again. */
+/* Checks that a notification that was sent does not become due again. */
 static void check_ledger(const char *text, size_t len)
 {
         static const char config[] = "script: t\n\tpath /a\n";

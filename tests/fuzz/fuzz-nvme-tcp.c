@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* All that a target sends during a discovery. */
+/* Fuzzes the parser for an NVMe/TCP target's answers during a discovery. */
 #include "common-san/portal.c"
 #include "common-san/target.c"
 #include "nvme/tcp.c"

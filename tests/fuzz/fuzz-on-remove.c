@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The storage property `on-volume-remove`. */
+/* Fuzzes the parser for the storage property `on-volume-remove`. */
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Portals that a target announces, and open-iscsi's settings. An accepted portal is a file name that reads as itself.
+/*
+ * Fuzzes the parsers for portals and open-iscsi's settings. An accepted portal is a safe file name, and parses to
+ * itself.
  */
 #include "common-san/portal.c"
 #include "common-san/target.c"
@@ -13,9 +15,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         Portal p, again;
         char value[32];
 
-        if (portal_parse(text, 3260, &p) == 0 &&
-            (strpbrk(p.text, "/,\n ") || portal_parse(p.text, 1, &again) < 0 || !str_eq(p.text, again.text)))
-                abort();
+        if (portal_parse(text, 3260, &p) == 0) {
+                if (strpbrk(p.text, "/,\n ") || portal_parse(p.text, 1, &again) < 0 || !str_eq(p.text, again.text))
+                        abort();
+        }
         if (settings_find(text, "InitiatorName", value, sizeof(value)) && strchr(value, '\n'))
                 abort();
         return 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as QEMU's command line and as a file name. What comes from a command line must be valid JSON. */
+/* Fuzzes the parsers for QEMU's command line and file names. The result for a command line must be valid JSON. */
 #include <assert.h>
 
 #include "wire/qemu-args.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* shadow.cfg and token.cfg from any bytes: a change takes effect, and leaves other names alone. */
+/* Fuzzes shadow.cfg and token.cfg. A change must take effect, and leave the other names' entries unchanged. */
 #include <assert.h>
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* An iSCSI target's answers to SendTargets. */
+/* Fuzzes the parser for an iSCSI target's answers to SendTargets. */
 #include "common-san/portal.c"
 #include "common-san/target.c"
 #include "iscsi/send-targets.c"

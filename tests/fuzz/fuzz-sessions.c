@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The file of sessions from any bytes: what was read is written and read back unchanged. */
+/* Fuzzes the file of sessions. Parsed sessions must survive writing and rereading unchanged. */
 #include <assert.h>
 #include <stdint.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as the sparse stream between two workers: it is read as its records say, and fails where they are wrong. */
+/* Fuzzes the sparse stream between two workers. The reader must follow valid records, and fail at an invalid record. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -13,7 +13,9 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Fills in the first SIZE bytes of the disk, and returns what reading them must return. */
+/*
+ * The reference decoder. Fills the first SIZE bytes of the disk, and returns the result that the real reader must give.
+ */
 static int decode(const uint8_t *data, size_t size, uint8_t *disk)
 {
         for (uint64_t end = 0, record[2]; end < SIZE;) {
@@ -39,7 +41,7 @@ static int decode(const uint8_t *data, size_t size, uint8_t *disk)
         return 0;
 }
 
-/* Like the engine: it skips a piece that is a hole, and reads the others. */
+/* Reads the disk piece by piece and skips holes, as the copy engine does. */
 static int read_pieces(Disk *d, size_t piece, uint8_t *disk)
 {
         int r = 0;

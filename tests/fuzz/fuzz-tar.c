@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Any bytes as a backup: no name that passes leaves the directory, and what is packed again has the same files. */
+/* Fuzzes the reader of backups. No accepted name leaves the directory, and repacking gives the same files. */
 #include <assert.h>
 
 #include "modules/backup/rules.h"

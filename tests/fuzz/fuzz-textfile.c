@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A text file from any bytes: the result is UTF-8, reads as itself again, and its lines cover the file. */
+/* Fuzzes the text file reader. The result must be UTF-8, read back unchanged, and have lines that cover the file. */
 #include <assert.h>
 #include <stdint.h>
 #include <string.h>

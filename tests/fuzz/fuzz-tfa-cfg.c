@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* tfa.cfg and TOTP keys from any bytes: no code works twice, and whoever has a usable factor needs it. */
+/* Fuzzes tfa.cfg and TOTP keys. No code works twice, and a user with a usable second factor must present it. */
 #include <assert.h>
 #include <stdint.h>
 

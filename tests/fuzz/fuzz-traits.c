@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The traits of a plugin from any bytes: what is accepted can be expanded, and is the same when written and read. */
+/* Fuzzes a plugin's traits. Accepted traits can be expanded, and survive writing and rereading unchanged. */
 #include <assert.h>
 #include <errno.h>
 

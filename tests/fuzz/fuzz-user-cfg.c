@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* user.cfg from any bytes: writing it changes nobody's rights, and no token has more than its user. */
+/* Fuzzes user.cfg. Rewriting the file changes nobody's rights, and no token has more rights than its user. */
 #include <assert.h>
 
 #include "access/rights.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record of a volume group: what is read can be written, and reads the same again. */
+/* Fuzzes the record of a volume group. A parsed record must survive writing and rereading unchanged. */
 #include <stdint.h>
 #include <stdlib.h>
 

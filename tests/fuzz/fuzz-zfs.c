@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the commands and the kernel say about datasets and pools. */
+/* Fuzzes the parsers for the output of the ZFS commands and the kernel about datasets and pools. */
 #include "common-zfs/dataset.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -17,7 +17,7 @@ static void replay(const char *path)
         if (!file || fstat(fileno(file), &st) < 0)
                 err(EXIT_FAILURE, "%s", path);
 
-        /* Of the exact size, so that ASan sees a read beyond the end. */
+        /* The buffer has the file's exact size, so that ASan sees a read beyond the end. */
         uint8_t *data = malloc(st.st_size);
 
         if (!data || fread(data, 1, st.st_size, file) != (size_t) st.st_size)
