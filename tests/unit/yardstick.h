@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* How late this machine is, for upper bounds on time: see tests/lib/yardstick.py. A thread measures from the start of
- * the program. */
+/*
+ * Measures how late this machine schedules threads, to widen the tests' time limits (see tests/lib/yardstick.py). A
+ * thread measures from the start of the program.
+ */
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -10,7 +12,7 @@
 #include <time.h>
 
 #define YARDSTICK_PAUSE_MS 20
-#define YARDSTICK_STEPS 6 /* that each may be late in one answer */
+#define YARDSTICK_STEPS 6 /* the number of steps in one answer, each of which may be late */
 
 static _Atomic uint64_t yardstick_due_ms, yardstick_worst_ms;
 
@@ -22,7 +24,7 @@ static inline uint64_t yardstick_now_ms(void)
         return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
 }
 
-/* The round that is under way counts too: the thread may not have run since the machine stood still. */
+/* Returns the worst delay so far. The current round counts too, as the thread may not have run since a stall. */
 static inline uint64_t yardstick_late_ms(void)
 {
         uint64_t due = yardstick_due_ms, worst = yardstick_worst_ms, now = yardstick_now_ms();
@@ -30,7 +32,7 @@ static inline uint64_t yardstick_late_ms(void)
         return due && now > due + worst ? now - due : worst;
 }
 
-/* What a promise of so many milliseconds may become here and now. */
+/* Returns a promised time limit, widened by the delays measured on this machine. */
 static inline uint64_t yardstick_allows_ms(uint64_t promise)
 {
         return promise + YARDSTICK_STEPS * yardstick_late_ms();

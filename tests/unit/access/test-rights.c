@@ -50,7 +50,7 @@ static void deeper_acls_replace_inherited_ones(void **state)
         ANN("acl:1:/nodes/n1:ann@pve:A:", "/nodes/n10", 0);
 }
 
-static void user_heartbeats_groups_and_no_access_heartbeats_roles(void **state)
+static void user_beats_groups_and_no_access_beats_roles(void **state)
 {
         (void) state;
         ANN("acl:1:/:@g1:A:\nacl:1:/:@g2:B:", "/", A | B);
@@ -148,7 +148,7 @@ static Privileges on_guest(const char *text, const char *name, const char *uuid)
         return rights_get(u, "ann@pve", path).all;
 }
 
-/* The file after n1 has seen its guest aa and n2's guest bb under these names. The caller frees it. */
+/* Returns user.cfg after n1 has seen its guest aa and n2's guest bb under these names. The caller frees the text. */
 static char *update(const char *text, char *name_of_aa, char *name_of_bb)
 {
         const Guest guests[] = { { name_of_aa, .uuid = "aa", .node = "n1" },
@@ -200,7 +200,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(deeper_acls_replace_inherited_ones),
-                cmocka_unit_test(user_heartbeats_groups_and_no_access_heartbeats_roles),
+                cmocka_unit_test(user_beats_groups_and_no_access_beats_roles),
                 cmocka_unit_test(pools_add_roles_to_their_members),
                 cmocka_unit_test(tokens_never_exceed_their_user),
                 cmocka_unit_test(disabled_and_expired_callers_are_refused),

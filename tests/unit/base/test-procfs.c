@@ -64,7 +64,7 @@ static void a_result_ends_the_walk(void **state)
 
         (void) state;
         assert_true(fd >= 0);
-        assert_int_equal(procfs_each_file_of(INT_MAX, stop, &n_calls), 0); /* it has ended */
+        assert_int_equal(procfs_each_file_of(INT_MAX, stop, &n_calls), 0); /* a process that no longer exists */
         assert_int_equal(procfs_each_file(stop, &n_calls), 7);
         assert_int_equal(n_calls, 1);
 }

@@ -84,7 +84,7 @@ static void trailing_blanks_are_optional(void **state)
         reads_as(text, strlen(text), 0, "[client.a] \n\tkey = x\t \n  \n");
 }
 
-/* The sample in another encoding, by the C library. */
+/* Converts UTF-8 text to another encoding with iconv, and returns its length. */
 static size_t encode(const char *encoding, const char *text, char *buf, size_t size)
 {
         iconv_t cd = iconv_open(encoding, "UTF-8");
@@ -117,7 +117,7 @@ static void utf16_with_and_without_mark(void **state)
                         assert_ptr_equal(t.text + t.lines[k].offset, t.lines[k].s);
                 textfile_deinit(&t);
         }
-        /* Cut in the middle of a character, and half a pair: U+FFFD, the rest is read. */
+        /* A truncated character and half a surrogate pair become U+FFFD, and the rest is still read. */
         reads_as("\xff\xfe"
                  "a\0b",
                  5, 0, "a\xef\xbf\xbd\n");

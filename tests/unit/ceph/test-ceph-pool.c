@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A new Ceph pool with a storage on it: both or neither, whatever fails and whenever it is cut off. */
+/* Tests that a Ceph pool and its storage are created together or not at all, at any failure or interruption. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -40,7 +40,7 @@ static bool is_file(const char *name)
         return access(path, F_OK) == 0;
 }
 
-/* What the action leaves: the note if its caller has more to do, and the user's key. */
+/* Fakes the plugin's action. It leaves the user's key, and the file *.creating if the caller has more to do. */
 int __wrap_job_act_here(Job *j, const ActionCall *action, json_object **ret, struct storaged_error *err);
 int __wrap_job_act_here(Job *j, const ActionCall *action, json_object **ret, struct storaged_error *err)
 {
@@ -125,7 +125,7 @@ static void erasure_coded(void **state)
         assert_false(is_file("kube.creating"));
 }
 
-/* The next create of that name finds the note and removes what is left. */
+/* If the undo fails, the file *.creating stays, so that the next create of that name removes the leftovers. */
 static void undo_refused(void **state)
 {
         (void) state;
@@ -145,7 +145,7 @@ static void storage_exists(void **state)
         assert_null(play->calls.data);
 }
 
-/* A stopped task has made both or neither. */
+/* Checks that a stopped task has created both the pool and the storage, or neither. */
 static void check_stopped(Core *c)
 {
         bool is_defined = strstr(play->calls.data, "\nadd ");
@@ -157,7 +157,7 @@ static void check_stopped(Core *c)
         assert_false(is_file("kube.creating"));
 }
 
-/* storaged ends: nothing more can be changed, and the note stays unless the storage is defined. */
+/* Checks that a shutdown of storaged undoes nothing, and keeps the file *.creating unless the storage is defined. */
 static void check_end(Core *c)
 {
         (void) c;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* clusterfs/db: who may commit while the log is carried over. */
+/* Tests that clusterfs/db never commits while a checkpoint restarts SQLite's write-ahead log. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -28,7 +28,7 @@ int __wrap_db_batch_write(Db *db, const Batch *b)
 
         is_committing = true;
         r = __real_db_batch_write(db, b);
-        (void) usleep(200); /* so that whoever does not wait meets it */
+        (void) usleep(200); /* lengthens the commit, so that a checkpoint that does not wait overlaps it */
         is_committing = false;
         return r;
 }
@@ -40,7 +40,7 @@ int __wrap_sqlite3_wal_checkpoint_v2(sqlite3 *sql, const char *name, int mode, i
         int r;
 
         if (mode == SQLITE_CHECKPOINT_PASSIVE)
-                return SQLITE_OK; /* carries nothing over: the log grows until it is ended */
+                return SQLITE_OK; /* skips passive checkpoints, so that the log grows until it is restarted */
         has_met = has_met || is_committing;
         r = __real_sqlite3_wal_checkpoint_v2(sql, name, mode, ret_log, ret_done);
         has_met = has_met || is_committing;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* clusterfs/strangers: who is kept out of a term. */
+/* Tests which foreign or removed nodes clusterfs keeps out of a term. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +9,9 @@
 
 #include "clusterfs/engine/foreign-nodes.h"
 
-/* id: 'A' is confirmed, 'a' is the same but proposed, 0 is none. */
+/*
+ * Builds a member's state. The cluster `id` is confirmed if it is a capital, proposed if lower case, and absent if 0.
+ */
 static MemberState member(uint32_t nodeid, uint64_t term, char id, const char *removed)
 {
         MemberState s = { .nodeid = nodeid, .last = { .term = term, .nonce = term }, .has_identity = true };
@@ -20,7 +22,10 @@ static MemberState member(uint32_t nodeid, uint64_t term, char id, const char *r
         return s;
 }
 
-/* One letter for each member, in every rotation; NULL: no decision. */
+/*
+ * Checks the verdicts in every rotation of the members. `want` has a letter for each member, or is NULL for no
+ * decision.
+ */
 static void expect(const char *want, MemberState a, MemberState b, MemberState c)
 {
         const MemberState states[] = { a, b, c, a, b };

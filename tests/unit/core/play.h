@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Jobs with played answers. The test replaces what its job calls by `__wrap_` functions; each hands its callback to
- * play_reply(), which notes the call and answers from the event loop, or lets it fail. play_cuts() repeats the job and
- * cuts it off once at every wait: before the answer, which then comes late, and after it.
+ * Runs jobs against fake answers. A test replaces the functions that its job calls by `__wrap_` functions. Each passes
+ * its callback to play_reply(), which records the call, and answers or fails it from the event loop. play_cuts()
+ * repeats the job, and interrupts it once at every wait: before the answer, which then comes late, and after it.
  *
- * The test includes cmocka before this. A `__wrap_` function may run on a job's stack, so it must not assert.
+ * Include cmocka before this header. A `__wrap_` function may run on a job's stack, so it must not assert.
  */
 #include <stdarg.h>
 #include <stdlib.h>
@@ -38,17 +38,17 @@ typedef struct Play {
         Core core;
         StrBuf calls;              /* a line for each call */
         const char *fails[3];      /* calls whose line begins like one of these fail with "played" */
-        int fail_code;             /* 0: -EIO */
+        int fail_code;             /* the error of a failing call; 0 means -EIO */
         unsigned fail_at, n_calls; /* the call of play_step() that fails, counted from 1 */
         enum play_cut cut;
-        unsigned cut_at, n_waits; /* the wait at which it is cut off, counted from 1 */
+        unsigned cut_at, n_waits; /* the wait at which the job is interrupted, counted from 1 */
         unsigned n_replies;
-        int code; /* of the job's end */
+        int code; /* the job's result */
         char text[STORAGED_ERROR_TEXT], upid[256];
         json_object *result;
 } Play;
 
-static Play *play; /* of the test that runs */
+static Play *play; /* the state of the current test */
 
 /* --- the job is cut off */
 
@@ -67,7 +67,7 @@ static bool play_is_cut_here(void)
         return ++play->n_waits == play->cut_at && play->cut != PLAY_WHOLE;
 }
 
-/* storage.cfg is read anew, so that valgrind and ASan find a job that still uses the old one. */
+/* Reloads storage.cfg after each wait, so that valgrind and ASan catch a job that still uses the old configuration. */
 static void play_waited(Core *c)
 {
         c->config->digest[0] = '\0';
@@ -96,7 +96,7 @@ typedef struct Played {
         void *userdata;
 } Played;
 
-/* Each turn comes when nothing else is left to do, so a job that is cut off has ended before its answer comes. */
+/* Delivers a fake answer when the event loop is idle, so that an interrupted job has ended before its answer comes. */
 static int play_on_turn(sd_event_source *source, void *userdata)
 {
         Played *p = userdata;
@@ -113,7 +113,7 @@ static int play_on_turn(sd_event_source *source, void *userdata)
         return 0;
 }
 
-/* `json` is the answer, or NULL; the rest is the line for the call. */
+/* Records a call as the line `fmt`, and answers it later with `json`, which may be NULL. */
 static inline __attribute__((format(printf, 4, 5))) void play_reply(reply_fn fn, void *userdata, const char *json,
                                                                     const char *fmt, ...)
 {
@@ -122,7 +122,9 @@ static inline __attribute__((format(printf, 4, 5))) void play_reply(reply_fn fn,
         va_list ap;
 
         va_start(ap, fmt);
-        if (!p || str_vprintf(&line, fmt, ap) < 0 || (json && json_parse(json, strlen(json), &p->data) < 0))
+        if (!p || str_vprintf(&line, fmt, ap) < 0)
+                abort();
+        if (json && json_parse(json, strlen(json), &p->data) < 0)
                 abort();
         va_end(ap);
         strbuf_addf(&play->calls, "%s\n", line);
@@ -189,8 +191,8 @@ static void play_on_end(void *userdata, const Reply *reply, const struct storage
 }
 
 /*
- * `begin` starts the job with play_on_end() as its callback. For a task, `text` is its exit status and `result` its
- * result. May be called again.
+ * Runs a job to its end. `begin` starts the job with play_on_end() as its callback. For a task, play->text gets the
+ * exit status, and play->result the result. A test may call this repeatedly.
  */
 static inline void play_run(void (*begin)(Core *c))
 {
@@ -207,7 +209,7 @@ static inline void play_run(void (*begin)(Core *c))
                 jobs_end(c);
         assert_int_equal(c->n_jobs, 0);
         assert_int_equal(play->n_replies, 1);
-        while (sd_event_run(c->event, 0) > 0) /* late answers */
+        while (sd_event_run(c->event, 0) > 0) /* delivers late answers */
                 ;
         if (!play->upid[0])
                 return;
@@ -304,8 +306,8 @@ static int play_teardown(void **state)
 }
 
 /*
- * Runs the job again and again, each time with a core of its own and cut off one wait later, until none is left, and
- * calls `check` after each run. Returns how many waits there are. `prepare` sets the core up, or NULL.
+ * Runs the job once for each of its waits, on a new core, and interrupts it at that wait. Calls `check` after each run,
+ * and returns the number of waits. `prepare` sets the core up, and may be NULL.
  */
 static inline unsigned play_cuts(enum play_cut cut, void (*prepare)(Core *c), void (*begin)(Core *c),
                                  void (*check)(Core *c))

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Storages for jobs with played answers (play.h): the types `dir` and `lvm` have plugins, as far as the schema knows.
- */
+/* Storages for the tests that use play.h. The plugins of the types `dir` and `lvm` exist only in the schema. */
 #include "tests/unit/core/play.h"
 
 static void add_type(Schema *schema, const char *text)
@@ -15,7 +14,7 @@ static void add_type(Schema *schema, const char *text)
         }
 }
 
-/* s1, s2: files; vg: volumes of LVM; own: files, on node n2 alone; all: files, on all nodes. */
+/* Defines the directory storages s1, s2, own (only on n2) and all (shared), and the LVM storage vg. */
 static void prepare_storages(Core *c)
 {
         static const char dir[] =

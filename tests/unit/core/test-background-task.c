@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Duties: what wakes them, and when they run again. The test fires their timers, so it never waits for one. */
+/* Tests what wakes background tasks, and when they run again. The test fires their timers itself, so it never waits. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,16 +20,16 @@
 #define NEVER UINT64_MAX
 
 static struct {
-        int result;         /* of the next run */
-        const char *reason; /* if that is an error */
+        int result;         /* what the next run returns */
+        const char *reason; /* the message, if `result` is an error */
         bool waits;         /* a run waits until the test ends `call` */
         JobCall *call;
-        sd_event_source **timer; /* that was armed last */
+        sd_event_source **timer; /* the timer that was armed last */
         unsigned n_runs, n_done, n_freed, n_events;
-        const char *path; /* of the last event */
+        const char *path; /* the path in the last event */
         StrBuf log;
         uint64_t now_usec;  /* if it is set, the clock stands still at this time */
-        uint64_t wait_usec; /* for which the last timer was armed */
+        uint64_t wait_usec; /* the delay for which the last timer was armed */
 } seen;
 
 int __real_clock_gettime(clockid_t id, struct timespec *ret);
@@ -76,7 +76,9 @@ static int run(Job *j, void *data, struct storaged_error *err)
                 seen.call = job_call_new(j, err, "waiting for the test");
                 r = job_call_wait(seen.call, NULL, NULL, NULL, err);
         }
-        return r < 0 ? r : seen.result < 0 ? error_set(err, seen.result, "%s", seen.reason) : seen.result;
+        if (r < 0)
+                return r;
+        return seen.result < 0 ? error_set(err, seen.result, "%s", seen.reason) : seen.result;
 }
 
 static void on_done(Core *c);
@@ -199,7 +201,7 @@ static void its_own_function_gets_each_event_once_instead(void **state)
         assert_string_equal(seen.path, "ab");
 }
 
-static void the_earliest_requested_target_wins(void **state)
+static void the_earliest_requested_time_wins(void **state)
 {
         (void) state;
         background_task_schedule(&play->core, &background_task, 3 * HOUR_USEC);
@@ -226,7 +228,7 @@ static void wakeups_during_a_run_lead_to_one_more(void **state)
         }
         background_task_begin(&play->core, &background_task);
         assert_int_equal(settle(), 1);
-        seen.result = -EIO; /* no pause after it */
+        seen.result = -EIO; /* a pending wakeup skips the pause after this failure */
         end_run();
         assert_int_equal(seen.n_runs, 2);
         seen.result = 0;
@@ -236,7 +238,7 @@ static void wakeups_during_a_run_lead_to_one_more(void **state)
         assert_int_equal(hours_until_due(), NEVER);
 }
 
-/* Plays one run, and returns how many ms the next one has to wait. They have passed then. */
+/* Simulates one run, and returns how many ms the next run must wait. Advances the clock past that wait. */
 static uint64_t rest_after(const BackgroundTask *d, uint64_t run_ms)
 {
         background_task_begin(&play->core, d);
@@ -277,7 +279,7 @@ static void a_delay_and_a_period(void **state)
         assert_int_equal(hours_until_due(), 1);
         let_time_pass();
         assert_int_equal(hours_until_due(), 2);
-        seen.result = -EIO; /* it has no pauses of its own */
+        seen.result = -EIO; /* the task has no retry delay, so its period applies */
         let_time_pass();
         assert_int_equal(hours_until_due(), 2);
         assert_string_equal(play->calls.data, "try n1\ntry n1\n");
@@ -300,7 +302,7 @@ static void check_pauses_grow(int result)
         assert_int_equal(hours_until_due(), 5);
         let_time_pass();
         assert_int_equal(hours_until_due(), 1);
-        seen.result = 1; /* the answer of some module */
+        seen.result = 1; /* a positive result counts as success */
         let_time_pass();
         assert_int_equal(hours_until_due(), NEVER);
         assert_int_equal(background_task_get_pause(&play->core, &background_task), 0);
@@ -400,7 +402,7 @@ static void a_reason_is_logged_once_while_it_lasts(void **state)
         assert_string_equal(seen.log.data, "can't try it: a\ncan't try it: b\ncan't try it: b\n");
 }
 
-/* --- one for each object */
+/* --- one background task for each object */
 
 static void free_data(void *data)
 {
@@ -432,7 +434,7 @@ static void each_object_is_repeated_until_it_is_done(void **state)
         assert_int_equal(seen.n_freed, 3);
 }
 
-/* --- the end */
+/* --- shutdown */
 
 static void nothing_runs_once_storaged_ends(void **state)
 {
@@ -461,7 +463,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 TEST(only_its_own_events_wake_it),
                 TEST(its_own_function_gets_each_event_once_instead),
-                TEST(the_earliest_requested_target_wins),
+                TEST(the_earliest_requested_time_wins),
                 TEST(wakeups_during_a_run_lead_to_one_more),
                 TEST(a_paced_background_task_rests_only_in_a_long_burst),
                 TEST(a_delay_and_a_period),

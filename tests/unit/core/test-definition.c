@@ -138,7 +138,7 @@ static void add(void **state)
         assert_non_null(strstr(json_text(json_get(play->result, "warnings")), "it is away"));
 }
 
-/* Also one that is not used on this node keeps its key. */
+/* A storage keeps its key even if it is not used on this node. */
 static void add_disabled(void **state)
 {
         (void) state;

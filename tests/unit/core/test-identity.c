@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which worker says what a storage reaches, and when the storage is activated and deactivated for it. */
+/* Tests which worker reports a storage's identity, and when the storage is activated and deactivated for that. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -99,7 +99,7 @@ static void given(void **state)
             "a worker: identify none, activated\n");
 }
 
-/* Also if the mark could not be removed. */
+/* A rejected new storage is deactivated, even if its probe file could not be removed. */
 static void given_and_not_accepted(void **state)
 {
         (void) state;
@@ -109,7 +109,7 @@ static void given_and_not_accepted(void **state)
         assert_int_equal(play->code, -EIO);
 }
 
-/* A change that is not accepted leaves the storage as it is in use. */
+/* A rejected change does not deactivate the existing storage. */
 static void changed_and_not_accepted(void **state)
 {
         (void) state;

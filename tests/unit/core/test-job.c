@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #if defined(__SANITIZE_ADDRESS__)
-#define RUNNING_ON_VALGRIND 1 /* gdb can't follow its swapcontext(3), either */
+#define RUNNING_ON_VALGRIND 1 /* gdb can't follow ASan's swapcontext(3) either */
 #elif __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
 #else
@@ -30,11 +30,11 @@ typedef int (*run_fn)(Job *j, void *data, json_object **ret, struct storaged_err
 /* What the jobs of a test have done. */
 static struct {
         unsigned n_replies, n_freed, n_cleaned, n_undone;
-        JobCall *call; /* one that the test answers */
-        sem_t thread;  /* work in a thread waits for it */
+        JobCall *call; /* the call that the test answers */
+        sem_t thread;  /* blocks the work in the I/O thread until the test posts it */
 } seen;
 
-static unsigned fail_at; /* this allocation fails, counted down to 1; 0: none */
+static unsigned fail_at; /* counts down to the allocation that fails; 0 if none fails */
 
 static bool is_out_of_memory(void)
 {
@@ -107,7 +107,7 @@ static void loop_until(unsigned n_freed)
         assert_int_equal(seen.n_freed, n_freed);
 }
 
-/* Until nothing is left to be done at once. */
+/* Runs the event loop until it is idle. */
 static void loop_idle(void)
 {
         while (sd_event_run(play->core.event, 20 * USEC_PER_MSEC) > 0)
@@ -121,7 +121,7 @@ static void stop(const char *upid)
         assert_int_equal(task_store_stop(play->core.tasks, upid, &err), 0);
 }
 
-/* A member of the task's status, as text; "" if it is absent. */
+/* Checks a member of the task's status as text. An absent member counts as "". */
 static void assert_status(const char *key, const char *expected)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -168,7 +168,9 @@ static int part_fails(Job *j, void *data, struct storaged_error *err)
         int r = job_sleep(j, USEC_PER_MSEC, err);
 
         (void) data;
-        return r < 0 ? r : error_set(err, -EIO, "this part is broken");
+        if (r < 0)
+                return r;
+        return error_set(err, -EIO, "this part is broken");
 }
 
 static int run_both(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -255,7 +257,7 @@ static void two_at_a_time(void **state)
 {
         (void) state;
         begin(run_both, NULL, false);
-        assert_int_equal(seen.n_replies, 0); /* never before job_begin() returns */
+        assert_int_equal(seen.n_replies, 0); /* no reply comes before job_begin() returns */
         loop_until(1);
         assert_int_equal(play->code, 0);
         begin(run_both_broken, NULL, false);
@@ -278,7 +280,10 @@ static int visit(Job *j, size_t i, void *data, struct storaged_error *err)
         if (++k->n_inside > k->n_most)
                 k->n_most = k->n_inside;
         k->visits[i]++;
-        r = i == k->broken ? part_fails(j, NULL, err) : (k->broken < 7 ? part_long : part_short)(j, NULL, err);
+        if (i == k->broken)
+                r = part_fails(j, NULL, err);
+        else
+                r = (k->broken < 7 ? part_long : part_short)(j, NULL, err);
         k->n_inside--;
         return r;
 }
@@ -397,10 +402,10 @@ static void late_answer(void **state)
         loop_until(1);
         job_call_on_log(seen.call, LOG_INFO, "late");
         job_call_on_progress(seen.call, 1, 2);
-        job_call_done(seen.call, NULL, NULL); /* frees it, which valgrind and ASan check */
+        job_call_done(seen.call, NULL, NULL); /* frees the call, which valgrind and ASan check */
 }
 
-/* A change under way is waited for, whoever stops the task. */
+/* A stopped task still waits for a change that is in progress. */
 static void change_is_followed(void **state)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -483,7 +488,7 @@ static void end_of_storaged(void **state)
         }
         loop_idle();
         assert_int_equal(seen.n_replies, 0);
-        begin(run_long, NULL, false); /* has not begun when the end comes */
+        begin(run_long, NULL, false); /* this job has not started when storaged stops */
         c->is_stopping = true;
         jobs_end(c);
         assert_int_equal(seen.n_replies, 13);
@@ -598,7 +603,8 @@ int main(void)
                 cmocka_unit_test_setup_teardown(too_many, setup, teardown),
                 cmocka_unit_test_setup_teardown(out_of_memory, setup, teardown),
                 cmocka_unit_test_setup_teardown(gdb_shows_waiting_jobs, setup, teardown),
-                cmocka_unit_test_setup_teardown(work_in_a_thread, setup, teardown), /* the guard stays */
+                /* last: the I/O timeout stays set */
+                cmocka_unit_test_setup_teardown(work_in_a_thread, setup, teardown),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

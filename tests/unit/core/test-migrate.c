@@ -18,12 +18,12 @@
 #define ABORT(n) "abort " DISK(n) " to n2\n"
 
 static MigrateCall call;
-static const char *renewed;                           /* the volume whose ticket was there */
-static const char *tickets[4];                        /* of the recovery */
+static const char *renewed;                           /* the volume that already had a ticket */
+static const char *tickets[4];                        /* the volumes whose tickets the recovery finds */
 static const char *waits;                             /* the volume whose ticket asks nothing of this node */
-static enum { LOOK_WELL, LOOK_FAILS, LOOK_NEWS } how; /* the recovery reads the tickets */
+static enum { LOOK_WELL, LOOK_FAILS, LOOK_NEWS } how; /* what happens when the recovery reads the tickets */
 
-/* --- what it calls */
+/* --- fakes for the functions that a migration calls */
 
 void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdata);
 void __wrap_volume_call(Core *c, const VolumeCall *v, reply_fn fn, void *userdata)
@@ -92,8 +92,9 @@ static void prepare(Core *c)
 
         prepare_storages(c);
         if (str_printf(&dir, "%s/nodes/n1/qemu-server", c->paths.cluster) < 0 ||
-            str_printf(&path, "%s/100.conf", dir) < 0 || fs_mkdir_p(dir, 0755) < 0 ||
-            fs_write_atomic(path, conf, strlen(conf), 0644) < 0)
+            str_printf(&path, "%s/100.conf", dir) < 0)
+                abort();
+        if (fs_mkdir_p(dir, 0755) < 0 || fs_write_atomic(path, conf, strlen(conf), 0644) < 0)
                 abort();
 }
 
@@ -137,7 +138,7 @@ static void one_volume(void **state)
 {
         (void) state;
         call = (MigrateCall) { .op = MIGRATE_COMMIT, .volume = "s1:100/vm-100-disk-9.raw" };
-        run("commit s1:100/vm-100-disk-9.raw to -\n", ""); /* whether it is shared is not decided here */
+        run("commit s1:100/vm-100-disk-9.raw to -\n", ""); /* a named volume is passed on, shared or not */
         assert_int_equal(json_object_array_length(play->result), 1);
 }
 
@@ -172,7 +173,7 @@ static void failed_commit(void **state)
         run("commit " DISK("0") " to n2\n", "played");
 }
 
-/* storaged ends: what is prepared stays, its ticket says how to go on. */
+/* Checks that a shutdown of storaged aborts no prepared volume, whose ticket says how to continue. */
 static void check_end(Core *c)
 {
         (void) c;
@@ -189,7 +190,7 @@ static void cut_off_at_every_wait(void **state)
 
 /* --- the recovery */
 
-/* Until it waits for its timer. */
+/* Runs the recovery until it waits for its timer, and compares its calls. */
 static void recover(const char *calls)
 {
         Core *c = &play->core;
@@ -208,7 +209,7 @@ static void recover(const char *calls)
 
 static int teardown(void **state)
 {
-        while (sd_event_run(play->core.event, 0) > 0) /* late answers */
+        while (sd_event_run(play->core.event, 0) > 0) /* delivers late answers */
                 ;
         play->core.recovery = recovery_free(play->core.recovery);
         return play_teardown(state);
@@ -260,7 +261,7 @@ static void looks_again_later(void **state)
         assert_string_equal(play->calls.data, RECOVER("0"));
 }
 
-/* While it reads the tickets, before and after the first answer. */
+/* Interrupts the recovery while it reads the tickets, and before and after the first answer. */
 static void recovery_cut_off(void **state)
 {
         for (unsigned at = 1; at <= 5; at++) {

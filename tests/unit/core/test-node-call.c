@@ -77,7 +77,7 @@ void __wrap_job_progress(const Job *j, uint64_t done, uint64_t total)
 static int setup(void **state)
 {
         (void) play_setup(state);
-        play->core.links = (Links *) play; /* there are some */
+        play->core.links = (Links *) play; /* a dummy, which only must not be NULL */
         task = (NodeTask) { "n2", "U:1" };
         how = (TaskFollow) { 0 };
         strbuf_adds(&shown, "");
@@ -295,8 +295,15 @@ static void on_cancel(void *t)
 
 static int run_stop(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
+        int r = job_task_stop(j, &task, err);
+
         (void) data, (void) ret;
-        return job_task_stop(j, &task, err) ?: job_task_wait(j, &task, err) ?: job_task_status(j, &task, &status, err);
+        if (r != 0)
+                return r;
+        r = job_task_wait(j, &task, err);
+        if (r != 0)
+                return r;
+        return job_task_status(j, &task, &status, err);
 }
 
 /* The user has no rights, and does not even exist: the request that started a job is what gets checked. */

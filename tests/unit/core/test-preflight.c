@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Do all nodes reach the same storage? Three nodes are played, of which n1 is this one. */
+/* Tests the check that all nodes reach the same storage. Of the three fake nodes, n1 is the local node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,9 +16,9 @@
 
 static Member members[3];
 static bool is_new;
-static const char *other_id; /* of the storage that n3 reaches */
-static const char *no_mark;  /* the node that does not find it */
-static unsigned n_busy;      /* answers of n2 until it can be asked */
+static const char *other_id; /* the identity of the storage that n3 reaches */
+static const char *no_mark;  /* the node that does not find the probe file */
+static unsigned n_busy;      /* how many times n2 answers that it is busy */
 static unsigned busy_status;
 
 const Member *__wrap_membership_get_members(const Membership *m, size_t *ret_n);
@@ -53,7 +53,7 @@ static void answer(reply_fn fn, void *userdata, const char *node, const char *ma
         play_reply(fn, userdata, text, "%s %s%s", node, mark, more);
 }
 
-/* This node. */
+/* Fakes the local node's answer. */
 void __wrap_identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata);
 void __wrap_identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *userdata)
 {
@@ -61,7 +61,7 @@ void __wrap_identity_tell(Core *c, const IdentityCall *call, reply_fn fn, void *
         answer(fn, userdata, "n1", call->mark, call->is_undone ? " undo" : "");
 }
 
-/* The others. */
+/* A pending request to another node. */
 typedef struct Asked {
         link_fn fn;
         void *userdata;
@@ -72,13 +72,14 @@ static void on_answer(void *userdata, const Reply *reply, const struct storaged_
 {
         AUTO(freep) Asked *a = userdata;
         AUTO_JSON *body = json_object_new_object();
+        const int status = err ? 500 : 200;
         const char *text;
 
         if (!err)
                 (void) json_add(body, "data", json_object_get(reply->data));
         (void) json_add_string(body, "message", err ? err->text : NULL);
         text = json_text(body);
-        a->fn(a->userdata, a->is_busy ? (int) busy_status : err ? 500 : 200, text, strlen(text), NULL);
+        a->fn(a->userdata, a->is_busy ? (int) busy_status : status, text, strlen(text), NULL);
 }
 
 int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userdata, struct storaged_error *err);
@@ -104,7 +105,7 @@ static void prepare(Core *c)
                 members[i] = (Member) { .id = (uint32_t) i + 1, .is_online = true, .is_local = i == 0 };
                 (void) snprintf(members[i].name, sizeof(members[i].name), "%s", names[i]);
         }
-        c->links = (Links *) &members; /* only passed on */
+        c->links = (Links *) &members; /* a dummy, which is never dereferenced */
         is_new = false;
         other_id = "1";
         no_mark = NULL;
@@ -134,7 +135,7 @@ static void begin(Core *c)
                   NULL);
 }
 
-/* The states of n1, n2 and n3, in the order of the rows. */
+/* Runs the check, and compares its calls, its result, and the nodes' `states` in the order of the rows. */
 static void run(const char *calls, int code, const char *states)
 {
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
@@ -218,7 +219,7 @@ static void other_refused(void **state)
         run("n1 write\nn2 look\nn3 look\nn1 remove undo\n", -EHOSTUNREACH, "n1 same, n2 unreachable, n3 same");
 }
 
-/* 503: its storaged is just starting. 504: the storage did not answer it, which is asked once more, not twice. */
+/* A node is asked again after 503 (its storaged is starting), but only once after 504 (its storage did not answer). */
 static void asked_again(void **state)
 {
         (void) state;
@@ -245,7 +246,7 @@ static void prepare_new(Core *c)
         is_new = true;
 }
 
-/* A mark that stays is no failure: the plugin removes it later. */
+/* A leftover probe file is not a failure, because the plugin removes it later. */
 static void check_end(Core *c)
 {
         (void) c;

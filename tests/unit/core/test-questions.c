@@ -77,7 +77,9 @@ static int list_summaries(Job *j, void *data, json_object **ret, struct storaged
         int r = job_list_luns(j, 0, NULL, true, &text, err);
 
         (void) data;
-        return r < 0 ? r : json_parse(text.data, text.len, ret);
+        if (r < 0)
+                return r;
+        return json_parse(text.data, text.len, ret);
 }
 
 static void summary(Core *c)

@@ -14,7 +14,7 @@
 #define UNNAMED_DISK "{'id': 'a'}" /* without a WWID, or as release 0.4 answers */
 #define FAILS "null"
 
-/* `second` NULL: there is only one node. */
+/* Judges the answers of two nodes, or of one node if `second` is NULL. */
 static Sharing judge(const char *first, const char *second)
 {
         NodeAnswer items[] = { { .node = "n1", .data = json_tokener_parse(first) },

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Walks the table of every procedure with played steps, and lets it fail or crash at each save, fault point, step and
- * undo. What the real steps do is tested with their rooms.
+ * Walks the table of every procedure with fake steps, and lets it fail or crash at each save, fault point, step and
+ * undo. The real steps are tested with their modules.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,7 +25,7 @@
 /* Stored journals have these names, so they must stay. `!` marks the point of no return. */
 static const struct {
         const Procedure *procedure;
-        const char *names; /* NULL: it has no journal */
+        const char *names; /* NULL if the procedure has no journal */
 } procedures[] = {
         { &create_procedure, "adopt stop install start sync !publish certify" },
         { &isolate_way_back },
@@ -48,7 +48,7 @@ static const char *journal, *skipped;
 int __wrap_fault_point(const char *name);
 int __wrap_fault_point(const char *name)
 {
-        return played.steps ? play_step(NULL, "fault %s", name) : 0; /* not while the core is set up */
+        return played.steps ? play_step(NULL, "fault %s", name) : 0; /* inactive during the core's setup */
 }
 
 static int do_step(Job *j, void *data, struct storaged_error *err)
@@ -77,7 +77,7 @@ static bool is_skipped(const StepRun *r)
         return str_eq(r->step->name, skipped);
 }
 
-/* The same table and fault points, with played functions. */
+/* Copies a procedure's table and fault points, and replaces its functions by fakes. */
 static void imitate(const Procedure *real)
 {
         size_t n = 0;
@@ -146,7 +146,7 @@ static void script_run(Script *s, const Step *step)
         }
 }
 
-/* False: it is past the point of no return. */
+/* Adds the expected calls of an undo. Returns false if `from` is past the point of no return. */
 static bool script_undo(Script *s, const Step *from)
 {
         for (const Step *step = steps; step <= from; step++)
@@ -186,7 +186,10 @@ static void check_undo(const Step *failed)
         }
 }
 
-/* After a crash only the journal is left. It names the step that was cut off, or the one before if its save was. */
+/*
+ * Checks resuming after a crash. The journal names the interrupted step, or the previous step if saving was
+ * interrupted.
+ */
 static void check_resume(const Step *cut, bool was_saving)
 {
         AUTO(script_deinit) Script s = { 0 };
@@ -198,7 +201,7 @@ static void check_resume(const Step *cut, bool was_saving)
         assert_played(&s, s.lines.n);
 }
 
-/* From `first` to the end, or to the next step that waits. */
+/* Checks the steps from `first` to the end, or to the next step that waits, with a failure at each call. */
 static void check_stretch(const Step *first)
 {
         AUTO(script_deinit) Script s = { 0 };

@@ -27,13 +27,16 @@ static int add_plugin(const char *name, const char *more, struct storaged_error 
 {
         AUTO(freep) char *text = NULL;
         AUTO_JSON *o = NULL;
+        int r = str_printf(&text,
+                           "{\"abi\":1,\"name\":\"%s\",\"naming\":\"lvm\",\"sharing\":\"flag\","
+                           "\"contents\":[\"images\"],"
+                           "\"default-contents\":[\"images\"],\"formats\":[\"raw\"],\"default-format\":\"raw\","
+                           "\"properties\":[{\"name\":\"path\",\"type\":\"standard\"}]%s}",
+                           name, more);
 
-        return str_printf(&text,
-                          "{\"abi\":1,\"name\":\"%s\",\"naming\":\"lvm\",\"sharing\":\"flag\",\"contents\":[\"images\"],"
-                          "\"default-contents\":[\"images\"],\"formats\":[\"raw\"],\"default-format\":\"raw\","
-                          "\"properties\":[{\"name\":\"path\",\"type\":\"standard\"}]%s}",
-                          name, more)
-                       ?: json_parse(text, strlen(text), &o) ?: schema_add_plugin(schema, "/p.so", o, err);
+        assert_int_equal(r, 0);
+        assert_int_equal(json_parse(text, strlen(text), &o), 0);
+        return schema_add_plugin(schema, "/p.so", o, err);
 }
 
 static int setup(void **state)
@@ -43,8 +46,10 @@ static int setup(void **state)
         struct storaged_error err = STORAGED_ERROR_INIT;
 
         (void) state;
-        return schema_new(&schema) ?: add_plugin("silent", "", &err) ?: add_plugin("future", future, &err)
-                ?: config_parse(schema, storages, strlen(storages), &config);
+        assert_int_equal(schema_new(&schema), 0);
+        assert_int_equal(add_plugin("silent", "", &err), 0);
+        assert_int_equal(add_plugin("future", future, &err), 0);
+        return config_parse(schema, storages, strlen(storages), &config);
 }
 
 static int teardown(void **state)
@@ -140,7 +145,7 @@ static void members_beyond_the_declared_size_are_not_read(void **state)
         assert_string_equal(b.data, "{\"flags\":[\"luns\"],\"location\":\"/a\"}");
 }
 
-/* So a node gives the same answers with the plugin and without it. */
+/* The plugins declare the traits of the built-in table, so a node answers the same with and without a plugin. */
 static void our_plugins_agree_with_the_table(void **state)
 {
         static const char *const types[] = { "cephfs", "cifs", "dir", "lvm", "lvmthin", "nfs", "rbd" };
@@ -159,10 +164,10 @@ static void our_plugins_agree_with_the_table(void **state)
                 assert_int_equal(str_printf(&daemon, "%s/storaged", build), 0);
                 spec.argv = (const char *const[]) { daemon, "--dump-plugin", types[i], NULL };
                 assert_int_equal(proc_run(&spec, &result, NULL), 0);
-                text = strchr(result.out, '\n') ?: ""; /* after the plugin's path */
+                text = strchr(result.out, '\n') ?: ""; /* skips the line with the plugin's path */
                 assert_int_equal(json_parse(text, strlen(text), &declared), 0);
                 known.size = sizeof(known);
-                known.flags |= STORAGED_TRAIT_HOST_STREAMS; /* of the code: an older plugin must not inherit it */
+                known.flags |= STORAGED_TRAIT_HOST_STREAMS; /* not in the table, or older plugins would inherit it */
                 if (strstr(text, "volume-locks"))
                         known.flags |= STORAGED_TRAIT_VOLUME_LOCKS;
                 if ((known.flags & STORAGED_TRAIT_CONTENT_DIRS) || str_eq(types[i], "lvm") || str_eq(types[i], "rbd"))

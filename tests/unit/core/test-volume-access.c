@@ -23,7 +23,10 @@ static unsigned pick(unsigned *number, unsigned base)
         return digit;
 }
 
-/* The nodes are alike, so a ticket is always from n1 to n2. False: that number is beyond the last state. */
+/*
+ * Sets up state number `n`, or returns false if there is none. The nodes are alike, so a ticket is always from n1 to
+ * n2.
+ */
 static bool set_state(unsigned n)
 {
         static const Lease leases[] = {
@@ -81,10 +84,11 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
 {
         bool starts = intent == TO_RUN || intent == TO_TAKE_OVER;
         bool changes = intent == TO_CHANGE || intent == TO_CHANGE_LIVE;
+        bool needs_lease = starts || intent == TO_RESUME || intent == TO_GROW || intent == TO_CHANGE_LIVE;
         unsigned voided = volume_access_get_voided(&(VolumeAccess) { intent, node });
 
         check_new_holder(intent, node, step);
-        if (step == ACCESS_GRANT && (starts || intent == TO_RESUME || intent == TO_GROW || intent == TO_CHANGE_LIVE))
+        if (step == ACCESS_GRANT && needs_lease)
                 assert_true(lease_holds(&v.lease, node) || v.is_shared_disk);
         if (starts || changes) {
                 assert_false(v.is_fenced || v.conflict.code < 0 || has_hold(OP_LOCK_SNAPSHOTS));
@@ -131,15 +135,16 @@ static void a_guest_is_never_kept_down_without_a_reason(void **state)
         for (unsigned n = 0; set_state(n); n++)
                 for (size_t i = 0; i < ELEMENTSOF(nodes); i++) {
                         bool is_holder = lease_holds(&v.lease, nodes[i]);
+                        bool is_lease_available = is_holder || !lease_is_held(&v.lease);
+                        bool is_busy = v.move_state.state != MOVE_PHASE_NONE || has_hold(OP_LOCK_SNAPSHOTS);
 
                         if (is_holder)
                                 assert_true(ask(TO_RESUME, nodes[i]) == 0 && ask(TO_GROW, nodes[i]) == 0);
-                        if (v.is_fenced || v.conflict.code < 0 || v.move_state.state != MOVE_PHASE_NONE ||
-                            has_hold(OP_LOCK_SNAPSHOTS))
+                        if (v.is_fenced || v.conflict.code < 0 || is_busy)
                                 continue;
                         if (!has_hold(OP_LOCK_REWRITE) || i > 0)
                                 assert_true(ask(TO_TAKE_OVER, nodes[i]) >= 0);
-                        if (!has_hold(OP_LOCK_REWRITE) && !v.lease.is_split && (is_holder || !lease_is_held(&v.lease)))
+                        if (!has_hold(OP_LOCK_REWRITE) && !v.lease.is_split && is_lease_available)
                                 assert_true(ask(TO_RUN, nodes[i]) >= 0);
                 }
 }

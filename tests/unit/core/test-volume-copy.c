@@ -20,9 +20,9 @@
 #define TASK "/tasks/UPID%3An2%3A1%3A2%3A3%3Aimport%3Aown%3Aroot%40pam%3A"
 
 static const char *source, *target, *node, *row;
-static const char *end;   /* of the other node's task, if it is not stopped */
-static int export_fails;  /* with this code */
-static unsigned n_status; /* asked for */
+static const char *end;   /* the final status of the other node's task, unless it is stopped */
+static int export_fails;  /* the error code with which the export fails */
+static unsigned n_status; /* how often the task's status was requested */
 
 /* --- what the copy calls */
 
@@ -36,7 +36,7 @@ void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *user
                 __real_volume_call(c, call, fn, userdata);
 }
 
-/* system/volume/test_one_writer.py has the hold, which takes several nodes. */
+/* Skips the operation lock. test_one_writer.py tests that lock, which takes several nodes. */
 int __wrap_volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err);
 int __wrap_volume_read_begin(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
@@ -321,7 +321,7 @@ static void no_way_to_node(void **state)
         run(STAT POST "send to n2 T\n" DELETE, "no way to n2");
 }
 
-/* The broken pipe that this node sees is not the reason. */
+/* The task reports the other node's error, not the broken pipe that this node sees. */
 static void import_fails_there(void **state)
 {
         (void) state;
@@ -348,7 +348,7 @@ static void node_lost(void **state)
         assert_non_null(strstr(play->text, "node 'n2' was lost while it imported"));
 }
 
-/* Once the other node has a task, a stop reaches it. When storaged ends, it sees the end of its stream. */
+/* Checks that a stop reaches the other node's task. At a shutdown of storaged, that task only sees its stream end. */
 static void check_cut_there(Core *c)
 {
         bool has_ended = play->cut_at == 11, has_task = play->cut_at > 3;

@@ -14,7 +14,9 @@
 #include "core/storage/storage.h"
 #include "tests/unit/core/play.h"
 
-/* The answer as JSON, the caller's to free; NULL: null. request: "lock-stop vgname=vg1", "luns". */
+/*
+ * Returns a node's answer as JSON, which the caller frees, or NULL for null. A request is like "lock-stop vgname=vg1".
+ */
 static char *nodes_answer(unsigned node, const char *request);
 /* The request that a node refuses; NULL: none. */
 static const char *nodes_refuse;
@@ -28,8 +30,8 @@ static inline void assert_contains(const char *text, const char *part)
 /* --- requests */
 
 typedef struct PlayedCall {
-        link_fn link;          /* n2 */
-        worker_done_fn worker; /* n1 */
+        link_fn link;          /* the callback for a request to n2 */
+        worker_done_fn worker; /* the callback for a request to n1 */
         void *userdata;
 } PlayedCall;
 
@@ -63,7 +65,7 @@ static void nodes_request(unsigned node, const char *request, reply_fn fn, void 
         play_reply(fn, userdata, answer, "n%u %s%s", node, request, held.data);
 }
 
-/* "action a=1 b=2": the arguments in the order of their names, with | for line ends. */
+/* Sends a fake request of the form "action a=1 b=2", with sorted arguments, and with | for line ends. */
 static void nodes_act(unsigned node, const char *action, StrList *args, PlayedCall call)
 {
         PlayedCall *n = malloc(sizeof(*n));
@@ -79,7 +81,7 @@ static void nodes_act(unsigned node, const char *action, StrList *args, PlayedCa
         nodes_request(node, request, nodes_on_reply, n);
 }
 
-/* The percent-encoding goes, in place. */
+/* Decodes percent-encoding in place. */
 static void nodes_decode(char *text)
 {
         for (char *c = text; (c = strchr(c, '%')); c++) {
@@ -167,7 +169,9 @@ const Member *__wrap_membership_find(const Membership *m, const char *name);
 const Member *__wrap_membership_find(const Membership *m, const char *name)
 {
         (void) m;
-        return str_eq(name, "n2") ? &nodes_members[0] : str_eq(name, "n1") ? &nodes_members[1] : NULL;
+        if (str_eq(name, "n2"))
+                return &nodes_members[0];
+        return str_eq(name, "n1") ? &nodes_members[1] : NULL;
 }
 
 static void nodes_prepare(Core *c)
@@ -196,12 +200,12 @@ static void nodes_prepare(Core *c)
         assert_int_equal(fs_write_atomic(c->paths.config, config, strlen(config), 0644), 0);
         assert_int_equal(config_reload(c, NULL), 0);
         api_serve_core();
-        c->links = (Links *) play; /* there are some */
+        c->links = (Links *) play; /* a dummy, which only must not be NULL */
         play->fails[0] = nodes_refuse;
         strbuf_adds(&play->calls, "");
 }
 
-/* For cmocka, and between two runs. */
+/* Frees the fake cluster, if any. Runs as cmocka's teardown, and between two runs of a job. */
 static int nodes_teardown(void **state)
 {
         return play ? play_teardown(state) : 0;
@@ -230,7 +234,7 @@ static inline unsigned nodes_cuts(enum play_cut cut, void (*begin)(Core *c), voi
         return play_cuts(cut, nodes_prepare, begin, check);
 }
 
-/* Runs it again for each request of `calls`, which is refused with "played", and calls `check` after each run. */
+/* Runs the job once for each request in `calls`, refuses that request with "played", and then calls `check`. */
 static inline void nodes_refuse_each(const char *calls, void (*begin)(Core *c), void (*check)(Core *c))
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;

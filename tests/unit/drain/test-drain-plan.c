@@ -62,10 +62,14 @@ static int setup(void **state)
 static int run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(drain_plan_deinit) DrainPlan made = { 0 };
+        int r;
 
         (void) data;
         *ret = json_object_new_object();
-        return drain_plan(j, &drain, &made, err) ?: drain_plan_write(&made, *ret);
+        r = drain_plan(j, &drain, &made, err);
+        if (r != 0)
+                return r;
+        return drain_plan_write(&made, *ret);
 }
 
 /* Returns VMID>TARGET for each move, VMID!CODE for each blocked volume, and VMID for each old one. */

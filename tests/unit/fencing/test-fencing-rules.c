@@ -75,7 +75,7 @@ static void watchdog_is_fed_only_on_recent_evidence(void **state)
 
 static json_object *parse(const char *text)
 {
-        json_object *o = json_tokener_parse(text); /* it accepts single quotes */
+        json_object *o = json_tokener_parse(text); /* json-c accepts single quotes */
 
         assert_non_null(o);
         return o;
@@ -101,7 +101,7 @@ static void dlm_is_told_only_of_nodes_that_cannot_write(void **state)
                 { { false, false, false, "incomplete", 1 }, AWAITED_BY_GROUPS },
                 { { true, false, false, "fenced", 0 }, AWAITED_IF_UNUSED },
                 { { false, false, true, NULL, 0 }, AWAITED_TELL },
-                { { true, false, true, NULL, 0 }, AWAITED_WAIT }, /* its removal has only begun */
+                { { true, false, true, NULL, 0 }, AWAITED_WAIT }, /* the node's removal has only begun */
                 { { false, false, false, NULL, 0 }, AWAITED_WAIT },
                 { { true, true, false, "fenced", 1 }, AWAITED_WAIT },
                 { { true, false, false, "incomplete", 0 }, AWAITED_WAIT },

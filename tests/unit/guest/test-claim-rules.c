@@ -18,7 +18,7 @@
 
 static VolumeRecords records;
 
-/* The holder is s; a ticket is for t. */
+/* Gives the lease to node s, with a ticket in the given state for node t. */
 static void hold(enum ticket_state state, bool has_joined)
 {
         records.lease = LEASE_INIT;
@@ -114,7 +114,7 @@ static void each_reason_keeps_a_lease(void **state)
 
 static void only_an_armed_watchdog_and_a_lost_lock_prove_fencing(void **state)
 {
-        /* Seconds from when the node left. */
+        /* `status` and `lock` are in seconds after the node left. */
         static const struct {
                 const char *state, *mode, *node_state;
                 int status, lock;
@@ -123,11 +123,11 @@ static void only_an_armed_watchdog_and_a_lost_lock_prove_fencing(void **state)
                 { "active", "active", "unknown", -8, 115, HA_FENCED },
                 { "active", "active", "gone", -8, 115, HA_FENCED },
                 { "active", "active", "unknown", -8, -9, HA_PENDING }, /* the lock is still the node's */
-                { "active", "active", "unknown", -8, 60, HA_PENDING }, /* it was free, and did not expire */
+                { "active", "active", "unknown", -8, 60, HA_PENDING }, /* the lock was free, and did not expire */
                 { "active", "active", "fence", -8, 115, HA_PENDING },
                 { "active", "active", "online", -8, 115, HA_PENDING },
                 { "active", "active", NULL, -8, 115, HA_PENDING },
-                { "active", "active", "unknown", -3600, 115, HA_UNARMED }, /* of an earlier boot */
+                { "active", "active", "unknown", -3600, 115, HA_UNARMED }, /* a status from an earlier boot */
                 { "active", "restart", "unknown", -8, 115, HA_UNARMED },
                 { "active", "shutdown", "unknown", -8, 115, HA_UNARMED },
                 { "active", "disarm", "unknown", -8, 115, HA_UNARMED },

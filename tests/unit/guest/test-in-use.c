@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a configuration says that its guest needs, and the in-use check's verdict on it. */
+/* Tests the disk references in a guest's configuration, and the in-use check's verdict on them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

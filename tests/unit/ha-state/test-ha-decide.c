@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The decision at exact times, the commands and the plan. Whole stories are in tests/ha. */
+/* Tests HA's decisions at exact times, its commands and its failure plan. Whole scenarios are in tests/ha. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +13,7 @@
 #include "tests/unit/ha-state/ha-fixture.h"
 
 #define THREE "vm: a\n\nvm: b\n\nvm: c\n"
-#define LAST 2 /* the node, and the resource on it */
+#define LAST 2 /* the index of the last node, and of the resource on that node */
 
 /* Decides, and writes the records. */
 static void decide_with_quorum_check(Fixture *f, uint64_t now_usec, uint64_t quorum_check_usec)
@@ -79,7 +79,7 @@ static void the_first_loss_is_remembered_until_the_guest_runs_again(void **state
         decide(f, T0 + 13 * S);
         assert_true(r->state == HA_STATE_FENCE && r->published_s == 40 && r->lost_s == 90);
 
-        r->state = HA_STATE_STARTED; /* its next node is lost before it has started there */
+        r->state = HA_STATE_STARTED; /* the guest's next node is lost before the guest has started there */
         f->node_facts[LAST].published_s = f->node_facts[LAST].member_s = 200;
         decide(f, T0 + 14 * S);
         assert_true(r->state == HA_STATE_FENCE && r->published_s == 40 && r->lost_s == 90);
@@ -91,7 +91,7 @@ static void the_first_loss_is_remembered_until_the_guest_runs_again(void **state
         assert_int_equal(r->lost_s, 0);
 }
 
-/* Its node has reported it as stopped. */
+/* Sets a resource up as if its node had reported it as stopped. */
 static void stop(Fixture *f, int resource)
 {
         f->records[resource].state = HA_STATE_STOPPED;
@@ -201,13 +201,13 @@ static void timers_do_not_run_before_membership_events(void **state)
         (void) state;
         decide_with_quorum_check(f, T0 + 18 * S, T0 + 17 * S - 1);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
-        /* The pulse is late enough, but older than the record that was read. */
+        /* The quorum check is late enough, but older than the record that was read. */
         f->node_facts[LAST].record_usec = T0 + 18 * S;
         decide_with_quorum_check(f, T0 + 18 * S, T0 + 17 * S);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
         decide_with_quorum_check(f, T0 + 20 * S, T0 + 18 * S);
         assert_int_equal(f->d.statuses[LAST].reason, HA_REASON_NO_QUORUM);
-        /* It was back for a moment. */
+        /* The lost node was back for a moment, which restarts the wait. */
         f->node_facts[LAST].lost_usec = T0 + 16 * S;
         decide(f, T0 + 33 * S - 1);
         assert_int_equal(f->records[LAST].state, HA_STATE_FENCE);
@@ -392,7 +392,7 @@ static void commands_are_refused_with_the_reason(void **state)
         assert_int_equal(ha_command_check_mode(HA_DISARMED_FREEZE, HA_DISARMED_IGNORE, NULL), -EBUSY);
 }
 
-/* Of the last node. */
+/* Plans the failure of the last node, and returns the fate of its last resource. */
 static HaFate plan(const Fixture *f, size_t n_lost)
 {
         AUTO(ha_plan_deinit) HaPlan p = { 0 };
@@ -428,7 +428,7 @@ static void the_plan_says_what_keeps_a_failure_from_being_absorbed(void **state)
         assert_int_equal(plan(f, 1).status.reason, HA_REASON_DISARMED);
 }
 
-/* All are in a group. In each hundred, 31 are kept apart, and 4 together. */
+/* Builds a cluster whose resources are all in one group. In each hundred, 31 are kept apart, and 4 together. */
 static Fixture *with_1000_resources(void)
 {
         AUTO(strbuf_deinit) StrBuf resources = STRBUF_INIT, rules = STRBUF_INIT;
@@ -464,7 +464,7 @@ static void a_large_cluster_takes_milliseconds(void **state)
         each_usec = (clock_usec(CLOCK_THREAD_CPUTIME_ID) - begun) / 32;
         print_message("%u us of CPU time for each decision\n", (unsigned) each_usec);
         assert_int_equal(n_moved, RESOURCES_MAX);
-        assert_true(each_usec < 100 * USEC_PER_MSEC); /* also with sanitizers */
+        assert_true(each_usec < 100 * USEC_PER_MSEC); /* the bound also holds with sanitizers */
 }
 
 static void a_manager_stays_in_office_unless_it_is_fenced(void **state)

@@ -15,7 +15,7 @@ static char resources[] = "# mine\nvm: 1\n\tgroup g\n\nvm: 2\n\nvm: 3\n", groups
             rules[] = "resource-affinity: a\n\tresources vm:1,vm:2\n\taffinity negative\n\n"
                       "node-affinity: b\n\tresources vm:2,vm:3\n\tnodes n2\n";
 
-/* `expected` is a part of the error, or the whole of that file. */
+/* Applies an edit. `expected` is a part of the error message, or on success the whole new text of `file`. */
 static void check(HaEdit edit, int code, enum ha_file file, const char *expected)
 {
         static const char *const nodes[] = { "n1", "n2", "n3" };

@@ -33,7 +33,7 @@ static void no_seed_breaks_an_invariant(void **state)
         assert_true(sum.failovers > SEEDS / 2 && sum.moves > SEEDS && sum.resets > SEEDS / 10 && sum.kills > SEEDS);
 }
 
-/* A mutant that merely does not come to rest has not shown its danger. */
+/* Whether the seed exposes the mutant. A cluster that merely does not come to rest does not count. */
 static bool is_caught(uint64_t seed, enum mutant mutant)
 {
         int broken = sim_run(seed, mutant, false).broken;
@@ -43,7 +43,7 @@ static bool is_caught(uint64_t seed, enum mutant mutant)
 
 static void each_mutant_fails_a_seed_that_the_real_code_passes(void **state)
 {
-        /* Few seeds catch these, so the search begins at one that did. */
+        /* Few seeds catch these mutants, so the search begins at a seed that once did. */
         static const uint64_t hints[MUTANT_MAX] = {
                 [MUTANT_NO_NUMBER] = 1609, [MUTANT_TIMERS_FIRST] = 403, [MUTANT_ALL_FIT] = 2488
         };

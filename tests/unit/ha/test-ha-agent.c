@@ -18,7 +18,7 @@
 
 static const StrList shared = { .items = (char *[]) { "san", "filer", NULL }, .n = 2 };
 
-/* The reason why it is refused, or "". */
+/* Returns the reason why such a guest can't fail over, or "". */
 static const char *check(const char *xml, DiskRef disk_ref)
 {
         static struct storaged_error err;
@@ -83,7 +83,7 @@ static void a_profile_names_each_storage_once(void **state)
                 portable_make_profile(&(Portable) { { .memory = 5 }, { .disk_refs = { disk_refs, 4 } } }, &profile), 0);
         assert_int_equal(profile.storages.n, 2);
         assert_true(strlist_has(&profile.storages, "san") && strlist_has(&profile.storages, "filer"));
-        assert_true(profile.n_optional == 1 && str_eq(profile.storages.items[1], "san")); /* only hot-plugged */
+        assert_true(profile.n_optional == 1 && str_eq(profile.storages.items[1], "san")); /* san is only hot-plugged */
         assert_int_equal(profile.memory, 5);
 }
 
@@ -162,7 +162,7 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_KEEP);
         by_hand.is_defined_here = true;
         assert_int_equal(ha_judge_orphan(&r, &by_hand), HA_ORPHAN_RELEASE);
-        r.target = 1; /* it may run there, and that guard forgets it */
+        r.target = 1; /* the guest may run on the target, whose guard forgets it */
         assert_int_equal(ha_judge_orphan(&r, &failing_over), HA_ORPHAN_RELEASE);
         r.is_released = true;
         assert_int_equal(ha_judge_orphan(&r, &(HaOrphanFacts) { .is_domain = true }), HA_ORPHAN_KEEP);
@@ -171,7 +171,7 @@ static void only_a_unit_that_was_clearly_removed_is_forgotten(void **state)
 static void a_copy_writes_to_a_shared_volume_of_the_guest(void **state)
 {
         static const struct {
-                const char *local, *published; /* NULL: the same */
+                const char *local, *published; /* `published` is NULL if it equals `local` */
                 int is_copy;
         } rows[] = {
                 { XML("file='/nfs/1/a.raw' index='2'", ""), XML("file='/nfs/1/a.raw'", ""), 1 },
@@ -203,7 +203,7 @@ static void a_name_conflict_replaces_only_a_guest_that_is_known_to_be_gone(void 
         assert_false(ha_may_be_reinstalled(&(HaRecord) { .owner = HA_NONE }, 03, 3));
 }
 
-/* Why a disk may not start whose node was lost at 1000; or "". */
+/* Returns the reason why a guest may not start on a disk whose node was lost at time 1000, or "". */
 static const char *judge(uint64_t published_s, const StrList *mirrors, const char *found)
 {
         static struct storaged_error err;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The doctor's rows, with storages, plugins and another node that are played. */
+/* Tests the doctor's rows, with fake storages, fake plugins and a fake second node. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,10 +21,14 @@
 #include "tests/unit/core/play.h"
 
 static Member members[2] = { { .name = "n1", .is_online = true, .is_local = true }, { .name = "n2" } };
-static const char *refuses;    /* a storage that takes no calls */
-static const char *answers[6]; /* of all, local, dir, /doctor, /clock and /locks, proof; NULL: an empty array */
+static const char *refuses; /* a storage that takes no calls */
+/*
+ * The fake answers of the storages all and local, the plugin dir, /doctor, /clock with /locks, and the preflight check.
+ * NULL means an empty array.
+ */
+static const char *answers[6];
 
-/* --- played */
+/* --- fakes */
 
 int __wrap_job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 int __wrap_job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
@@ -45,7 +49,9 @@ const Member *__wrap_membership_find(const Membership *m, const char *name);
 const Member *__wrap_membership_find(const Membership *m, const char *name)
 {
         (void) m;
-        return str_eq(name, "n1") ? &members[0] : str_eq(name, "n2") ? &members[1] : NULL;
+        if (str_eq(name, "n1"))
+                return &members[0];
+        return str_eq(name, "n2") ? &members[1] : NULL;
 }
 
 /* The played members have no addresses, so no port is tried. */
@@ -167,7 +173,7 @@ static void prepare(Core *c)
         assert_int_equal(schema_add_plugin(c->schema, "/dir.so", o, &err), 0);
         assert_int_equal(fs_write_atomic(c->paths.config, text, strlen(text), 0644), 0);
         assert_int_equal(config_reload(c, &err), 0);
-        c->links = (Links *) play; /* only asked whether there are any */
+        c->links = (Links *) play; /* a dummy, which only must not be NULL */
 }
 
 static int setup(void **state)
@@ -180,7 +186,7 @@ static int setup(void **state)
         return 0;
 }
 
-/* A file below priv/, or a directory if text is NULL. */
+/* Creates a file of the given age below priv/, or a directory if `text` is NULL. */
 static void make(const char *name, const char *text, time_t age)
 {
         const struct timespec times[2] = { { .tv_sec = time(NULL) - age }, { .tv_sec = time(NULL) - age } };

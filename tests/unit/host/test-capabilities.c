@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a worker gives up, it and the programs that it runs are without. */
+/* Tests that neither a worker nor the programs that it runs keep a capability that the worker has dropped. */
 #include "host/capabilities.h"
 
 #include <errno.h>
@@ -44,7 +44,10 @@ static void an_unknown_word_is_named(void **state)
         }
 }
 
-/* The effective capabilities of a program of root that is run after the others were given up. */
+/*
+ * Drops all capabilities but `kept` in a child, and returns the effective capabilities of a program that it runs as
+ * root.
+ */
 static uint64_t seen_by_a_program(uint64_t kept)
 {
         int ends[2], status;

@@ -20,9 +20,9 @@
 #define PATIENCE_SECONDS 60
 
 typedef struct Memory {
-        Disk disk; /* first */
+        Disk disk; /* must be the first member */
         uint8_t *data;
-        uint64_t data_end;            /* a hole follows */
+        uint64_t data_end;            /* the disk is a hole from this offset on */
         uint64_t fails_at, damage_at; /* the request with this byte fails, or writes it wrongly */
         uint64_t waits_at;            /* the write with this byte waits until the disk is read */
         _Atomic uint64_t n_read, n_written, n_flushes;
@@ -220,7 +220,7 @@ static void failures_end_all_threads(void **state)
         from.fails_at = 5 * MIB;
         assert_int_equal(run(&c), -EIO);
         assert_string_equal(err.text, "can't read memory at byte 4194304: Input/output error");
-        assert_in_range(to.n_written, 0, 4 * MIB); /* nothing is written behind the gap */
+        assert_in_range(to.n_written, 0, 4 * MIB); /* nothing is written after the failed read */
         from.fails_at = NEVER;
         to.fails_at = 3 * MIB;
         c.sum = (CopySum) { 0 };

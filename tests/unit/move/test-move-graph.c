@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a mirror makes of QEMU's nodes below a disk. */
+/* Tests how a mirror treats the graph of QEMU's block nodes below a disk. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which copy is live at the end of a move, and what becomes of leases and marks. */
+/* Tests which copy is live at the end of a move, and what becomes of leases and move states. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

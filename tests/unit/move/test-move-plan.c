@@ -42,16 +42,20 @@ int __wrap_job_is_also_on(Job *j, const char *volid, const char *storage, struct
         return 0;
 }
 
+static const char *get_type_ending(const char *naming)
+{
+        if (str_eq(naming, "lvm"))
+                return CAN_BE_THIN;
+        return str_eq(naming, "zfs") ? ON_A_SERVER : "]";
+}
+
 static void add_type(const char *name, const char *naming, const char *features)
 {
         AUTO_JSON *type = play_json("{'abi':1,'name':'%s','naming':'%s','sharing':'flag','contents':['images','iso'],"
                                     "'default-contents':['images'],'formats':['raw','qcow2'],'default-format':'raw',"
                                     "'operations':['alloc','rename','clone'],'features':[%s],"
                                     "'properties':[{'name':'snapshot-as-volume-chain','type':'standard'}%s}",
-                                    name, naming, features,
-                                    str_eq(naming, "lvm")   ? CAN_BE_THIN
-                                    : str_eq(naming, "zfs") ? ON_A_SERVER
-                                                            : "]");
+                                    name, naming, features, get_type_ending(naming));
 
         assert_int_equal(schema_add_plugin(play->core.schema, "/played.so", type, NULL), 0);
 }
@@ -86,7 +90,7 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
         return r;
 }
 
-/* `members` describe the volume; see source_read(). */
+/* Fills `source` from JSON `members` that describe the volume; see source_read(). */
 static void read_source(const char *members)
 {
         AUTO_JSON *o = play_json("{'volid':'from:100/vm-100-disk-0','name':{'vtype':'images','vmid':100},%s}", members);

@@ -16,7 +16,7 @@
 #define FROM "aa:vm-100-disk-0"
 #define TO "bb:vm-100-disk-0"
 
-/* What is outside of storaged. */
+/* The simulated state outside storaged: the guest's configuration, both volumes and the journal. */
 typedef struct World {
         enum guest_names config;
         const char *from_mark, *to_mark;
@@ -53,7 +53,8 @@ int __wrap_move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_s
 int __wrap_move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                            struct storaged_error *err)
 {
-        const char *name = state == MOVE_PHASE_NONE ? NULL : state == MOVE_PHASE_MOVED ? "moved" : "other";
+        const char *phase = state == MOVE_PHASE_MOVED ? "moved" : "other";
+        const char *name = state == MOVE_PHASE_NONE ? NULL : phase;
         int r = play_step(err, "mark %s %s", side == SIDE_TO ? "to" : "from", name ?: "none");
 
         (void) j, (void) m;
@@ -65,10 +66,8 @@ int __wrap_move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_s
 int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err);
 int __wrap_move_do(Job *j, enum volume_op op, const char *volid, struct storaged_error *err)
 {
-        int r = play_step(err, "%s %s",
-                          op == VOLUME_ACTIVATE     ? "activate"
-                          : op == VOLUME_DEACTIVATE ? "deactivate"
-                                                    : "other",
+        const char *other_verb = op == VOLUME_DEACTIVATE ? "deactivate" : "other";
+        int r = play_step(err, "%s %s", op == VOLUME_ACTIVATE ? "activate" : other_verb,
                           is_source(volid) ? "from" : "to");
 
         (void) j;
@@ -220,7 +219,7 @@ static void volumes_that_were_unmarked_are_left_alone(void **state)
         assert_string_equal(play_job(settle), "save settled\nremove journal\n");
 }
 
-/* False once there is no such call. */
+/* Fails call number `at` of the recovery, and checks a second attempt. Returns false if there is no such call. */
 static bool fail_and_repeat(bool has_switched, bool was_active, unsigned at)
 {
         AUTO(move_freep)
@@ -258,7 +257,7 @@ static void repeating_it_after_any_failure_leaves_one_live_copy(void **state)
         }
 }
 
-/* --- what 0.2.0 has left when it was killed at each step: {"step", "moved": how it went on, "journal"} */
+/* --- the journals that 0.2.0 left when it was killed at each step: {"step", "moved": the outcome, "journal"} */
 
 static json_object *read_stored(void)
 {
@@ -299,7 +298,7 @@ static void stored_journals_settle_as_they_did(void **state)
                 AUTO(move_freep) Move *m = NULL;
 
                 assert_int_equal(move_from_json(json_get(row, "journal"), &m), 0);
-                if (m->disks[0]->source.use.guest.owner != GUEST_QEMU) /* test-move-outcome has their decisions */
+                if (m->disks[0]->source.use.guest.owner != GUEST_QEMU) /* test-move-outcome covers other owners */
                         continue;
                 move = m;
                 world = (World) {
@@ -322,7 +321,7 @@ static void journal_that_does_not_say_enough_is_refused(void **state)
 {
 #define DISK "{'id':'100','storage':'bb','from':'" FROM "'}"
         static const char *const journals[] = {
-                "'method':'copy','state':'settled','disks':[" DISK "]", /* which side? */
+                "'method':'copy','state':'settled','disks':[" DISK "]", /* does not name the live side */
                 "'method':'copy','state':'merging','disks':[" DISK "]",
                 "'method':'teleport','state':'copying','disks':[" DISK "]",
                 "'method':'copy','state':'copying','disks':[" DISK "," DISK "]",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* After a scan, a map that it left without paths is removed as soon as it is closed, and no other map is. */
+/* Tests that a multipath map whose paths a scan has removed is deleted once it is closed, and that other maps stay. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,11 +13,11 @@
 #define CLOSED MAP("3600a", "\"n_open\":0,\"paths\":[]")
 #define OPEN MAP("3600a", "\"n_open\":1,\"paths\":[]")
 
-/* --- a node with one map; each look at it takes six seconds */
+/* --- a fake node with one map; each query of the map takes six seconds */
 
-static const char *const *looks; /* what the map is like at each look; the last one stays */
+static const char *const *looks; /* the map's state at each query; the last state repeats */
 static unsigned n_looks, n_told, n_stopped;
-static int answer; /* of multipathd */
+static int answer; /* what multipathd answers */
 
 int act_collect(Act *a, const char *changed, bool with_content, json_object **ret)
 {
@@ -64,7 +64,7 @@ static int progress(void *handle, uint64_t done, uint64_t total)
 
 /* --- tests */
 
-/* Returns the inventory afterwards. */
+/* Removes the empty maps, and returns the inventory afterwards. */
 static json_object *run(const char *const *map, int multipathd, json_object *reply)
 {
         const struct storaged_host host = { .size = sizeof(host), .progress = progress };
@@ -95,7 +95,7 @@ static void only_an_unused_empty_map_is_removed(void **state)
                 { { CLOSED }, -ECONNREFUSED, 1, 1, 1, 1 },
                 { { MAP("3600a", "\"n_open\":1,\"holders\":[\"vg-lv\"]") }, 0, 1, 0, 1, 1 },
                 { { MAP("3600a", "\"n_open\":1,\"mounts\":[\"/srv\"]") }, 0, 1, 0, 1, 1 },
-                /* it still has a path; it lost its paths in another way */
+                /* Maps that stay: the first still has a path, and the second did not lose its paths by this scan. */
                 { { MAP("3600a", "\"n_open\":0,\"paths\":[{\"dev\":\"sda\"}]") }, 0, 1, 0, 0, 1 },
                 { { MAP("3600b", "\"n_open\":0,\"paths\":[]") }, 0, 1, 0, 0, 1 },
         };

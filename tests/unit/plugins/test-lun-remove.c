@@ -10,7 +10,7 @@
 #include "multipath/act-remove.c"
 #include "multipath/writers.c"
 
-/* --- a node that is as the test says; time goes by when it is asked */
+/* --- a fake node, whose clock advances whenever it is read */
 
 static json_object *inventory; /* NULL: the LUN is not there */
 static const char *claimed;    /* a disk that can't be opened exclusively */
@@ -96,7 +96,7 @@ uint64_t work_now_ms(void)
         return now_ms;
 }
 
-/* Nothing is opened or written: what would be deleted is counted. */
+/* Counts the paths that would be deleted, without opening or writing anything. */
 int work_run(Work *works, size_t n, unsigned max, unsigned deadline_ms)
 {
         (void) max;
@@ -180,7 +180,7 @@ static void paths_of_a_used_lun_stay(void **state)
                 assert_non_null(strstr(err.text, table[i].text));
                 assert_int_equal(n_deleted, 0);
                 if (i == 0)
-                        continue; /* that is what a flush is for */
+                        continue; /* a remaining map is no obstacle to a flush, which removes it */
                 assert_int_equal(run(act_flush, table[i].lun, table[i].claimed, &err), table[i].result);
                 assert_int_equal(n_run, 0);
         }
@@ -197,7 +197,7 @@ static void unused_paths_are_deleted(void **state)
         assert_int_equal(n_deleted, 0);
 }
 
-/* Only of a disk that is gone or dead is it known that nobody has it. */
+/* A disk that can't be opened counts as unused only if it is gone or dead. */
 static void inaccessible_disk_counts_as_used(void **state)
 {
         (void) state;

@@ -17,7 +17,7 @@
 #define LARGE (UINT64_C(1024) << 20)
 
 static char top[SCRATCH_MAX];
-static int answer;       /* of multipathd */
+static int answer;       /* what multipathd answers */
 static bool is_followed; /* the kernel's map grows when multipathd says that it did */
 static uint64_t now_ms;
 
@@ -45,7 +45,7 @@ int act_open_sys(const struct storaged_host *host)
         return open(top, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-/* The map is the kernel's, whatever multipathd says. */
+/* Reports the kernel's map with its old size, whatever multipathd says. */
 int act_find_lun(Act *a, json_object **ret_inventory, json_object **ret_lun)
 {
         (void) a;

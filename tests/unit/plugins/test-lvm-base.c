@@ -35,7 +35,7 @@ static void different_luns_do_not_match(void **state)
 {
         (void) state;
         assert_false(is_same_lun(LUN, "3600507680c80810c2000000000000002"));
-        assert_false(is_same_lun("300507680c80810c2", "00507680c80810c20")); /* a digit less is no kind */
+        assert_false(is_same_lun("300507680c80810c2", "00507680c80810c20")); /* the extra digit is no type prefix */
         assert_false(is_same_lun("0QEMU_QEMU_HARDDISK_a", "0QEMU_QEMU_HARDDISK_b"));
         assert_false(is_same_lun("", LUN));
 }

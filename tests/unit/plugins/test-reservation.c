@@ -16,7 +16,7 @@
 static uint64_t listed_key;
 static bool is_registered;
 
-/* An unregistered path to a reserved LUN that has one key. */
+/* Fakes an unregistered path to a reserved LUN that has one key. */
 int __wrap_ioctl(int fd, unsigned long request, sg_io_hdr_t *io);
 int __wrap_ioctl(int fd, unsigned long request, sg_io_hdr_t *io)
 {

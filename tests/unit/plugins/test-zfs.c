@@ -17,8 +17,11 @@
 static int check_free(const char *text)
 {
         AUTO(datasets_deinit) Datasets family = { .text = strdup(text) };
+        int r = datasets_parse(&family, "tank");
 
-        return datasets_parse(&family, "tank") ?: family_check_free(&family, NULL);
+        if (r != 0)
+                return r;
+        return family_check_free(&family, NULL);
 }
 
 static void free_needs_evidence(void **state)

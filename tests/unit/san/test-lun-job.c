@@ -19,18 +19,18 @@
 typedef struct Node {
         bool is_blocked, has_map, has_disks;
         bool has_no_path;        /* its map has lost all paths */
-        unsigned size, map_size; /* of the paths, of the map */
-        const char *extra;       /* more members of its LUN */
+        unsigned size, map_size; /* the LUN's size according to its paths, and to its map */
+        const char *extra;       /* additional JSON members for the node's LUN */
 } Node;
 
 static Node nodes[3];  /* n1 and n2 */
-static bool is_mapped; /* by the array */
+static bool is_mapped; /* the array presents the LUN to the nodes */
 static unsigned pv_size;
 static unsigned n_requests, fail_at; /* the request that fails with `fail_code` */
 static int fail_code;
 static const char *refuses; /* this action always fails on n2 */
 static const char *dies_at; /* n2 dies at this action */
-static bool is_noticed;     /* by the cluster at once; else during the next pause */
+static bool is_noticed;     /* the cluster notices n2's death at once, instead of during the next pause */
 static bool is_quorate;
 static const char *broken; /* the rule that the job has broken */
 
@@ -203,7 +203,7 @@ static const char *result(const char *key)
         return text ? text : "";
 }
 
-/* The step that the journal names; "": there is none. */
+/* Returns the step that the journal names, or "" if there is no journal. */
 static const char *journal_step(void)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -216,7 +216,7 @@ static const char *journal_step(void)
         return step;
 }
 
-/* As before the removal. */
+/* Checks that the journal and both nodes are as before the removal. */
 static void assert_untouched(void)
 {
         assert_string_equal(journal_step(), "");
@@ -282,7 +282,7 @@ static void remove_refused_by_checks(void **state)
 {
         static const struct {
                 const char *extra, *reason;
-                bool is_common; /* both nodes say so */
+                bool is_common; /* both nodes report `extra` */
         } rows[] = {
                 { ",\"mounts\":[\"/srv\"]", "is mounted on node n2 at /srv" },
                 { ",\"holders\":[\"vm-1\"]", "is in use on node n2 by vm-1; deactivate" },
@@ -311,11 +311,14 @@ static void remove_refused_by_checks(void **state)
         assert_contains(run_request(lun_remove, &other), "no node sees LUN 3600b");
         nodes_members[0].is_online = false;
         assert_contains(run(lun_remove), "node n2 can't be reached");
-        assert_contains(run_request(lun_remove, &other), "node n2 can't be reached"); /* it may see that LUN */
+        assert_contains(run_request(lun_remove, &other), "node n2 can't be reached"); /* n2 may see that LUN */
         assert_untouched();
 }
 
-/* A physical volume with --force; an open LUN without an active path, whose I/O hangs until the flush. */
+/*
+ * A physical volume is removed with --force. An open LUN is removed if it has no active path, as its I/O hangs until
+ * the flush.
+ */
 static void remove_forced_or_without_paths(void **state)
 {
         (void) state;
@@ -373,7 +376,7 @@ static void remove_while_a_node_dies(void **state)
         (void) state;
         for (int i = 0; i < 2; i++) {
                 new_cluster();
-                dies_at = "lun-flush"; /* it may have had something to write */
+                dies_at = "lun-flush"; /* the node may still have had data to write */
                 is_noticed = i == 1;
                 assert_string_equal(run(lun_remove), "played");
                 assert_string_equal(play->calls.data, LOOK BOTH("lun-block") BOTH("lun-flush") UNBLOCK("0"));
@@ -414,7 +417,7 @@ static void assert_removal_consistent(enum harm harm)
         if (str_eq(step, "") && is_mapped)
                 assert_untouched();
         else if (str_eq(step, "block") || str_eq(step, "flush"))
-                assert_int_equal(harm, END); /* all others have undone it */
+                assert_int_equal(harm, END); /* after any other fault, the job has undone these steps */
         else
                 assert_false(nodes[1].has_map && nodes[2].has_map);
 }
@@ -455,7 +458,10 @@ static void write_journal(const char *wwid, const char *text)
         assert_int_equal(fs_write_atomic(path, text, strlen(text), 0600), 0);
 }
 
-/* With a journal of the first release. Those of other nodes, or that wait for the administrator, are not resumed. */
+/*
+ * storaged resumes a removal from a journal of the first release. It skips other nodes' removals, and removals that
+ * wait for the administrator.
+ */
 static void remove_resumed_by_storaged(void **state)
 {
         AUTO(freep) char *dir = NULL;
@@ -494,7 +500,7 @@ static void resize_in_order(void **state)
         assert_string_equal(play->calls.data, LOOK BOTH("lun-rescan") BOTH(RESIZE_MAP));
         assert_contains(json_get_string(play->result, "advice"), "no storage uses it");
         nodes[1].extra = nodes[2].extra = NULL;
-        nodes[2].has_disks = false; /* it no longer sees the LUN and is left out */
+        nodes[2].has_disks = false; /* n2 no longer sees the LUN, and is left out */
         assert_string_equal(run(lun_resize), "OK");
         assert_string_equal(play->calls.data, LOOK N1("lun-rescan") N1(RESIZE_MAP));
 }
@@ -537,7 +543,7 @@ static void scan_all_or_one(void **state)
         assert_null(json_get(play->result, "n2"));
 }
 
-/* The same for resize and scan. */
+/* Whatever happens during a resize or a scan, the same command completes it. */
 static void resize_and_scan_with_a_fault_at_each_point(void **state)
 {
         static const begin_fn jobs[] = { lun_resize, lun_scan };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Merging the nodes' lists of LUNs as text: the same result as with trees, in a fraction of the memory. */
+/* Tests that merging the nodes' LUN lists as text gives the same result as with JSON trees, in far less memory. */
 #include <malloc.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,7 +11,7 @@
 #include "modules/san/lun-cluster.h"
 #include "wire/json-rows.h"
 
-/* In falling order. Each node misses some LUNs, and has lost a path to others. */
+/* Builds the nodes' LUN lists in descending order. Each node misses some LUNs, and has lost a path to others. */
 static Answers make_answers(size_t n_nodes, size_t n_luns)
 {
         Answers a = { calloc(n_nodes, sizeof(NodeAnswer)), n_nodes };

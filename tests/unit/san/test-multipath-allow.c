@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* One LUN in or out of multipath.cfg: checked before it is written, and what the nodes make of it is a warning. */
+/*
+ * Tests adding a LUN to multipath.cfg and removing it. The file is checked first; a node's failure is only a warning.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -64,7 +66,7 @@ static void begin(Core *c)
         multipath_config_allow(c, wwid, alias, allow, play_on_end, NULL);
 }
 
-/* Runs it and compares what the nodes were asked for, the file, and the reply or the error. */
+/* Runs the job, and compares the requests to the nodes, the file, and the reply or the error. */
 static void run(const char *calls, const char *file, const char *reply)
 {
         AUTO(freep) char *path = NULL, *text = NULL;
@@ -83,7 +85,7 @@ static void allow_lun(void **state)
 {
         (void) state;
         run(CHECK APPLIED SEEN, AFTER, "{\"wwid\":\"3600a\",\"seen\":[\"n2\"]}");
-        wwid = "3600b"; /* it is allowed already */
+        wwid = "3600b"; /* this LUN is allowed already */
         run(APPLIED SEEN, BEFORE, "{\"wwid\":\"3600b\",\"seen\":[]");
         alias = "data";
         run(SEEN "n1 config-check config=wwid: 3600b|\talias data||\n" APPLIED SEEN, "wwid: 3600b\n\talias data\n\n",
@@ -152,7 +154,7 @@ static void storaged_ends_at_each_wait(void **state)
         (void) state;
         n_changed = 0;
         n = nodes_cuts(PLAY_END, begin, check_ended);
-        assert_int_equal(n, 11); /* lock 1, check 2, nodes 3, LUNs 3, files 2 */
+        assert_int_equal(n, 11); /* the waits: lock 1, check 2, nodes 3, LUNs 3, files 2 */
         assert_int_equal(n_changed, n - 3);
 }
 

@@ -76,7 +76,7 @@ static void two_spellings_of_a_wwid(void **state)
 static void allow_keeps_other_lines(void **state)
 {
         static const struct {
-                const char *before, *wwid, *alias, *after; /* after NULL: unchanged */
+                const char *before, *wwid, *alias, *after; /* `after` is NULL if the file is unchanged */
         } table[] = {
                 { "", A, NULL, "wwid: " A "\n\n" },
                 { "", A, "x", "wwid: " A "\n\talias x\n\n" },
@@ -110,7 +110,7 @@ static void allow_keeps_other_lines(void **state)
 static void disallow_keeps_other_lines(void **state)
 {
         static const struct {
-                const char *before, *after; /* after NULL: -ENOENT */
+                const char *before, *after; /* `after` is NULL if -ENOENT is expected */
         } table[] = {
                 { "wwid: " A "\n\talias x\n\n# f\xfcr B\nwwid: " B "\n\talias y\n",
                   "# f\xfcr B\nwwid: " B "\n\talias y\n" },

@@ -13,22 +13,20 @@
 
 static struct {
         bool has_group, has_storage, has_data;
-        const char *info; /* more of the answer to vg-info */
+        const char *info; /* additional JSON members for the answer to vg-info */
 } world;
 
 static char *nodes_answer(unsigned node, const char *request)
 {
         bool is_refused = play->fails[0] && str_skip(request, play->fails[0] + strlen("n1 "));
+        const char *old_content = world.has_data ? ",\"content\":\"filesystem\",\"signature\":\"ext4\"" : "";
         char *text = NULL;
 
         if (str_eq(request, "luns"))
                 (void) str_printf(&text,
                                   "{\"luns\":[{\"wwid\":\"3600\",\"size\":1024,\"n_paths\":4,\"n_active\":4,\"state\":"
                                   "\"ok\",\"device\":\"/dev/n%u\"%s}]}",
-                                  node,
-                                  world.has_group  ? ",\"content\":\"pv\",\"vg\":\"vg2\""
-                                  : world.has_data ? ",\"content\":\"filesystem\",\"signature\":\"ext4\""
-                                                   : "");
+                                  node, world.has_group ? ",\"content\":\"pv\",\"vg\":\"vg2\"" : old_content);
         else if (str_skip(request, "vg-info"))
                 (void) str_printf(&text, "{\"uuid\":\"u1\",\"locking\":\"dlm\",\"pvs\":[\"a\"]%s}",
                                   world.info ? world.info : "");
@@ -93,7 +91,7 @@ static void list(Core *c)
         setup_list(c, play_on_end, NULL);
 }
 
-/* The next job on the same cluster, without faults. */
+/* Runs another job on the same cluster, without faults, and returns how it ended. */
 static const char *then(void (*job)(Core *c))
 {
         play->fails[0] = NULL;

@@ -16,12 +16,12 @@
 
 static VgCall call;
 static unsigned n_scans_open;  /* the next n scans find the LUN open on n2 */
-static const char *info[2];    /* more of each node's answer to vg-info */
+static const char *info[2];    /* additional JSON members for each node's answer to vg-info */
 static const char *loses_lock; /* at this request the lock of all volume groups is lost */
-static const char *whole;      /* what is asked for if nothing happens */
+static const char *whole;      /* the requests of a run without faults */
 static bool exists;
-static bool lacks_map;    /* on n2, until it has applied multipath.cfg */
-static bool is_read_only; /* the LUN on n2, once it has its map */
+static bool lacks_map;    /* n2 has no map for the LUN until it has applied multipath.cfg */
+static bool is_read_only; /* the LUN is read-only on n2, once it has its map */
 
 static const char *get_lun_state(unsigned node)
 {
@@ -102,7 +102,7 @@ static const struct {
         const char *vg, *asked;
 } works[] = {
         { VG_CREATE, "vg1",
-          BOTH("lock-check locking=sanlock vgname=vg1") /* both at a time */
+          BOTH("lock-check locking=sanlock vgname=vg1") /* both nodes are asked in parallel */
           BOTH("luns") N1("vg-create device=/dev/n1 host-id=1 locking=sanlock vgname=vg1")
                   N1("lock-start device=/dev/n1 host-id=1 vgname=vg1")
                           N2("lock-start device=/dev/n2 host-id=7 vgname=vg1") },
@@ -240,7 +240,7 @@ static void check_stopped(Core *c)
 
 static unsigned n_ended;
 
-/* Nothing was asked for after that point. */
+/* Checks that no request was sent after storaged began to shut down. */
 static void check_ended(Core *c)
 {
         (void) c;
@@ -316,7 +316,7 @@ static void refused_by_checks(void **state)
         assert_string_equal(run(VG_START, "vg1"), "OK");
 }
 
-/* Else another node could give the same IDs. */
+/* Host IDs are assigned only under the cluster lock, or another node could assign the same IDs. */
 static void no_host_ids_without_the_lock(void **state)
 {
         (void) state;

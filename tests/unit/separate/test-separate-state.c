@@ -11,7 +11,7 @@
 #define HEAD "{'version':1,'node':'n3','storage':'solo'"
 #define VOLUME(name, action, size) "{'volid':'sh:" name "','action':'" action "','size':" #size
 
-/* JSON that has ' in place of ". */
+/* Parses JSON that has ' in place of ". */
 static json_object *parse(const char *text)
 {
         AUTO(freep) char *copy = strdup(text);

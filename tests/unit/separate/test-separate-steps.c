@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The order of a separation's commands and steps, with the real journal. The steps are played; an undo is its step with
- * a minus. */
+/* Tests the order of a separation's commands and steps, with the real journal and fake steps. "-STEP" is an undo. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -48,7 +47,7 @@ PLAYED(__wrap_job_isolate_remove_node(ISOLATION), "delnode")
 PLAYED(__wrap_job_isolate_renew_keys(ISOLATION), "keys")
 PLAYED(__wrap_job_isolate_clean_cluster(ISOLATION), "tree")
 
-static const char *reserved[4], *unmapped[4]; /* storages */
+static const char *reserved[4], *unmapped[4]; /* lists of storage ids */
 
 /* Finds that the node has lost the LUNs of `unmapped`. */
 int __wrap_verify_all(STEP);
@@ -117,7 +116,7 @@ static void begin(Core *c)
         separate_begin(c, phase, request, play_on_end, NULL);
 }
 
-/* Returns the steps that it has run. */
+/* Runs a job, and returns the names of the steps that ran. */
 static const char *run(void (*start)(Core *c))
 {
         strbuf_deinit(&play->calls);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What follows from the layers that a guest has open. */
+/* Tests the conclusions that a snapshot change draws from the layers that a guest has open. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -74,7 +74,7 @@ static void a_merge_hurries_only_across_what_it_does_not_read(void **state)
                 speed = merge_pace_next(&p, rate, 0, half_second);
         assert_int_equal(speed, 64 * rate);
         assert_int_equal(merge_pace_next(&p, rate, 10 * rate, half_second), rate);
-        for (int i = 0; i < 16; i++) /* until it has paid for that */
+        for (int i = 0; i < 16; i++) /* the speed stays low until the burst is made up for */
                 assert_int_equal(merge_pace_next(&p, rate, 0, half_second), rate);
         assert_int_equal(merge_pace_next(&p, 0, rate, half_second), 0);
 }

@@ -66,7 +66,7 @@ static void ten_minutes_are_kept_as_soon_as_they_fit_the_bound(void **state)
         }
 }
 
-/* plugins/common-lvm/reserve.c keeps metadata for that many. */
+/* plugins/common-lvm/reserve.c reserves metadata space for 64 segments. */
 static void the_fastest_guest_takes_at_most_64_segments(void **state)
 {
         ThinFill f = { .size = 2 * GIB, .limit = 1024 * GIB, .rate = 4 * GIB };

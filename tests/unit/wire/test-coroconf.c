@@ -30,7 +30,8 @@ static void any_other_address_is_a_cluster(void **state)
         assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\nring1_addr: 10.0.0.1\n"));
         assert_false(coroconf_is_alone("ring0_addr: node1\n"));
         assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\n}\nring1_addr: 10.0.0.1 # {\n")); /* invalid */
-        assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\nring0_addr: 127.0.0.2\n")); /* two, on one machine */
+        /* two nodes on one machine */
+        assert_false(coroconf_is_alone("ring0_addr: 127.0.0.1\nring0_addr: 127.0.0.2\n"));
 }
 
 static void config_versions(void **state)

@@ -12,7 +12,7 @@
 static void every_spelling_is_one_lun(void **state)
 {
         static const char *const table[][2] = {
-                /* array */
+                /* as an array shows them */
                 { "600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
                 { "600A098000000000000000000000ABCD", "3600a098000000000000000000000abcd" },
                 { "0x600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
@@ -46,7 +46,7 @@ static void every_spelling_is_one_lun(void **state)
                 { "/3600a098000000000000000000000abcd/", "3600a098000000000000000000000abcd" },
                 { "/dev/mapper/3600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
                 { " 3600a098000000000000000000000abcd\r\n", "3600a098000000000000000000000abcd" },
-                /* as they are */
+                /* names that stay unchanged */
                 { "3600a", "3600a" },
                 { "nvme.1b36-4c564d3341-51454d55204e564d65204374726c-00000001",
                   "nvme.1b36-4c564d3341-51454d55204e564d65204374726c-00000001" },
@@ -61,7 +61,7 @@ static void every_spelling_is_one_lun(void **state)
 
                 assert_int_equal(wwid_read(table[i][0], wwid, &err), 0);
                 assert_string_equal(wwid, table[i][1]);
-                assert_int_equal(wwid_read(wwid, wwid, &err), 0); /* a WWID is its own form */
+                assert_int_equal(wwid_read(wwid, wwid, &err), 0); /* a normalized WWID stays unchanged */
                 assert_string_equal(wwid, table[i][1]);
                 assert_true(wwid_is_same(table[i][0], table[i][1]));
         }
