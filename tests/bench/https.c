@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * For the HTTPS figures.
+ * Measures the throughput of HTTPS requests.
  *
  *      https serve PEM BODY          a bare libmicrohttpd that answers everything with BODY; prints its port
  *      https ask PORT REQUEST COUNT  sends requests over kept connections to 127.0.0.1; prints their number a second

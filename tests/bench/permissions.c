@@ -12,7 +12,9 @@ int main(int argc, char **argv)
         static Core core = { .is_passive = true };
         char ids[N_STORAGES][16];
 
-        if (argc != 3 || paths_init(&core.paths, argv[1]) < 0 || access_open(&core) < 0 || !access_get_users(&core))
+        if (argc != 3 || paths_init(&core.paths, argv[1]) < 0)
+                return 2;
+        if (access_open(&core) < 0 || !access_get_users(&core))
                 return 2;
         for (unsigned i = 0; i < N_STORAGES; i++)
                 (void) snprintf(ids[i], sizeof(ids[i]), "st%u", i);

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -46,13 +47,14 @@ int main(int argc, char **argv)
         unsigned long found;
         unsigned copy = 0;
         pthread_t thread;
+        bool has_read;
 
         if (argc != 5 || inet_pton(AF_INET, argv[3], &host.sin_addr) != 1)
                 return 2;
         host.sin_port = htons((uint16_t) strtoul(argv[4], NULL, 10));
         disk = open(argv[2], O_RDWR | O_DIRECT | O_DSYNC);
-        if (disk < 0 || pread(disk, block, BLOCK, 0) != BLOCK || gethostname(node, sizeof(node) - 1) < 0 ||
-            getrandom(&copy, sizeof(copy), 0) < 0) {
+        has_read = disk >= 0 && pread(disk, block, BLOCK, 0) == BLOCK;
+        if (!has_read || gethostname(node, sizeof(node) - 1) < 0 || getrandom(&copy, sizeof(copy), 0) < 0) {
                 perror(argv[2]);
                 return 1;
         }

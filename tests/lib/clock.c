@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * For LD_PRELOAD: a machine whose clock is wrong, by the seconds that the file $CLOCK_WRONG_BY says. What is written
- * there takes effect at once, as when the clock is set. Other clocks than that of the time of day are right.
+ * For LD_PRELOAD: shifts the time of day by the seconds in the file $CLOCK_WRONG_BY. A change of that file takes effect
+ * at once, as when the clock is set. The other clocks stay correct.
  */
 #include <fcntl.h>
 #include <stdlib.h>

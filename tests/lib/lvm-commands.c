@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * lvm-commands VG DEVICE: a worker's words to LVM without the rest of a storage, which needs device-mapper. Does what
- * each line of stdin says, one after the other in this process, and answers each with a line `CODE TEXT`: 0, or the
- * negative errno with what the user would be told.
+ * lvm-commands VG DEVICE: runs a worker's LVM code without the rest of a storage, which needs device-mapper. Executes
+ * each line of stdin in this process, and answers with a line `CODE TEXT`: 0, or a negative errno and its message.
  *
- *   look            the group is looked at as for a listing; -ENODEV: devices of it are missing
- *   reach           the locks of the group are started, as when the storage is activated
- *   snapshots NAME  those of the volume, in their order, each with what it was made after: NEW<OLD
- *   repair          what crashes left of snapshots is ended, as when the storage is activated
- *   settle NAME     the same for one volume, as before it is activated
- *   name VMID       the next free name for a qcow2 volume of that guest
- *   spread MIB      where a thin disk with that step would begin
- *   anything else   a command of LVM
+ *   look            scans the group as for a listing; returns -ENODEV if devices are missing
+ *   reach           starts the group's locks, as when the storage is activated
+ *   snapshots NAME  lists the volume's snapshots in order, each with its parent: NEW<OLD
+ *   repair          finishes interrupted snapshot changes, as when the storage is activated
+ *   settle NAME     repairs one volume, as before it is activated
+ *   name VMID       prints the next free name for a qcow2 volume of that guest
+ *   spread MIB      prints where a thin disk with that step would begin
+ *   anything else   runs as a command of LVM
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,7 +47,7 @@ static int parse(void *handle, const char *volname, struct storaged_volname *ret
         return volname_parse(STORAGED_NAMING_LVM, volname, ret, err);
 }
 
-/* Their names are the answer. */
+/* Lists a volume's snapshots. Their names are returned as the text of `err`. */
 static int list_snapshots(Lvm *l, const char *name, struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };

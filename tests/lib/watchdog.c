@@ -26,7 +26,7 @@ int ioctl(int fd, unsigned long request, ...)
                 errno = EBUSY;
                 return -1;
         }
-        if (request == WDIOC_SETTIMEOUT) /* after each open: a watchdog that is armed again must grow, too */
+        if (request == WDIOC_SETTIMEOUT) /* follows each open; seek to the end so that the file keeps growing */
                 return lseek(fd, 0, SEEK_END) < 0 ? -1 : 0;
         if (request == WDIOC_KEEPALIVE)
                 return (int) write(fd, "k", 1) - 1;

@@ -11,14 +11,14 @@
 
 #define SLOTS 8192 /* as in model.py */
 #ifdef SPACING     /* sectors from slot to slot */
-#define LANES 4    /* likewise */
+#define LANES 4    /* as in model.py */
 #define WORDS 128
 #else
 #define LANES 32
 #define WORDS 1024 /* a whole subcluster, which QEMU writes at once */
 #endif
 #ifndef TICKS
-#define TICKS 1 /* of rest after each request */
+#define TICKS 1 /* timer ticks to sleep after each request */
 #endif
 #define DISKS 4
 #define FIRST_PCI_SLOT 16
@@ -34,7 +34,7 @@ enum {
         PORT_QUEUE_SIZE = 12,
         PORT_NOTIFY = 16,
         PORT_STATUS = 18
-}; /* of legacy virtio */
+}; /* the registers of legacy virtio */
 enum { REQUEST_WRITE = 1, REQUEST_FLUSH = 4 };
 enum { HAS_NEXT = 1, DEVICE_WRITES = 2 };
 
@@ -62,7 +62,7 @@ typedef volatile struct Disk {
         enum { ABSENT, WRITING, FLUSHING, FAILED } state;
 } Disk;
 
-/* From the reset to protected mode. The timer's interrupt only ends `hlt`. */
+/* The boot code, which switches to protected mode. The timer's interrupt handler only ends `hlt`. */
 __asm__(".section .reset, \"ax\"\n"
         ".code16\n"
         "begin: lgdtl %cs:(gdt_pointer - begin + 0xff00)\n"
@@ -112,14 +112,14 @@ static uint16_t in16(uint16_t port)
         return value;
 }
 
-/* Returns the port of that register. */
+/* Selects a PCI configuration register, and returns the I/O port for its data. */
 static uint16_t select_pci(uint32_t slot, uint32_t function, uint32_t offset)
 {
         out32(0xcf8, 1U << 31 | slot << 11 | function << 8 | offset);
         return 0xcfc;
 }
 
-/* Only the first byte has its top bit set, because a migration can cut a report in two. */
+/* Reports a round on the serial line. Only the first byte has its top bit set, because a migration can cut a report. */
 static void report(Disk *d, unsigned index)
 {
         out8(0x3f8, 0x80 | (d->state == FAILED) << 6 | index);
@@ -135,7 +135,7 @@ static void attach(Disk *d, unsigned index)
                 return;
         d->port = 0xc000 + index * 0x100;
         out32(select_pci(FIRST_PCI_SLOT + index, 0, 0x10), d->port);
-        out32(select_pci(FIRST_PCI_SLOT + index, 0, 4), 5); /* ports and bus master */
+        out32(select_pci(FIRST_PCI_SLOT + index, 0, 4), 5); /* enables I/O ports and bus mastering */
         out8(d->port + PORT_STATUS, 3);
         out32(d->port + PORT_FEATURES, 1 << 9); /* flushes; without them, QEMU would write through */
         d->queue_size = in16(d->port + PORT_QUEUE_SIZE);
@@ -143,7 +143,7 @@ static void attach(Disk *d, unsigned index)
         out32(d->port + PORT_QUEUE_PAGE, (uintptr_t) d->table >> 12);
         out8(d->port + PORT_STATUS, 7);
         d->incarnation = (uint32_t) __builtin_ia32_rdtsc() % 0x1ffff7;
-        d->state = FLUSHING; /* so it reports round 0 before it writes */
+        d->state = FLUSHING; /* makes the guest report round 0 before it writes */
 }
 
 /* Without SPACING, each write goes to the middle of a cluster of its own, anywhere in a terabyte (test_pauses.py). */
@@ -174,8 +174,8 @@ static void offer(Disk *d, unsigned lane, unsigned type)
         d->table[last] = (Descriptor) { (uintptr_t) &r->status, 1, DEVICE_WRITES, 0 };
         d->offered[d->n_offered % d->queue_size] = first;
         d->n_offered++;
-#ifndef SPACING /* QEMU sorts what it gets at once, so a second attempt would give each write the same cluster again \
-                 */
+#ifndef SPACING
+        /* Submit each write alone. QEMU sorts a batch, so a retry would give each write the same cluster again. */
         out16(d->port + PORT_NOTIFY, 0);
 #endif
 }
@@ -208,8 +208,8 @@ static void start_timer(void)
         static const uint8_t setup[][2] = { { 0x20, 0x11 }, { 0x21, 32 },   { 0x21, 4 }, { 0x21, 3 },
                                             { 0x21, 0xfe }, { 0x43, 0x34 }, { 0x40, 0 }, { 0x40, 0 } };
 
-        *(volatile uint32_t *) 0xfee000f0 = 0x1ff; /* enables the local APIC, */
-        *(volatile uint32_t *) 0xfee00350 = 0x700; /* which passes them on */
+        *(volatile uint32_t *) 0xfee000f0 = 0x1ff; /* enables the local APIC */
+        *(volatile uint32_t *) 0xfee00350 = 0x700; /* makes the APIC pass the timer's interrupts on */
         for (unsigned i = 0; i < sizeof(setup) / sizeof(setup[0]); i++)
                 out8(setup[i][0], setup[i][1]);
 }
