@@ -37,7 +37,10 @@ void child_end_after(unsigned seconds)
         (void) alarm(seconds);
 }
 
-/* A command that has died halfway leaves what a dead worker leaves, and the daemon cleans up only after the latter. */
+/*
+ * Waits for the child, and ends this process too if the child has died. A command that died halfway leaves the same
+ * remains as a dead worker, and the daemon only cleans up after a dead worker.
+ */
 static void wait_or_die(pid_t child)
 {
         int status = 0;

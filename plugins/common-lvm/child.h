@@ -14,5 +14,5 @@ typedef void (*ChildFn)(const void *input, void *result);
 int child_run(ChildFn fn, const void *input, void *result, size_t size);
 /* Ends the child as if `fn` had returned. Only `fn` and what it calls may use this. */
 void child_end(void) __attribute__((noreturn));
-/* The same after that time, wherever the child is then. 0 cancels it. */
+/* Ends the child after that many seconds, wherever the child is then. A value of 0 cancels the timer. */
 void child_end_after(unsigned seconds);

@@ -31,7 +31,10 @@ static bool read_line(int dir, const char *name, char ret[static WWID_SIZE])
         return n >= 0;
 }
 
-/* As multipath spells it. The kernel spells vendors' texts (t10.) differently, so they count as none. */
+/*
+ * Reads a disk's WWID from sysfs, in multipath's spelling. A vendor's text (t10.) counts as no WWID, because the kernel
+ * and multipath spell it differently.
+ */
 static void read_wwid(int dir, char ret[static WWID_SIZE])
 {
         char text[WWID_SIZE];
@@ -51,7 +54,7 @@ static void read_wwid(int dir, char ret[static WWID_SIZE])
 
 static int add_lun(StrList *luns, const char *wwid)
 {
-        if (!json_is_utf8(wwid, strlen(wwid))) /* a record could not hold it */
+        if (!json_is_utf8(wwid, strlen(wwid))) /* a JSON record could not store this WWID */
                 wwid = "";
         return strlist_has(luns, wwid) ? 0 : strlist_adds(luns, wwid);
 }
@@ -98,7 +101,9 @@ void disk_get_lun(const char *device, char ret[static WWID_SIZE])
         struct stat st;
 
         ret[0] = '\0';
-        if (stat(device, &st) == 0 && S_ISBLK(st.st_mode) && disk_list_luns(st.st_rdev, &luns) == 0 && luns.n == 1)
+        if (stat(device, &st) < 0 || !S_ISBLK(st.st_mode))
+                return;
+        if (disk_list_luns(st.st_rdev, &luns) == 0 && luns.n == 1)
                 (void) snprintf(ret, WWID_SIZE, "%s", luns.items[0]);
 }
 

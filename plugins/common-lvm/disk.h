@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Which LUN a block device is on. Only disk_is_write_protected() causes I/O. */
+/* Finds out which LUN a block device is on. Only disk_is_write_protected() causes I/O. */
 #include <sys/types.h>
 
 #include "base/str.h"
 #include "wire/wwid.h"
 
-/* Adds those LUNs beneath the device that the list lacks; "" for a disk without a WWID. 0 or -ENOMEM. */
+/*
+ * Adds the WWID of each LUN beneath the device, unless the list has it. A disk without a WWID is added as "". Returns 0
+ * or -ENOMEM.
+ */
 int disk_list_luns(dev_t device, StrList *luns);
 /* The WWID of the one LUN beneath the device, or "". */
 void disk_get_lun(const char *device, char ret[static WWID_SIZE]);
 /* Whether `name` is the device, or its LUN `lun` in any spelling. */
 bool disk_is_called(const char *device, const char *lun, const char *name);
-/* By the kernel, or by the array. */
+/* Whether the kernel or the array has made the device read-only. */
 bool disk_is_write_protected(const char *device);

@@ -47,8 +47,10 @@ static const char *skip_mapped(const char *text, const char *name)
 
 static bool is_mapped_path(const char *source, const char *vg, const char *lv)
 {
-        const char *rest = str_skip(source, "/dev/mapper/") ?: str_skip(source, "/dev/disk/by-id/dm-name-");
+        const char *rest = str_skip(source, "/dev/mapper/");
 
+        if (!rest)
+                rest = str_skip(source, "/dev/disk/by-id/dm-name-");
         if (rest)
                 rest = skip_mapped(rest, vg);
         return rest && *rest == '-' && str_eq(skip_mapped(rest + 1, lv), "");

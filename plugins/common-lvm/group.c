@@ -43,7 +43,10 @@ static int add_active(void *rows, const char *lv, const DmDevice *d)
         return json_add_uint(row, "open", d->is_error ? 0 : d->n_open);
 }
 
-/* {"active": [{"lv", "open", "luns"}]}. Nothing is active without device-mapper, or before its module is loaded. */
+/*
+ * Lists the active volumes of a group as {"active": [{"lv", "open", "luns"}]}. The list is empty while device-mapper's
+ * module is not loaded.
+ */
 static int list_active(const char *vg, json_object *answer, struct storaged_error *err)
 {
         json_object *rows = json_ensure(answer, "active", json_object_new_array);
@@ -54,7 +57,7 @@ static int list_active(const char *vg, json_object *answer, struct storaged_erro
 }
 
 /* The first of these LUNs that the group is not on, or NULL. */
-static const char *find_stranger(const VgRecord *record, const StrList *luns)
+static const char *find_foreign_lun(const VgRecord *record, const StrList *luns)
 {
         for (size_t i = 0; i < luns->n; i++) {
                 bool is_there = false;
@@ -75,20 +78,20 @@ static int check_luns(const VgRecord *record, const struct storaged_config *args
         if (strlist_split(&wanted, storaged_config_get(args, "wwid") ?: "", ",") < 0 ||
             strlist_split(&used, storaged_config_get(args, "in-use") ?: "", ",") < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if (find_stranger(record, &wanted))
+        if (find_foreign_lun(record, &wanted))
                 return error_set_param(err, -ENOENT, "wwid",
                                        "this node sees no volume group \"%s\" on %s; see `pvesm lun list`",
-                                       record->name, find_stranger(record, &wanted));
-        if (find_stranger(record, &used))
+                                       record->name, find_foreign_lun(record, &wanted));
+        if (find_foreign_lun(record, &used))
                 return error_set(err, -EBUSY,
                                  "volume group \"%s\" has active volumes on %s, which it would leave: stop their "
                                  "guests and deactivate them; if that LUN is gone, run `pvesm vg cut-off %s` on their "
                                  "nodes",
-                                 record->name, find_stranger(record, &used), record->name);
+                                 record->name, find_foreign_lun(record, &used), record->name);
         return 0;
 }
 
-/* {"uuid", "luns"} */
+/* Records the volume group that this node sees now as the storage's group. Answers with {"uuid", "luns"}. */
 static int accept_group(const struct storaged_host *host, const struct storaged_config *args, json_object *answer,
                         struct storaged_error *err)
 {
@@ -108,8 +111,7 @@ static int accept_group(const struct storaged_host *host, const struct storaged_
         cmd.pin.storage = id;
         cmd.pin.is_shared = storaged_config_get_bool(args, "shared");
         vg_record_list_luns(&cmd.pin.record, &luns);
-        if (json_add_string(answer, "uuid", v.uuid) < 0 || json_add_string(answer, "luns", luns.data) < 0)
-                return error_set(err, -ENOMEM, "out of memory");
+        JSON_SET(answer, J_STRING("uuid", v.uuid), J_STRING("luns", luns.data));
         return pin_save(&cmd.pin, err);
 }
 

@@ -35,7 +35,7 @@ static bool name_fits(const Lvm *l, const VgLv *lv, const char *volume)
         return strlen(rest) > strlen(volume) + 1 && strncmp(rest, volume, stem) == 0 && rest[stem] == '_';
 }
 
-static bool is_marked_for(const Lvm *l, const VgLv *lv, const char *volume)
+static bool is_tagged_for(const Lvm *l, const VgLv *lv, const char *volume)
 {
         char tag[sizeof(OWNER_THIN_TAG) + LVM_NAME_MAX];
 
@@ -43,7 +43,7 @@ static bool is_marked_for(const Lvm *l, const VgLv *lv, const char *volume)
         return vg_has_tag(lv->tags, tag) || str_eq(lv->origin, volume);
 }
 
-/* As owner_may_be(). `ret_other`: another volume that it may belong to as well, or "". */
+/* Whether the LV may be a snapshot of `volume`. `ret_other` gets another volume that may own the LV as well, or "". */
 static bool find_owners(const Lvm *l, const VgLv *lv, const char *volume, char ret_other[static LVM_NAME_MAX])
 {
         const char *rest = str_skip(lv->name, PREFIX);
@@ -51,7 +51,7 @@ static bool find_owners(const Lvm *l, const VgLv *lv, const char *volume, char r
         ret_other[0] = '\0';
         if (!name_fits(l, lv, volume) || !lvm_is_ours(l, lv))
                 return false;
-        if (is_marked_for(l, lv, volume))
+        if (is_tagged_for(l, lv, volume))
                 return true;
         if (strstr(lv->tags, OWNER_THIN_TAG))
                 return false;
@@ -59,7 +59,7 @@ static bool find_owners(const Lvm *l, const VgLv *lv, const char *volume, char r
                 char other[LVM_NAME_MAX];
 
                 (void) snprintf(other, sizeof(other), "%.*s%s", (int) (end - rest), rest, get_extension(l));
-                if (is_marked_for(l, lv, other))
+                if (is_tagged_for(l, lv, other))
                         return false;
                 if (!str_eq(other, volume) && vg_find(&l->state, other))
                         memcpy(ret_other, other, sizeof(other));

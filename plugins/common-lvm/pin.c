@@ -24,7 +24,10 @@ static char *locate(const VgPin *p, const char *dir, const char *storage)
         return path;
 }
 
-/* *ret stays empty without a record, or with that of an earlier storage on another group. `vg` NULL: any. */
+/*
+ * Reads one record file. *ret stays empty if the file is absent, or if `vg` is given and the record is for another
+ * group.
+ */
 static int read_record(const char *path, const char *vg, VgRecord *ret)
 {
         AUTO(freep) char *text = NULL;
@@ -46,7 +49,7 @@ static int read_in(const VgPin *p, const char *dir, const char *vg, VgRecord *re
         return read_record(path, vg, ret);
 }
 
-/* `uuid` NULL: of any group with that name. */
+/* Reads the first record in the folder that is for the group `vg`. If `uuid` is not NULL, the UUID must match, too. */
 static void read_any(const VgPin *p, const char *folder, const char *vg, const char *uuid, VgRecord *ret)
 {
         AUTO(freep) char *dir = locate(p, folder, "");
@@ -58,7 +61,7 @@ static void read_any(const VgPin *p, const char *folder, const char *vg, const c
 
                 if (!vg_record_exists(ret) && str_ends_with(names[i]->d_name, VG_RECORD_SUFFIX) &&
                     str_printf(&path, "%s%s", dir, names[i]->d_name) >= 0)
-                        (void) read_record(path, vg, ret); /* its storage reports a damaged one */
+                        (void) read_record(path, vg, ret); /* a damaged record is reported by its own storage */
                 if (uuid && !str_eq(ret->uuid, uuid))
                         vg_record_deinit(ret);
                 free(names[i]);
@@ -84,13 +87,18 @@ bool pin_is_shared_without_locks(const VgPin *p, const char *vg)
 
 void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret)
 {
-        AUTO(freep)
-        char *path = p->host && p->storage && uuid[0] && !strchr(uuid, '/') ? locate(p, VG_RECORDS_FORMER, uuid) : NULL;
+        const bool is_file_name = uuid[0] && !strchr(uuid, '/');
+        AUTO(freep) char *path = NULL;
 
-        (void) read_record(path, NULL, ret); /* it only serves as a warning */
+        if (p->host && p->storage && is_file_name)
+                path = locate(p, VG_RECORDS_FORMER, uuid);
+        (void) read_record(path, NULL, ret); /* a former record only serves as a warning */
 }
 
-/* -ESTALE: the cluster's record is from a backup. Clocks may be wrong, so we don't pick the newer one ourselves. */
+/*
+ * Reads the node's record and the cluster's record, and prefers the cluster's. Returns -ESTALE if the cluster's is
+ * older, as after a restore from a backup. Clocks may be wrong, so the administrator has to choose then.
+ */
 static int read_both(const VgPin *p, const char *vg, VgRecord *ret, bool *ret_is_saved)
 {
         AUTO(vg_record_deinit) VgRecord shared = { 0 };
@@ -160,7 +168,10 @@ int pin_load(VgPin *p, const char *vg, struct storaged_error *err)
         return 1;
 }
 
-/* Creates two levels only: nothing must be written into the mount point of a cluster directory that is not mounted. */
+/*
+ * Writes the record into `dir`. Creates at most two levels of directories, so that nothing is written into the mount
+ * point of a cluster directory that is not mounted.
+ */
 static int write_in(const VgPin *p, const char *dir, bool with_devices)
 {
         AUTO(freep) char *path = locate(p, dir, p->storage);
@@ -180,18 +191,21 @@ static int save(VgPin *p, bool with_cluster, struct storaged_error *err)
         int r = with_cluster ? write_in(p, VG_RECORDS_CLUSTER, false) : 0;
         int r_local = write_in(p, VG_RECORDS_LOCAL, true);
 
-        r = r < 0 ? r : r_local;
+        if (r >= 0)
+                r = r_local;
         p->is_saved = r >= 0;
-        return r < 0 ? error_set(err, r, "storage \"%s\": cannot write the record of its volume group: %s", p->storage,
-                                 strerror(-r))
-                     : 0;
+        if (r < 0)
+                return error_set(err, r, "storage \"%s\": cannot write the record of its volume group: %s", p->storage,
+                                 strerror(-r));
+        return 0;
 }
 
 int pin_save(VgPin *p, struct storaged_error *err)
 {
         static const char *const dirs[] = { VG_RECORDS_LOCAL, VG_RECORDS_CLUSTER };
 
-        for (size_t i = 0; i < (p->is_shared ? 2 : 1); i++) { /* later than both, even if our clock is behind */
+        /* The new record must be dated after the saved ones, even if this node's clock is behind. */
+        for (size_t i = 0; i < (p->is_shared ? 2 : 1); i++) {
                 AUTO(vg_record_deinit) VgRecord old = { 0 };
 
                 (void) read_in(p, dirs[i], p->record.name, &old);
@@ -201,7 +215,7 @@ int pin_save(VgPin *p, struct storaged_error *err)
         return save(p, p->is_shared, err);
 }
 
-/* Doesn't overwrite what another node has recorded since `before` was read. */
+/* Saves a changed record, unless another node has recorded something else since `before` was read. */
 static void save_change(VgPin *p, const VgRecord *before)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
@@ -209,7 +223,7 @@ static void save_change(VgPin *p, const VgRecord *before)
         bool is_current;
 
         if (p->is_shared)
-                (void) read_in(p, VG_RECORDS_CLUSTER, p->record.name, &shared); /* a damaged one is replaced */
+                (void) read_in(p, VG_RECORDS_CLUSTER, p->record.name, &shared); /* a damaged record is replaced */
         is_current = vg_record_equal(&shared, &p->record);
         if (vg_record_exists(&shared) && !is_current && !vg_record_equal(&shared, before))
                 return;
@@ -232,7 +246,7 @@ void pin_follow(VgPin *p, VgRecord *now)
         for (VgRecordPv *pv = now->pvs; pv < now->pvs + now->n_pvs; pv++) {
                 const VgRecordPv *known = vg_record_find(&before, pv->uuid);
 
-                if (known) /* another node may know it by another spelling, or by none */
+                if (known) /* keep the recorded WWID: nodes may spell it differently, or lack it */
                         memcpy(pv->lun, known->lun, sizeof(pv->lun));
                 p->is_saved &= known && str_eq(known->device, pv->device);
         }

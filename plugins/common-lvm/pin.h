@@ -1,29 +1,42 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Pins a name to one volume group on certain LUNs: keeps its record (wire/vg-record.h), in memory and in files. */
+/*
+ * Pins the name of a volume group to one UUID on certain LUNs. The pin keeps the group's record (wire/vg-record.h) in
+ * memory and in files.
+ */
 #include <storaged/plugin.h>
 
 #include "wire/vg-record.h"
 
 typedef struct VgPin {
         const struct storaged_host *host; /* NULL: the record is only in memory */
-        const char *storage;              /* borrowed; NULL: any storage of this node on a group of that name */
-        const char *wanted; /* borrowed: WWIDs or devices, with commas, to choose among groups without a record */
+        const char *storage;              /* borrowed; NULL means any storage of this node on a group of that name */
+        /* WWIDs or devices, separated by commas, that choose among groups without a record. Borrowed. */
+        const char *wanted;
         bool is_shared;
-        bool may_save; /* the storage was activated; a trial leaves nothing behind */
+        bool may_save; /* set once the storage is activated, so that merely trying a storage writes no files */
         bool is_saved;
         VgRecord record;
 } VgPin;
 
-/* Reads the record. 1: it differs from the one in memory, and has replaced it; 0: it doesn't, or there is none. */
+/*
+ * Reads the record from its files. Returns 1 if it has replaced a different record in memory, and 0 if it is unchanged
+ * or absent.
+ */
 int pin_load(VgPin *p, const char *vg, STORAGED_ERR);
-/* Takes over `now`, a complete group that the record admits. Saves what has changed; a failure is only logged. */
+/*
+ * Replaces the record with `now`, which describes the same group with all its devices, and takes ownership of it. Saves
+ * any change; a failure to save is only logged.
+ */
 void pin_follow(VgPin *p, VgRecord *now);
-/* The record that another storage of this node has for a group of that name and UUID; else *ret stays empty. */
+/* Reads the record that another storage of this node has for that group. *ret stays empty if there is none. */
 void pin_read_sibling(const VgPin *p, const char *vg, const char *uuid, VgRecord *ret);
-/* The same for a storage that was removed, whatever the group was called then. */
+/* Reads the record that a removed storage had for the group with that UUID, whatever the group was called then. */
 void pin_read_former(const VgPin *p, const char *uuid, VgRecord *ret);
-/* Whether the storage, or without one any storage on a group of that name, is shared and has no lock manager. */
+/*
+ * Whether the pin's storage is shared and has no lock manager. A pin without a storage considers every storage on a
+ * group of that name.
+ */
 bool pin_is_shared_without_locks(const VgPin *p, const char *vg);
-/* Writes the record in memory, whatever the files contain. */
+/* Saves the record that is in memory, and overwrites whatever the files contain. */
 int pin_save(VgPin *p, STORAGED_ERR);

@@ -12,7 +12,8 @@
 #define RESERVE_PERCENT_MAX 5
 #define METADATA_FOR_GROWTH 8192 /* bytes for the segments with which one disk grows to a terabyte */
 #define METADATA_FOR_VOLUME 1024
-#define METADATA_FRACTION_MAX 8 /* of the area, half of which LVM keeps for the previous version */
+#define METADATA_FRACTION_MAX 8 /* reserve at most 1/8 of the metadata area; LVM needs half for the previous version \
+                                 */
 
 uint64_t lvm_round_up(const Lvm *l, uint64_t bytes)
 {
@@ -55,7 +56,7 @@ int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, struct st
 {
         uint64_t reserve = thin_reserve(l), needed = lvm_round_up(l, bytes);
 
-        if (needed > l->state.free || l->state.free - needed >= reserve) /* LVM refuses the former */
+        if (needed > l->state.free || l->state.free - needed >= reserve) /* LVM itself refuses what doesn't fit */
                 return 0;
         return error_set(err, -ENOSPC,
                          "storage \"%s\": volume %s needs %" PRIu64 " MiB, but of the %" PRIu64

@@ -9,17 +9,17 @@ static inline bool thin_is(const VgLv *lv)
 {
         return vg_has_tag(lv->tags, THIN_TAG);
 }
-/* The size at which the LV holds the full image, and stops growing. Its present size if it is not thin. */
+/* The size at which a thin LV contains the full image and stops growing. For any other LV, its present size. */
 uint64_t thin_limit(const Lvm *l, const VgLv *lv);
 /* The free bytes that only running guests and merges may take. */
 uint64_t thin_reserve(const Lvm *l);
-/* The most that this can be, whichever volumes the group has. */
+/* The largest that the reserve can become, whichever volumes the group has. */
 uint64_t thin_reserve_max(const Lvm *l);
 /* The free bytes that guests may take. While there are thin snapshots, they leave half of the reserve to merges. */
 uint64_t thin_free_for_guests(const Lvm *l);
-/* -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
+/* Fails with -ENOSPC if `bytes` more for the LV `name` would fit only by taking from the reserve. */
 int thin_spare_reserve(const Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
-/* -ENOSPC if a new LV would take metadata that thin disks need for their next segments. */
+/* Fails with -ENOSPC if a new LV would take metadata space that thin disks need for their next segments. */
 int thin_spare_metadata(const Lvm *l, const char *name, STORAGED_ERR);
 /* Rounds up to whole extents. */
 uint64_t lvm_round_up(const Lvm *l, uint64_t bytes);

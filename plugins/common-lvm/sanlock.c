@@ -15,10 +15,13 @@
 #include "common-lvm/lockd.h"
 
 #define TOOL_MS 2000
-#define PAUSE_MSEC 250 /* lvmlockd announces nothing */
+#define PAUSE_MSEC 250 /* we poll, because lvmlockd sends no notifications */
 #define FORGET_S 10
 
-/* Its lines are "s lvm_VG:HOST-ID:PATH:OFFSET", followed by "ADD" or "REM" while it joins or leaves. */
+/*
+ * `sanlock client gets` prints lines of the form "s lvm_VG:HOST-ID:PATH:OFFSET". "ADD" or "REM" follows while sanlock
+ * joins or leaves the lockspace.
+ */
 int sanlock_list_groups(const struct storaged_host *host, StrList *ret)
 {
         const char *argv[] = { "sanlock", "client", "gets", NULL };
@@ -49,7 +52,9 @@ bool sanlock_has_dropped(const struct storaged_host *host, const char *vg)
                lockd_try_lock(vg) == LOCKD_FAILED;
 }
 
-/* Returns the last answer. */
+/*
+ * Tries the group's lock for as long as lvmlockd answers `passing`, at most `wait_s` seconds. Returns the last answer.
+ */
 static enum lockd_answer wait_while(const char *vg, enum lockd_answer passing, unsigned wait_s)
 {
         uint64_t end = now_usec() + wait_s * USEC_PER_SEC;

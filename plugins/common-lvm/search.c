@@ -16,28 +16,28 @@
 
 #define LIST "pvs -a --shared --foreign --nolocking --reportformat json -o pv_name,pv_uuid,vg_name,vg_uuid"
 
-typedef struct Seen {
+typedef struct ScannedPv {
         const char *device;
         char lun[WWID_SIZE];
         VgFound pv;
         bool is_candidate, is_preferred;
-} Seen;
+} ScannedPv;
 
-typedef struct Survey {
+typedef struct PvScan {
         json_object *report; /* owned; contains the strings */
-        Seen *items;
+        ScannedPv *items;
         size_t n;
-} Survey;
+} PvScan;
 
-#define SURVEY_EACH(one, s) for (Seen *one = (s)->items; one < (s)->items + (s)->n; one++)
+#define PV_SCAN_EACH(one, s) for (ScannedPv *one = (s)->items; one < (s)->items + (s)->n; one++)
 
-static void survey_deinit(Survey *s)
+static void pv_scan_deinit(PvScan *s)
 {
         free(s->items);
         json_object_put(s->report);
 }
 
-static int survey_read(const LvmCmd *c, bool is_hosts, Survey *s, struct storaged_error *err)
+static int pv_scan_read(const LvmCmd *c, bool is_hosts, PvScan *s, struct storaged_error *err)
 {
         LvmCmd all = { .what = c->what, .is_hosts = is_hosts, .is_unlocked = true, .takes_partial = true };
         json_object *rows;
@@ -52,7 +52,7 @@ static int survey_read(const LvmCmd *c, bool is_hosts, Survey *s, struct storage
                 return error_set(err, -ENOMEM, "out of memory");
         for (size_t i = 0; i < json_count_rows(rows); i++) {
                 json_object *row = json_get_row(rows, i);
-                Seen *one = &s->items[s->n];
+                ScannedPv *one = &s->items[s->n];
 
                 one->device = json_get_string(row, "pv_name") ?: "";
                 one->pv = (VgFound) { json_get_string(row, "vg_name") ?: "", json_get_string(row, "vg_uuid") ?: "",
@@ -62,68 +62,71 @@ static int survey_read(const LvmCmd *c, bool is_hosts, Survey *s, struct storage
                 disk_get_lun(one->device, one->lun);
                 s->n++;
         }
-        SURVEY_EACH (duplicate, s) /* LVM names the group's UUID only for the copy that it would use */
-                SURVEY_EACH (used, s)
+        PV_SCAN_EACH (duplicate, s) /* LVM names the group's UUID only for the copy that it would use */
+                PV_SCAN_EACH (used, s)
                         if (!duplicate->pv.vg_uuid[0] && str_eq(used->pv.pv_uuid, duplicate->pv.pv_uuid))
                                 duplicate->pv.vg_uuid = used->pv.vg_uuid;
         return 0;
 }
 
-static const char *place_of(const Seen *one)
+static const char *place_of(const ScannedPv *one)
 {
         return one->lun[0] ? one->lun : one->device;
 }
 
-/* Whether the two can't both belong to the group. Paths of one LUN can, if it has no multipath map. */
-static bool are_conflicts(const Seen *a, const Seen *b)
+/* Whether two candidates can't both belong to the group. Two paths of a LUN without a multipath map are no conflict. */
+static bool are_in_conflict(const ScannedPv *a, const ScannedPv *b)
 {
         return a->is_candidate && b->is_candidate &&
                (!str_eq(a->pv.vg_uuid, b->pv.vg_uuid) ||
                 (str_eq(a->pv.pv_uuid, b->pv.pv_uuid) && !str_eq(place_of(a), place_of(b))));
 }
 
-/* Drops the rivals of preferred candidates. Returns one that still has a rival, or NULL. */
-static const Seen *settle(Survey *s, const Seen **ret_rival)
+/*
+ * Drops each candidate that conflicts with a preferred one. Returns a candidate that still has a conflict, and its
+ * opponent in *ret_other; or NULL.
+ */
+static const ScannedPv *resolve_conflicts(PvScan *s, const ScannedPv **ret_other)
 {
-        SURVEY_EACH (a, s)
-                SURVEY_EACH (b, s)
-                        if (a->is_preferred && !b->is_preferred && are_conflicts(a, b))
+        PV_SCAN_EACH (a, s)
+                PV_SCAN_EACH (b, s)
+                        if (a->is_preferred && !b->is_preferred && are_in_conflict(a, b))
                                 b->is_candidate = false;
-        SURVEY_EACH (a, s)
-                SURVEY_EACH (b, s)
-                        if (are_conflicts(a, b)) {
-                                *ret_rival = b;
+        PV_SCAN_EACH (a, s)
+                PV_SCAN_EACH (b, s)
+                        if (are_in_conflict(a, b)) {
+                                *ret_other = b;
                                 return a;
                         }
         return NULL;
 }
 
-static void prefer_wanted(Survey *s, const char *wanted)
+static void prefer_wanted(PvScan *s, const char *wanted)
 {
         AUTO(strlist_deinit) StrList words = STRLIST_INIT;
 
-        (void) strlist_split(&words, wanted ?: "", ","); /* without them an ambiguous name is refused */
-        SURVEY_EACH (one, s)
+        (void) strlist_split(&words, wanted ?: "", ","); /* after a failure, an ambiguous name is refused */
+        PV_SCAN_EACH (one, s)
                 for (size_t i = 0; i < words.n; i++)
                         one->is_preferred |= disk_is_called(one->device, one->lun, words.items[i]);
 }
 
-static void prefer_hosts(const LvmCmd *c, Survey *s)
+static void prefer_hosts(const LvmCmd *c, PvScan *s)
 {
-        AUTO(survey_deinit) Survey hosts = { 0 };
+        AUTO(pv_scan_deinit) PvScan hosts = { 0 };
 
-        (void) survey_read(c, true, &hosts, NULL); /* likewise */
-        SURVEY_EACH (one, s)
-                SURVEY_EACH (listed, &hosts)
+        (void) pv_scan_read(c, true, &hosts, NULL); /* after a failure, an ambiguous name is refused */
+        PV_SCAN_EACH (one, s)
+                PV_SCAN_EACH (listed, &hosts)
                         one->is_preferred |= str_eq(place_of(one), place_of(listed));
 }
 
-/* Another storage on the same group has recorded its LUNs already. Returns a copy that was dropped, or NULL. */
-static const Seen *drop_known_copies(const LvmCmd *c, Survey *s, const char *vg)
+/* Drops the candidates that another storage's record shows to be copies of the group. Returns one of them, or NULL. */
+static const ScannedPv *drop_known_copies(const LvmCmd *c, PvScan *s, const char *vg)
 {
-        const Seen *dropped = NULL;
+        const ScannedPv *dropped = NULL;
 
-        SURVEY_EACH (one, s) {
+        PV_SCAN_EACH (one, s) {
                 AUTO(vg_record_deinit) VgRecord sibling = { 0 };
 
                 if (one->is_candidate)
@@ -136,18 +139,21 @@ static const Seen *drop_known_copies(const LvmCmd *c, Survey *s, const char *vg)
         return dropped;
 }
 
-static bool has_candidate(const Survey *s)
+static bool has_candidate(const PvScan *s)
 {
-        SURVEY_EACH (one, s)
+        PV_SCAN_EACH (one, s)
                 if (one->is_candidate)
                         return true;
         return false;
 }
 
-/* The record of a removed storage may be outdated, so it never chooses; it only objects. */
-static int check_former(const LvmCmd *c, const Survey *s, const char *vg, struct storaged_error *err)
+/*
+ * Refuses a candidate that the record of a removed storage shows to be a copy. Such a record may be outdated, so it is
+ * never used to choose a device.
+ */
+static int check_former(const LvmCmd *c, const PvScan *s, const char *vg, struct storaged_error *err)
 {
-        SURVEY_EACH (one, s) {
+        PV_SCAN_EACH (one, s) {
                 AUTO(vg_record_deinit) VgRecord former = { 0 }, sibling = { 0 };
 
                 if (!one->is_candidate)
@@ -166,11 +172,11 @@ static int check_former(const LvmCmd *c, const Survey *s, const char *vg, struct
         return 0;
 }
 
-static int choose_by_name(const LvmCmd *c, Survey *s, const char *vg, struct storaged_error *err)
+static int choose_by_name(const LvmCmd *c, PvScan *s, const char *vg, struct storaged_error *err)
 {
-        const Seen *one, *rival = NULL;
+        const ScannedPv *one, *conflicting = NULL;
 
-        SURVEY_EACH (each, s)
+        PV_SCAN_EACH (each, s)
                 each->is_candidate = str_eq(each->pv.vg, vg);
         one = drop_known_copies(c, s, vg);
         if (one && !has_candidate(s))
@@ -180,40 +186,43 @@ static int choose_by_name(const LvmCmd *c, Survey *s, const char *vg, struct sto
                         "uses the original. Only if the copy replaces it for good, run `pvesm vg accept %s`",
                         c->what, vg, place_of(one), vg);
         prefer_wanted(s, c->pin.wanted);
-        one = settle(s, &rival);
+        one = resolve_conflicts(s, &conflicting);
         if (one && !c->pin.wanted) {
                 prefer_hosts(c, s);
-                one = settle(s, &rival);
+                one = resolve_conflicts(s, &conflicting);
         }
         if (!one)
                 return c->pin.wanted ? 0 : check_former(c, s, vg, err);
         return error_set_param(err, -ENOTUNIQ, "vgname",
                                "%s: %s and %s have %s \"%s\"; unmap the wrong one, or choose with `pvesm vg accept %s "
                                "--wwid WWID`",
-                               c->what, place_of(one), place_of(rival),
-                               str_eq(one->pv.vg_uuid, rival->pv.vg_uuid) ? "copies of volume group"
-                                                                          : "different volume groups called",
+                               c->what, place_of(one), place_of(conflicting),
+                               str_eq(one->pv.vg_uuid, conflicting->pv.vg_uuid) ? "copies of volume group"
+                                                                                : "different volume groups called",
                                vg, vg);
 }
 
-/* Of a physical volume that exists twice and has no recorded LUN, neither is used. */
-static void choose_by_record(const VgRecord *record, Survey *s)
+/*
+ * Chooses the devices that match the record. If a physical volume exists twice and has no recorded LUN, neither device
+ * is used.
+ */
+static void choose_by_record(const VgRecord *record, PvScan *s)
 {
-        const Seen *one, *rival = NULL;
+        const ScannedPv *one, *conflicting = NULL;
 
-        SURVEY_EACH (each, s) {
-                enum vg_match kin = vg_record_judge(record, &each->pv);
+        PV_SCAN_EACH (each, s) {
+                enum vg_match match = vg_record_judge(record, &each->pv);
 
-                each->is_candidate = kin == VG_MATCH_OWN || kin == VG_MATCH_ADDED;
+                each->is_candidate = match == VG_MATCH_OWN || match == VG_MATCH_ADDED;
                 if (each->is_candidate)
                         each->pv.vg_uuid = record->uuid;
         }
-        while ((one = settle(s, &rival)))
-                SURVEY_EACH (each, s)
+        while ((one = resolve_conflicts(s, &conflicting)))
+                PV_SCAN_EACH (each, s)
                         each->is_candidate &= !str_eq(each->pv.pv_uuid, one->pv.pv_uuid);
 }
 
-static int refuse_missing(const LvmCmd *c, const Survey *s, const char *vg, struct storaged_error *err)
+static int refuse_missing(const LvmCmd *c, const PvScan *s, const char *vg, struct storaged_error *err)
 {
         const VgRecord *record = &c->pin.record;
         AUTO(strbuf_deinit) StrBuf b = STRBUF_INIT;
@@ -224,17 +233,17 @@ static int refuse_missing(const LvmCmd *c, const Survey *s, const char *vg, stru
                                        "this node? `pvesm scan lvm` lists the groups, `pvesm vg add` creates one",
                                        c->what, vg);
         vg_record_list_luns(record, &b);
-        SURVEY_EACH (one, s) {
-                enum vg_match kin = vg_record_judge(record, &one->pv);
+        PV_SCAN_EACH (one, s) {
+                enum vg_match match = vg_record_judge(record, &one->pv);
 
-                if (kin == VG_MATCH_NONE)
+                if (match == VG_MATCH_NONE)
                         continue;
-                if (kin == VG_MATCH_NAME_CONFLICT)
+                if (match == VG_MATCH_NAME_CONFLICT)
                         strbuf_addf(&b, "; %s has another group of that name (UUID %s, not %s)", place_of(one),
                                     one->pv.vg_uuid, record->uuid);
                 else
                         strbuf_addf(&b, "; %s has %s", place_of(one),
-                                    kin == VG_MATCH_COPY ? "a copy of it" : "one of several copies");
+                                    match == VG_MATCH_COPY ? "a copy of it" : "one of several copies");
                 strbuf_addf(&b, ". Only if that replaces the group for good, run `pvesm vg accept %s`", vg);
                 break;
         }
@@ -242,30 +251,32 @@ static int refuse_missing(const LvmCmd *c, const Survey *s, const char *vg, stru
                                b.data ?: "its LUNs");
 }
 
-/* One device for each physical volume: a map rather than one of its paths. */
-static bool is_first_choice(const Survey *s, const Seen *one)
+/* Whether `one` is the device to use for its physical volume. A multipath map is preferred to its paths. */
+static bool is_first_choice(const PvScan *s, const ScannedPv *one)
 {
-        const Seen *best = NULL;
+        const ScannedPv *best = NULL;
 
-        SURVEY_EACH (other, s)
-                if (other->is_candidate && str_eq(other->pv.pv_uuid, one->pv.pv_uuid) &&
-                    (!best || str_skip(other->device, "/dev/mapper/")))
+        PV_SCAN_EACH (other, s) {
+                const bool is_same_pv = other->is_candidate && str_eq(other->pv.pv_uuid, one->pv.pv_uuid);
+
+                if (is_same_pv && (!best || str_skip(other->device, "/dev/mapper/")))
                         best = other;
+        }
         return best == one;
 }
 
 int search_devices(LvmCmd *c, const char *vg, struct storaged_error *err)
 {
-        AUTO(survey_deinit) Survey s = { 0 };
+        AUTO(pv_scan_deinit) PvScan s = { 0 };
         AUTO(strlist_deinit) StrList devices = STRLIST_INIT;
         int r;
 
-        TRY(survey_read(c, false, &s, err));
+        TRY(pv_scan_read(c, false, &s, err));
         if (vg_record_exists(&c->pin.record))
                 choose_by_record(&c->pin.record, &s);
         else
                 TRY(choose_by_name(c, &s, vg, err));
-        SURVEY_EACH (one, &s)
+        PV_SCAN_EACH (one, &s)
                 if (is_first_choice(&s, one))
                         strlist_append(&devices, one->device);
         if (devices.n == 0)

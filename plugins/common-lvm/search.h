@@ -3,7 +3,13 @@
 /* Finds the devices of a volume group, and limits LVM to them. */
 #include "common-lvm/cmd.h"
 
-/* Without I/O, if all recorded devices are still on their LUNs. False: they have to be searched for. */
+/*
+ * Limits LVM to the recorded devices, without I/O. Returns false if one is no longer on its LUN; then call
+ * search_devices().
+ */
 bool search_recall(LvmCmd *c);
-/* Scans all disks. -ENOENT: the group is not there; -ENOTUNIQ: without a record, several fit. */
+/*
+ * Scans all disks for the group. Returns -ENOENT if it is not there, and -ENOTUNIQ if it has no record and several
+ * groups fit.
+ */
 int search_devices(LvmCmd *c, const char *vg, struct storaged_error *err);

@@ -49,7 +49,10 @@ static void write_backup(FILE *f, const LvmCmd *c, const char *command, enum lvm
                 (void) fputs("backup { archive=0 } ", f);
 }
 
-/* Under a mark LVM does not wait for udev. lvm_create(), lvm_remove() and lvm_rename_lv() wait outside the mark. */
+/*
+ * Writes the activation settings. Under the writer lock LVM does not wait for udev; lvm_create(), lvm_remove() and
+ * lvm_rename_lv() wait after they have released the lock.
+ */
 static void write_activation(FILE *f, enum lvm_access kind)
 {
         (void) fprintf(f, "activation { monitoring=0%s } ", kind == LVM_WRITES_MARKED ? " udev_sync=0" : "");

@@ -7,8 +7,8 @@
 
 enum lvm_access {
         LVM_READS,        /* the command leaves the metadata as it is */
-        LVM_WRITES,       /* it changes the metadata */
-        LVM_WRITES_MARKED /* it does so under a mark (writer.h), for which all other nodes wait */
+        LVM_WRITES,       /* the command changes the metadata */
+        LVM_WRITES_MARKED /* the command changes it under the writer lock (writer.h), while other nodes wait */
 };
 
 /* Appends the option --config for `command`. */

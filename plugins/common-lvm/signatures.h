@@ -8,7 +8,10 @@
 
 DEFINE_CLEANUP(blkid_probe, blkid_free_probe)
 
-/* A probe for `bytes` at `offset` of an open device, which it borrows; 0 bytes: all of it. NULL if that fails. */
+/*
+ * Creates a probe for `bytes` at `offset` of an open device, or for the whole device if `bytes` is 0. Borrows `fd`.
+ * Returns NULL on failure.
+ */
 blkid_probe signatures_new_probe(int fd, uint64_t offset, uint64_t bytes);
 /* Does to a new volume what `lvcreate -Wy -Zy` would: wipes all signatures, and zeroes the first 4 KiB. */
 int signatures_wipe(const char *device);

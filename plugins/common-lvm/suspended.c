@@ -50,7 +50,10 @@ static int list_suspended(const Lvm *l, StrList *names, struct storaged_error *e
         return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
 }
 
-/* The daemon's watcher resumes thin disks, in step with its other changes of their size (lvm/grow.c). */
+/*
+ * Whether the volume is an active thin disk. The daemon's thin monitor resumes those itself, in step with its changes
+ * of their size (lvm/grow.c).
+ */
 static bool is_watched(const Lvm *l, const char *name)
 {
         const VgLv *lv = vg_find(&l->state, name);

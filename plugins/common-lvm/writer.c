@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * LVM reads the metadata, and then writes all of it back. The storage's lock can't keep that apart from another node's
- * change: it expires while its node is frozen, and it is released when a worker is given up whose write still waits for
- * a path. So each such command runs under a mark in the cluster directory, which no timer removes.
+ * change: it expires while its node is frozen, and it is released when a worker is abandoned whose write still waits
+ * for a path. So each such command runs under a writer lock: a file in the cluster directory, which no timer removes.
  *
- * A node creates its mark, and goes on only if it then sees no other. The cluster orders all changes of the directory,
- * so of two nodes at least one sees the other. On the node, a flock() stands for the mark. The kernel holds that until
- * the process's last write has ended, even if it was killed. modules/san/vg-writers.c removes marks that are left over.
+ * A node creates its lock file, and goes on only if it then sees no other. The cluster orders all changes of the
+ * directory, so of two nodes at least one sees the other. On the node, a flock() shows that the lock file is in use.
+ * The kernel keeps the flock until the process's last write has ended, even if the process was killed.
+ * modules/san/vg-writers.c removes lock files that are left over.
  *
- * Both sides of a split may have a writable directory. So the daemon must also confirm, after the mark was created,
+ * Both sides of a split may have a writable directory. So after the lock file was created, the daemon must also confirm
  * that the other side can't write (modules/san/vg-majority.c).
  */
 #include "common-lvm/writer.h"
@@ -25,6 +26,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/try.h"
 #include "common-lvm/disk.h"
 #include "common/mda.h"
 
@@ -35,15 +37,17 @@
 
 DEFINE_CLEANUP(DIR *, closedir)
 
-/* Creates two levels only, like pin.c. If that fails, so does the creation of the file. */
+/*
+ * Builds the path of this node's lock file in `folder`. Creates at most two levels of directories, so that nothing is
+ * written into an empty mount point.
+ */
 static int make_path(const LvmCmd *c, const char *folder, char **ret)
 {
         const struct storaged_host *host = c->pin.host;
         AUTO(freep) char *dir = NULL, *parent = NULL;
 
         dir = xasprintf("%s%s", host->root, folder);
-        if (!(parent = strdup(dir)))
-                return -ENOMEM;
+        parent = xstrdup(dir);
         if (access(dir, F_OK) < 0) {
                 (void) mkdir(dirname(parent), 0700);
                 (void) mkdir(dir, 0700);
@@ -51,7 +55,7 @@ static int make_path(const LvmCmd *c, const char *folder, char **ret)
         return str_printf(ret, "%s/%s@%s", dir, c->group, host->node);
 }
 
-/* -EBUSY: `ret_node` has a mark. */
+/* Fails with -EBUSY if another node has a lock file for the group, and stores that node's name in `ret_node`. */
 static int check_alone(const LvmCmd *c, char ret_node[static NAME_MAX + 1])
 {
         AUTO(freep) char *path = NULL;
@@ -84,17 +88,17 @@ static bool is_physical_machine(void)
 }
 
 /*
- * A virtual machine's watchdog is paused with it, and softdog hangs with the processor that has its timer. The other
- * nodes count on a reset only if the mark is empty.
+ * Creates this node's lock file. The file is empty only if the other nodes can count on this node's watchdog: a virtual
+ * machine's watchdog is paused with the machine, and softdog hangs with the processor that has its timer.
  *
- * The mark always takes two changes. At the start of a split, Corosync may deliver one message before it reports the
- * new members, but not a second one.
+ * The file is always made in two changes. At the start of a split, Corosync may deliver one message before it reports
+ * the new members, but not a second one.
  */
-static int create_mark(const char *mark)
+static int create_lock_file(const char *lock_file)
 {
         const char *machine = is_physical_machine() ? "" : "virtual\n";
         const char *watchdog = access("/sys/module/softdog", F_OK) == 0 ? "softdog\n" : "";
-        AUTO(closep) int fd = open(mark, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        AUTO(closep) int fd = open(lock_file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
         if (fd < 0)
                 return -errno;
@@ -103,17 +107,22 @@ static int create_mark(const char *mark)
         return dprintf(fd, "%s%s", machine, watchdog) > 0 && fsync(fd) == 0 ? 0 : -errno;
 }
 
-/* A mark that is left over is made anew: only a change proves that this node's view of the directory is current. */
-static int try_mark(const LvmCmd *c, const char *mark, char ret_node[static NAME_MAX + 1])
+/*
+ * Makes one attempt to take the writer lock. A leftover lock file of this node is created anew, because only a change
+ * proves that this node's view of the directory is current.
+ */
+static int try_lock(const LvmCmd *c, const char *lock_file, char ret_node[static NAME_MAX + 1])
 {
         int r = check_alone(c, ret_node);
 
-        (void) unlink(mark);
+        (void) unlink(lock_file);
         if (r < 0)
                 return r;
-        r = create_mark(mark) ?: check_alone(c, ret_node);
+        r = create_lock_file(lock_file);
+        if (r == 0)
+                r = check_alone(c, ret_node);
         if (r < 0)
-                (void) unlink(mark);
+                (void) unlink(lock_file);
         return r;
 }
 
@@ -144,27 +153,29 @@ void vg_writer_await(const VgRecord *record, const char *vg)
 
 static int take(VgWriter *w, const LvmCmd *c, char ret_node[static NAME_MAX + 1])
 {
-        AUTO(freep) char *local = NULL, *mark = NULL;
+        AUTO(freep) char *local = NULL, *lock_file = NULL;
         uint64_t end = now_usec() + WAIT_USEC;
-        int r = make_path(c, VG_WRITERS_LOCAL, &local) ?: make_path(c, VG_WRITERS_CLUSTER, &mark);
+        int r;
 
-        if (r < 0)
-                return r;
+        TRY(make_path(c, VG_WRITERS_LOCAL, &local));
+        TRY(make_path(c, VG_WRITERS_CLUSTER, &lock_file));
         w->fd = open(local, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
         if (w->fd < 0)
                 return -errno;
         for (;;) {
                 uint64_t begin = now_usec();
 
-                vg_writer_await(&c->pin.record, c->group); /* under the mark, all nodes would wait with it */
+                /* Wait for slow LUNs first: under the writer lock, all nodes would have to wait. */
+                vg_writer_await(&c->pin.record, c->group);
                 end += now_usec() - begin;
-                r = flock(w->fd, LOCK_EX | LOCK_NB) < 0 ? -errno : try_mark(c, mark, ret_node);
+                r = flock(w->fd, LOCK_EX | LOCK_NB) < 0 ? -errno : try_lock(c, lock_file, ret_node);
                 if (r == 0)
-                        w->mark = TAKE(mark);
+                        w->lock_file = TAKE(lock_file);
                 /* The directory is read-only for a moment when the members change. */
                 if (r == 0 || now_usec() >= end)
                         return r;
-                (void) poll(NULL, 0, PAUSE_MSEC + (int) (now_usec() % PAUSE_MSEC)); /* two must not keep in step */
+                /* The pause varies, so that two nodes don't collide again. */
+                (void) poll(NULL, 0, PAUSE_MSEC + (int) (now_usec() % PAUSE_MSEC));
         }
 }
 
@@ -220,9 +231,9 @@ int vg_writer_begin(VgWriter *w, const LvmCmd *c, const char *action, struct sto
 
 void vg_writer_deinit(VgWriter *w)
 {
-        if (w->mark)
-                (void) unlink(w->mark); /* without quorum, the daemon does it later */
-        free(w->mark);
+        if (w->lock_file)
+                (void) unlink(w->lock_file); /* without quorum this fails, and the daemon removes the file later */
+        free(w->lock_file);
         closep(&w->fd);
         *w = VG_WRITER_INIT;
 }

@@ -11,7 +11,7 @@
 
 #include "common/sysfs.h"
 
-/* 0 if the device has no such attribute. */
+/* Reads a number from the device's sysfs directory. Returns 0 if the device has no such attribute. */
 static uint64_t read_attribute(dev_t device, const char *name)
 {
         char path[128];
@@ -26,7 +26,7 @@ bool discard_is_supported(const char *device)
 
         if (stat(device, &st) < 0)
                 return false;
-        if (read_attribute(st.st_rdev, "partition") > 0) /* it uses the queue of its disk */
+        if (read_attribute(st.st_rdev, "partition") > 0) /* a partition uses the queue of its disk */
                 return read_attribute(st.st_rdev, "../queue/discard_max_bytes") > 0;
         return read_attribute(st.st_rdev, "queue/discard_max_bytes") > 0;
 }
@@ -42,7 +42,10 @@ void discard_init(Discard *d, int fd, uint64_t offset, uint64_t bytes)
         d->alignment = read_attribute(st.st_rdev, "discard_alignment");
 }
 
-/* An array ignores a request for a part of a unit, so a unit that two requests share would never be freed. */
+/*
+ * Rounds `end` down to a whole unit. An array ignores a request for a part of a unit, so a unit that two requests share
+ * would never be freed.
+ */
 static uint64_t round_to_unit(const Discard *d, uint64_t end)
 {
         if (end == d->bytes || d->unit == 0)

@@ -15,8 +15,10 @@ typedef struct Discard {
 
 /* Whether the kernel sends discards to that block device. Causes no I/O. */
 bool discard_is_supported(const char *device);
-/* `fd` is a logical volume of `bytes`, open for writing. The range before `offset` stays as it is. */
+/* Prepares to discard a logical volume of `bytes` from `offset` on. `fd` must be open for writing. */
 void discard_init(Discard *d, int fd, uint64_t offset, uint64_t bytes);
-/* Discards the whole units before `end`, or all the rest if that is the device's size. Not being able to is no error.
+/*
+ * Discards the whole units before `end`, or all the rest if `end` is the device's size. A device that does not support
+ * discards is no error.
  */
 int discard_up_to(Discard *d, uint64_t end);

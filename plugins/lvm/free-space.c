@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Our copy engine says before each write how much data the image will have. Other programs don't, so they borrow room
- * for the worst case.
+ * Our copy engine says before each write how much data the image will have. Other programs don't, so they get a
+ * temporary extension for the worst case.
  */
 #include "lvm/free-space.h"
 
@@ -13,10 +13,15 @@
 #include "lvm/layers/layer.h"
 #include "lvm/share.h"
 #include "lvm/thin.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
-#define SEGMENTS 64       /* an extension adds this part of the LV or more, which bounds their number */
-#define FLEECING_STEPS 32 /* half of them last for the 10 s until the next loan, at over a step a second */
+#define SEGMENTS 64 /* an extension adds at least 1/64 of the LV, which bounds the number of segments */
+/*
+ * The steps by which a fleecing image is extended ahead of its data. At over a step a second, half of them last for the
+ * 10 s until the next extension.
+ */
+#define FLEECING_STEPS 32
 
 /* --- the copy engine */
 
@@ -24,7 +29,7 @@ typedef struct Target {
         Lvm *l;
         const char *name;
         uint64_t start; /* the image's end before the copy, plus all tables that it can get */
-        uint64_t size;  /* that the LV was asked to have */
+        uint64_t size;  /* the size that was last requested for the LV */
 } Target;
 
 static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
@@ -36,15 +41,11 @@ static int make_room(void *self, uint64_t bytes, struct storaged_error *err)
 
         if (needed <= t->size)
                 return 0;
-        r = lvm_lock(t->l, err);
-        if (r < 0)
-                return r;
+        TRY(lvm_lock(t->l, err));
         /* The data may still fit where a whole step does not. */
-        while (r == 0 && (r = thin_need(t->l, t->name, needed + ahead, &why)) == -ENOSPC && ahead > 0) {
+        while ((r = thin_need(t->l, t->name, needed + ahead, &why)) == -ENOSPC && ahead > 0)
                 ahead = ahead > t->l->state.extent ? ahead / 4 : 0;
-                r = 0;
-        }
-        if (r == -EIO) /* the watcher may have extended it at the same moment */
+        if (r == -EIO) /* the thin monitor may have extended the LV at the same moment */
                 r = thin_need(t->l, t->name, needed + ahead, &why);
         lvm_unlock(t->l);
         t->size = lvm_round_up(t->l, needed + ahead);
@@ -58,18 +59,19 @@ int free_space_write(Lvm *l, const char *name, storaged_disk_fn fn, void *userda
         struct storaged_disk disk = {
                 .size = sizeof(disk), .name = path, .fd = -EBADF, .image = path, .format = "qcow2", .self = &t
         };
-        int r = lvm_device_path(l, name, path, sizeof(path), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
-        const VgLv *lv = r < 0 ? NULL : vg_find(&l->state, name);
+        const VgLv *lv;
         uint64_t bytes = 0;
 
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        lv = vg_find(&l->state, name);
         if (lv && thin_is(lv)) {
                 disk.make_room = make_room;
                 t.size = lv->bytes;
-                r = thin_end(l, name, &t.start, err) ?: lvm_qcow2_size(l, name, &bytes, err);
+                TRY(thin_end(l, name, &t.start, err));
+                TRY(lvm_qcow2_size(l, name, &bytes, err));
                 t.start += lvm_qcow2_image_bytes(bytes) - bytes;
         }
-        if (r < 0)
-                return r;
         return fn(userdata, &disk);
 }
 
@@ -104,11 +106,8 @@ const struct storaged_property free_space_trim_params[] = {
 static int find_volume(Lvm *l, const struct storaged_config *args, struct storaged_volname *vol, const VgLv **ret,
                        struct storaged_error *err)
 {
-        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", vol, err);
-
-        r = r ?: vg_reload(&l->state, &l->cmd, l->vg, err);
-        if (r != 0)
-                return r;
+        TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", vol, err));
+        TRY(vg_reload(&l->state, &l->cmd, l->vg, err));
         return lvm_find(l, vol->name, ret, err);
 }
 
@@ -117,39 +116,36 @@ int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **re
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;
         uint64_t limit, wanted, spare, size, end = 0, written = 0;
-        int r;
 
-        TRY(find_volume(l, args, &vol, &lv, err) ?: thin_end(l, vol.name, &end, err));
-        (void) dm_get_write_end(l->vg, vol.name, lv->bytes,
-                                &written); /* the watcher traces the targets of QEMU's jobs */
+        TRY(find_volume(l, args, &vol, &lv, err));
+        TRY(thin_end(l, vol.name, &end, err));
+        /* The thin monitor traces the writes to the targets of QEMU's jobs. */
+        (void) dm_get_write_end(l->vg, vol.name, lv->bytes, &written);
         end = MAX(end, written);
         limit = wanted = thin_limit(l, lv);
-        if (strstr(vol.name, "-fleece-")) /* it gets only what its guest overwrites during a backup */
+        if (strstr(vol.name, "-fleece-")) /* a fleecing image gets only what its guest overwrites during a backup */
                 wanted = MIN(limit, lvm_round_up(l, share_ahead(lv->bytes, end, FLEECING_STEPS * l->thin_step)));
         spare = l->state.free - MIN(l->state.free, thin_reserve(l));
         size = lvm_round_up(l, share_for_temp_extension(lv->bytes, end, wanted, spare));
-        TRY(lvm_before(l, "room.lend", err) ?: thin_need(l, vol.name, size, err));
-        *ret = json_object_new_object();
-        r = json_add_uint(*ret, "size", size) ?: json_add_uint(*ret, "limit", limit) ?: json_add_uint(*ret, "wanted", wanted);
-        return r < 0 ? error_set(err, r, "out of memory") : 0;
+        TRY(lvm_before(l, "room.lend", err));
+        TRY(thin_need(l, vol.name, size, err));
+        *ret = JSON_OBJECT(J_UINT("size", size), J_UINT("limit", limit), J_UINT("wanted", wanted));
+        return 0;
 }
 
 /*
- * It keeps the room of a new disk. A little more is not worth pausing a guest for. The image is new, and nobody
- * has written beyond its end. So it is neither checked nor cleared, which would take the longer the larger it is.
+ * Reduces an LV to its image plus the headroom of a new disk, unless the gain is too small to pause a guest for. The
+ * image is new and nobody has written beyond its end, so the slow steps of checking and clearing it are left out.
  */
 static int trim(Lvm *l, const char *name, uint64_t size, struct storaged_error *err)
 {
         uint64_t end = 0, spare = 2 * l->thin_step;
-        int r;
 
         TRY(thin_end(l, name, &end, err));
         if (size <= lvm_round_up(l, end + spare + MIN(spare, end / 2)))
                 return 0;
-        r = lvm_refuse_open(l, name, err);
-        r = r ?: lvm_before(l, "thin.trim", err);
-        if (r != 0)
-                return r;
+        TRY(lvm_refuse_open(l, name, err));
+        TRY(lvm_before(l, "thin.trim", err));
         return thin_reduce(l, name, lvm_round_up(l, end + spare), err);
 }
 
@@ -172,10 +168,8 @@ int free_space_trim(Lvm *l, const struct storaged_config *args, struct storaged_
         uint64_t size;
         int r;
 
-        if (paused_at) { /* not even a report of LVM */
-                r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
-                if (r != 0)
-                        return r;
+        if (paused_at) { /* the guest is paused, so there is no time even for a report of LVM */
+                TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
                 return thin_shorten(l, vol.name, vol.name, strtoull(paused_at, NULL, 10), err);
         }
         r = find_volume(l, args, &vol, &lv, err);

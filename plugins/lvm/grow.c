@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest may be waiting for this, so the usual case is one lvextend and no report, which would take as long again.
- * That is safe because sizes are absolute and lvextend never reduces. Whatever goes wrong with it is tried once more
- * with the current metadata.
+ * A guest may be waiting for an extension, so the usual case is one lvextend and no report, which would take as long
+ * again. That is safe because sizes are absolute and lvextend never reduces. A failed extension is tried once more with
+ * the current metadata.
  */
 #include "lvm/grow.h"
 
@@ -18,11 +18,12 @@
 #include "lvm/layers/links.h"
 #include "lvm/places.h"
 #include "lvm/share.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define SAMPLES 64
-#define SAMPLE_BYTES (256 << 10) /* includes a whole cluster */
-#define PLENTY 8                 /* times the extension: with that much free, no report is needed */
+#define SAMPLE_BYTES (256 << 10) /* large enough to include a whole qcow2 cluster */
+#define PLENTY 8                 /* no report is needed while this many times the extension is free */
 
 const struct storaged_property grow_params[] = {
         { .name = "volume",
@@ -68,12 +69,17 @@ static const VgLv *find_thin(const Lvm *l, const char *name, const DmDevice *d)
         const VgLv *lv = vg_find(&l->state, name);
         const char *uuid;
 
-        if (!lv || !thin_is(lv) || !d->exists || d->is_error || !dm_is_of_vg(d, l->state.uuid, &uuid))
+        if (!lv || !thin_is(lv))
+                return NULL;
+        if (!d->exists || d->is_error || !dm_is_of_vg(d, l->state.uuid, &uuid))
                 return NULL;
         return vg_find_uuid(&l->state, uuid) == lv ? lv : NULL;
 }
 
-/* The other node of a migration has extended it, or an lvextend was killed. */
+/*
+ * Whether the device needs a refresh, because the other node of a migration has extended the LV, or an lvextend was
+ * killed.
+ */
 static bool is_behind(const VgLv *lv, const DmDevice *d)
 {
         return d->bytes < lv->bytes || d->is_suspended;
@@ -83,41 +89,34 @@ static int add_disk(void *userdata, const char *name, const DmDevice *d)
 {
         Listing *list = userdata;
         const VgLv *lv = str_skip(name, "vm-") ? find_thin(list->l, name, d) : NULL;
-        json_object *row = lv ? json_push_object(list->disks) : NULL;
 
         list->has_images |= str_ends_with(name, ".qcow2");
-        if (lv && (json_add_string(row, "volume", name) < 0 || json_add_string(row, "uuid", d->uuid) < 0 ||
-                   json_add_uint(row, "device", makedev(d->major, d->minor)) < 0 ||
-                   json_add_bool01(row, "behind", is_behind(lv, d)) < 0 || json_add_uint(row, "size", d->bytes) < 0 ||
-                   json_add_uint(row, "limit", thin_limit(list->l, lv)) < 0))
-                return -ENOMEM;
+        if (lv)
+                json_array_append(list->disks,
+                                  JSON_OBJECT(J_STRING("volume", name), J_STRING("uuid", d->uuid),
+                                              J_UINT("device", makedev(d->major, d->minor)),
+                                              J_BOOL01("behind", is_behind(lv, d)), J_UINT("size", d->bytes),
+                                              J_UINT("limit", thin_limit(list->l, lv))));
         return 0;
 }
 
 int grow_list(Lvm *l, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
-        Listing list = { l, json_ensure(answer, "disks", json_object_new_array) };
-        int r = vg_reload(&l->state, &l->cmd, l->vg, err);
+        AUTO_JSON *disks = json_array();
+        Listing list = { l, disks };
 
-        if (r == 0)
-                r = json_add_uint(answer, "step", l->thin_step) ?: json_add_uint(answer, "extent", l->state.extent) ?: json_add_bool01(answer, "wipes", l->is_saferemove)
-                            ?: json_add_bool01(answer, "locks", vg_is_shared(&l->state));
-        if (r == 0)
-                r = dm_each(l->vg, l->state.uuid, add_disk, &list, err)
-                            ?: json_add_bool01(answer, "images", list.has_images);
-        if (r == 0)
-                *ret = TAKE(answer);
-        return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        TRY(vg_reload(&l->state, &l->cmd, l->vg, err));
+        TRY(dm_each(l->vg, l->state.uuid, add_disk, &list, err));
+        *ret = JSON_OBJECT(J_VALUE("disks", TAKE(disks)), J_UINT("step", l->thin_step),
+                           J_UINT("extent", l->state.extent), J_BOOL01("wipes", l->is_saferemove),
+                           J_BOOL01("locks", vg_is_shared(&l->state)), J_BOOL01("images", list.has_images));
+        return 0;
 }
 
-static int answer_with(const char *key, uint64_t value, json_object **ret, struct storaged_error *err)
-{
-        *ret = json_object_new_object();
-        return json_add_uint(*ret, key, value) < 0 ? error_set(err, -ENOMEM, "out of memory") : 0;
-}
-
-/* Internal snapshots and bitmaps have no bound that the header would show, so such an image may always double. */
+/*
+ * Returns the size up to which the LV may grow, or 0 if that is unknown. The header shows no bound for internal
+ * snapshots and bitmaps, so an image with those may always double.
+ */
 static uint64_t measure_limit(const Lvm *l, const char *name, uint64_t size)
 {
         ImageInfo image;
@@ -130,8 +129,8 @@ static uint64_t measure_limit(const Lvm *l, const char *name, uint64_t size)
 }
 
 /*
- * Cached writes reach the device too late. An image grows without gaps, so it is enough to write back a few samples of
- * the room behind `end`; all of it would take too long.
+ * Writes back samples of the page cache behind `end`, because the trace would see cached writes too late. An image
+ * grows without gaps, so a few samples are enough; writing back everything would take too long.
  */
 static void write_samples_back(const Lvm *l, const char *name, uint64_t end, uint64_t size)
 {
@@ -147,7 +146,10 @@ static void write_samples_back(const Lvm *l, const char *name, uint64_t end, uin
                         (void) sync_file_range(fd, (off_t) at, SAMPLE_BYTES, passes[i]); /* QEMU gets the errors, too */
 }
 
-/* False: the kernel has no record yet. It begins one, unless that would wait for a suspended device. */
+/*
+ * Reads the end of the writes that the kernel has traced. If there is no trace yet, returns false and starts one,
+ * unless that would wait for a suspended device.
+ */
 static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t end, uint64_t *ret)
 {
         DmDevice d;
@@ -157,7 +159,7 @@ static bool read_trace(const Lvm *l, const char *name, bool is_anew, uint64_t en
                 return false;
         r = is_anew ? -ENODATA : dm_get_write_end(l->vg, name, d.bytes, ret);
         if (r == -ENODATA)
-                (void) dm_trace_writes(l->vg, name, d.bytes); /* else the daemon keeps to its estimate */
+                (void) dm_trace_writes(l->vg, name, d.bytes); /* without a trace, the daemon uses its estimate */
         if (r < 0)
                 return false;
         write_samples_back(l, name, MAX(end, *ret), d.bytes);
@@ -168,19 +170,18 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         uint64_t end = 0, written = 0;
-        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
         bool is_traced = false;
         DmDevice device = { 0 };
 
-        /* The image first: while the storage hangs, a new trace would hold the device suspended. */
-        r = r ?: thin_end(l, vol.name, &end, err) ?: dm_lookup(l->vg, vol.name, &device, err);
-        if (r == 0 && storaged_config_get_bool(args, "trace"))
+        TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
+        /* Read the image first: while the storage hangs, a new trace would keep the device suspended. */
+        TRY(thin_end(l, vol.name, &end, err));
+        TRY(dm_lookup(l->vg, vol.name, &device, err));
+        if (storaged_config_get_bool(args, "trace"))
                 is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), end, &written);
-        r = r ?: answer_with("end", MAX(end, written), ret, err);
-        if (r == 0 && (json_add_uint(*ret, "limit", measure_limit(l, vol.name, device.bytes)) < 0 ||
-                       json_add_uint(*ret, "size", device.bytes) < 0 || json_add_bool01(*ret, "traced", is_traced) < 0))
-                return error_set(err, -ENOMEM, "out of memory");
-        return r;
+        *ret = JSON_OBJECT(J_UINT("end", MAX(end, written)), J_UINT("limit", measure_limit(l, vol.name, device.bytes)),
+                           J_UINT("size", device.bytes), J_BOOL01("traced", is_traced));
+        return 0;
 }
 
 /* --- extending */
@@ -216,7 +217,7 @@ static int extend(const Growth *g, uint64_t bytes, struct storaged_error *err)
         return lvm_fault(l, "thin.extended", err);
 }
 
-/* An array's snapshot may have got the name of one of the group's devices. */
+/* Whether each device of the group is still on its LUN. An array's snapshot may have taken the name of one of them. */
 static bool has_same_luns(const Vg *v)
 {
         for (const VgPv *pv = v->pvs; pv < v->pvs + v->n_pvs; pv++) {
@@ -229,7 +230,10 @@ static bool has_same_luns(const Vg *v)
         return true;
 }
 
-/* Other workers and nodes may have taken space, or added disks and snapshots, since the last report. */
+/*
+ * Whether the metadata on the disk shows far more free space than needed. Other workers and nodes may have taken space,
+ * or added disks and snapshots, since the last report.
+ */
 static bool has_plenty(const Lvm *l, uint64_t more, bool is_early)
 {
         const Vg *v = &l->state;
@@ -242,20 +246,25 @@ static bool has_plenty(const Lvm *l, uint64_t more, bool is_early)
         return n_free * v->extent / PLENTY >= more + kept / PLENTY;
 }
 
-/* -EAGAIN: the last report is not enough to go by. */
-static int extend_at_once(const Growth *g, struct storaged_error *err)
+/* Returns the size to which the LV can be extended without a new report of LVM, or 0 if a report is needed. */
+static uint64_t get_size_without_report(const Growth *g)
 {
         Lvm *l = g->l;
         const VgLv *lv = find_thin(l, g->name, &g->device);
         uint64_t bytes = lv ? get_new_size(g, lv) : 0;
+        const bool is_usual_case = g->is_for_guest && !g->is_shared && !g->device.is_suspended;
 
-        if (!g->is_for_guest || g->is_shared || g->device.is_suspended || bytes <= g->device.bytes ||
-            !has_same_luns(&l->state) || !has_plenty(l, bytes - g->device.bytes, g->is_early))
-                return -EAGAIN;
-        return extend(g, bytes, err);
+        if (!is_usual_case || bytes <= g->device.bytes)
+                return 0;
+        if (!has_same_luns(&l->state) || !has_plenty(l, bytes - g->device.bytes, g->is_early))
+                return 0;
+        return bytes;
 }
 
-/* Takes at most half of what is free beyond the reserve, because other guests may need room sooner. */
+/*
+ * Extends a disk before its guest needs it. Takes at most half of what is free beyond the reserve, because other guests
+ * may need space sooner.
+ */
 static int extend_early(const Growth *g, const VgLv *lv, uint64_t bytes, struct storaged_error *err)
 {
         const Lvm *l = g->l;
@@ -282,9 +291,10 @@ static int extend_by_report(const Growth *g, struct storaged_error *err)
         if (is_behind(lv, &g->device)) {
                 if (g->is_unlocked)
                         return error_set(err, -EUSERS, "volume %s:%s may be migrating", l->storage, g->name);
-                r = lvm_fault(l, "thin.refresh", err) ?: lvm_refresh(l, g->name, err);
-                if (r < 0 || g->is_for_guest)
-                        return r;
+                TRY(lvm_fault(l, "thin.refresh", err));
+                TRY(lvm_refresh(l, g->name, err));
+                if (g->is_for_guest)
+                        return 0;
         }
         if (bytes <= lv->bytes)
                 return 0;
@@ -313,21 +323,26 @@ static int is_commit_target(void *userdata, const VgLv *lv, const char *snap)
 }
 
 /*
- * While QEMU commits the top into its backing file, the guest's new data goes there, too. Without room, only the job
- * fails. A failed merge may have left the same tags on other snapshots.
+ * Extends the snapshot into which QEMU is committing the top layer, because the guest's new data goes there, too.
+ * Without space, only the commit fails. The header identifies that snapshot, since a failed merge may have left the
+ * same tags on others.
  */
 static void extend_commit_target(Lvm *l, STORAGED_VOL, uint64_t more)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         char name[LVM_NAME_MAX];
 
-        if (lvm_each_snapshot(l, vol, is_commit_target, NULL) > 0 &&
-            vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0 && links_read_one(l, vol->name, name) &&
-            layer_has_tag(l, name, DELETING_TAG))
+        if (lvm_each_snapshot(l, vol, is_commit_target, NULL) <= 0 ||
+            vg_reload(&l->state, &l->cmd, l->vg, &ignored) != 0)
+                return;
+        if (links_read_one(l, vol->name, name) && layer_has_tag(l, name, DELETING_TAG))
                 (void) thin_need(l, name, vg_find(&l->state, name)->bytes + more, &ignored);
 }
 
-/* The guest's manager has enlarged the disk. If this fails, the next extension tries again. */
+/*
+ * Records the new virtual size after the guest's manager has enlarged the disk. If this fails, the next extension tries
+ * again.
+ */
 static void record_new_size(Lvm *l, const char *name)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -336,6 +351,20 @@ static void record_new_size(Lvm *l, const char *name)
         if (places_read_header(l, NULL, name, &image) == 0 && image.bytes > layer_get_size(vg_find(&l->state, name)) &&
             vg_reload(&l->state, &l->cmd, l->vg, &ignored) == 0)
                 (void) layer_allow_size(l, name, image.bytes, &ignored);
+}
+
+/* Tries the fast way without a report first, and falls back to the current metadata. */
+static int extend_volume(const Growth *g, struct storaged_error *err)
+{
+        const uint64_t bytes = get_size_without_report(g);
+
+        if (bytes > 0) {
+                int r = extend(g, bytes, err);
+
+                if (r >= 0 || r == -EUSERS)
+                        return r;
+        }
+        return extend_by_report(g, err);
 }
 
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
@@ -351,28 +380,25 @@ int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, s
                      .is_shared = storaged_config_get_bool(args, "shared"),
                      .is_unlocked = storaged_config_get_bool(args, "unlocked"),
                      .is_outgrown = storaged_config_get_bool(args, "outgrown") };
-        int r = l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err);
-        AUTO(closep) int lock = r < 0 ? r : thin_lock_size(l, g.name, true, err);
+        AUTO(closep) int lock = -EBADF;
         uint64_t before;
 
         g.is_for_guest |= g.is_for_merge || g.is_early;
-        r = lock < 0 && lock != -ENOENT ? lock : dm_lookup(l->vg, g.name, &g.device, err);
-        if (r < 0)
-                return r;
+        TRY(l->host->parse_volname(l->host->handle, storaged_config_get(args, "volume") ?: "", &vol, err));
+        lock = thin_lock_size(l, g.name, true, err);
+        if (lock < 0 && lock != -ENOENT)
+                return lock;
+        TRY(dm_lookup(l->vg, g.name, &g.device, err));
         before = g.device.bytes;
         if (!g.device.exists || (uuid && !str_eq(uuid, g.device.uuid)))
                 return error_set(err, -ESTALE, "volume %s:%s is no longer active on node %s", l->storage, g.name,
                                  l->host->node);
-        r = extend_at_once(&g, err);
-        if (r < 0 && r != -EUSERS)
-                r = extend_by_report(&g, err);
-        if (r == 0)
-                r = dm_lookup(l->vg, g.name, &g.device, err);
-        if (r == 0 && g.device.bytes > before)
+        TRY(extend_volume(&g, err));
+        TRY(dm_lookup(l->vg, g.name, &g.device, err));
+        if (g.device.bytes > before)
                 extend_commit_target(l, &vol, g.device.bytes - before);
-        if (r == 0 && g.is_outgrown && !g.is_shared)
+        if (g.is_outgrown && !g.is_shared)
                 record_new_size(l, g.name);
-        if (r < 0)
-                return r;
-        return answer_with("size", g.device.bytes, ret, err);
+        *ret = JSON_OBJECT(J_UINT("size", g.device.bytes));
+        return 0;
 }

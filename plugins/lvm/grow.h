@@ -6,18 +6,19 @@
 extern const struct storaged_property grow_params[], grow_measure_params[];
 
 /*
- * {"step", "extent", "wipes", "locks", "images": any qcow2 volume is active on this node, "disks": the thin ones among
- * them, as
- * [{"volume", "uuid", "device", "size", "limit", "behind"}]}
+ * Lists the thin disks that are active on this node. The answer is {"step", "extent", "wipes", "locks", "images",
+ * "disks": [{"volume", "uuid", "device", "size", "limit", "behind"}]}. "images" says whether any qcow2 volume is active
+ * here, thin or not.
  */
 int grow_list(Lvm *l, json_object **ret, STORAGED_ERR);
 /*
- * {"end", "limit"} of the image, and the "size" of its device; "traced": the end covers all writes since the trace
- * began, also unflushed ones.
+ * Measures a thin disk. The answer has the "end" and "limit" of the image, and the "size" of its device. "traced" says
+ * that the end covers all writes since the trace began, also unflushed ones.
  */
 int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
 /*
- * {"size"} of the device afterwards, which is less than asked for if space is short. -ENOSPC: there is none at all;
- * -EUSERS: the volume may be migrating, so take the storage's lock.
+ * Extends a thin disk. Answers with the new "size" of its device, which is less than requested if space is short.
+ * Returns -ENOSPC if there is no space at all, and -EUSERS if the volume may be migrating; then repeat the call with
+ * the storage's lock.
  */
 int grow_extend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);

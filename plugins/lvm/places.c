@@ -15,11 +15,11 @@
 
 typedef struct Place {
         const char *lv, *device;
-        uint64_t offset, bytes; /* in the LV */
-        uint64_t at;            /* on the device */
+        uint64_t offset, bytes; /* the segment's range within the LV */
+        uint64_t at;            /* the segment's offset on the device */
 } Place;
 
-/* From DEVICE:FIRST-LAST of the segment's extents. */
+/* Parses a linear segment from LVM's report, which gives its extents as DEVICE:FIRST-LAST. */
 static bool read_place(const Vg *vg, json_object *row, Place *ret)
 {
         const char *range = json_get_string(row, "seg_pe_ranges") ?: "", *colon = strrchr(range, ':');
@@ -38,7 +38,9 @@ static bool read_place(const Vg *vg, json_object *row, Place *ret)
         return false;
 }
 
-/* Places that overlap are equal. */
+/*
+ * Orders segments by LV and offset. Ranges that overlap compare as equal, so bsearch() finds the segment of an offset.
+ */
 static int compare_places(const void *a, const void *b)
 {
         const Place *x = a, *y = b;
@@ -112,15 +114,23 @@ typedef struct Reader {
         const char *lv;
 } Reader;
 
-/* Ends with the segment: an extent is a multiple of a cluster, so no table of an image spans two. */
+/*
+ * Reads from an LV, but not beyond the end of a segment. An extent is a multiple of a cluster, so no table of an image
+ * spans two segments.
+ */
 static ssize_t read_bytes(void *userdata, void *buf, size_t n, uint64_t offset)
 {
         const Reader *r = userdata;
         const Place key = { .lv = r->lv, .offset = offset, .bytes = 1 }, *p;
         char path[PATH_MAX];
 
-        if (!r->places)
-                return lvm_device_path(r->l, r->lv, path, sizeof(path), NULL) ?: read_direct(path, buf, n, offset);
+        if (!r->places) {
+                int result = lvm_device_path(r->l, r->lv, path, sizeof(path), NULL);
+
+                if (result < 0)
+                        return result;
+                return read_direct(path, buf, n, offset);
+        }
         p = bsearch(&key, r->places->items, r->places->n, sizeof(key), compare_places);
         if (!p)
                 return offset == 0 ? -ENXIO : 0;

@@ -38,7 +38,10 @@ static int note_fabrics_controller(void *is_found, int dir, const char *name, ui
         return 0;
 }
 
-/* The device of an NVMe namespace is its controller, or with the kernel's multipathing the subsystem that has them. */
+/*
+ * Whether an NVMe namespace is attached over a fabric. Its sysfs link "device" is its controller, or with the kernel's
+ * multipathing the subsystem that contains the controllers.
+ */
 static bool is_nvme_over_fabrics(int disk)
 {
         bool is_found = is_fabrics_controller(disk, "device");
@@ -66,8 +69,8 @@ static int count_slave(void *userdata, int dir, const char *name, uint64_t inode
 }
 
 /*
- * `path` is the device's directory in sysfs. A SAS array can't be told from a disk inside the node by its transport,
- * so any disk with several paths counts as being on a SAN.
+ * Whether the device with that sysfs directory is on a SAN. A SAS array can't be told from a disk inside the node by
+ * its transport, so any disk with several paths counts as being on a SAN.
  */
 static bool is_on_san(const char *path, unsigned depth)
 {
@@ -111,7 +114,10 @@ static int is_root_device(void *root, const char *lv, const DmDevice *d)
         return makedev(d->major, d->minor) == ((const struct stat *) root)->st_dev;
 }
 
-/* A node that boots from the SAN has that group to itself, and the next node will bring its own of the same name. */
+/*
+ * Whether the root file system is in the group. A node that boots from the SAN has that group to itself, and the next
+ * node will bring its own group of the same name.
+ */
 static bool has_root_file_system(const char *name, const Vg *v)
 {
         struct stat root;

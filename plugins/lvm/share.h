@@ -8,12 +8,14 @@
 
 /* How much of `wanted` a guest gets: a quarter of what is free, or `least`, so that the others get some, too. */
 uint64_t share_for_guest(uint64_t wanted, uint64_t free_bytes, uint64_t least);
-/* The new size of an LV whose image ends at `end`, for a program that can't wait for room. */
+/* The new size of an LV whose image ends at `end`, for a program that can't wait for an extension. */
 uint64_t share_for_temp_extension(uint64_t size, uint64_t end, uint64_t limit, uint64_t spare);
-/* The size that restores the room `ahead` of the image's end, once half of that is used. */
+/*
+ * The new size of an LV that should have `ahead` free bytes behind its image. The LV grows once half of them are used.
+ */
 uint64_t share_ahead(uint64_t size, uint64_t end, uint64_t ahead);
 /*
- * The L2 tables that a new layer of a disk of `bytes` gets at once (decision 0076): all, unless QEMU's default cache
- * holds them whole, or they would take more than half a step.
+ * The bytes of L2 tables that a new layer of a disk of `bytes` gets at once (decision 0076). It gets all tables, unless
+ * they fit in QEMU's default cache or would take more than half a step.
  */
 uint64_t share_for_tables(uint64_t bytes, uint64_t step);

@@ -35,7 +35,7 @@ int skip_list_lacking(const Lvm *l, json_object *names, struct storaged_error *e
         return r;
 }
 
-/* A mount, swap and a device on top, such as LUKS, claim a device exclusively. QEMU does not. */
+/* Whether the device is claimed exclusively. A mount, swap and a stacked device such as LUKS do that; QEMU does not. */
 static bool is_claimed(const DmDevice *d)
 {
         AUTO(closep) int fd = -EBADF;
@@ -87,7 +87,10 @@ static bool is_probe_listed(blkid_probe probe, const StrList *sources)
         return false;
 }
 
-/* 1 if the fstab names the LV's file system by UUID or label, else 0; or -EIO. udev has no links for guests' disks. */
+/*
+ * Returns 1 if the fstab names the LV's file system by UUID or label, else 0; or -EIO. The LV is probed, because udev
+ * has no such links for guests' disks.
+ */
 static int is_content_listed(const Places *places, const VgLv *lv, const StrList *sources)
 {
         uint64_t offset = 0, bytes = 0;

@@ -6,12 +6,12 @@
  */
 #include "lvm/lvm.h"
 
-/* The disks without the flag. */
+/* Lists the disks without the activation-skip flag. */
 int skip_list_lacking(const Lvm *l, json_object *names, STORAGED_ERR);
 /* The disks that this host mounts, or has in its fstab. */
 int skip_list_host_volumes(Lvm *l, json_object *names, STORAGED_ERR);
 /*
- * Sets or clears the flag, and always clears it on the disks in `except`, which has commas. Changes only some disks:
- * call it until it appends none.
+ * Sets or clears the activation-skip flag, and always clears it on the disks in the comma-separated list `except`. Each
+ * call changes only some disks, so repeat it until it appends no name.
  */
 int skip_change(Lvm *l, bool is_set, const char *except, json_object *names, STORAGED_ERR);

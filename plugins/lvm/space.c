@@ -22,15 +22,15 @@
 
 typedef struct Measured {
         char uuid[VG_UUID_BYTES];
-        uint64_t used, usec; /* usec 0: never */
-        uint64_t bytes;      /* of the disk, by its header; or 0 */
+        uint64_t used, usec; /* the used bytes, and when they were measured (0: never) */
+        uint64_t bytes;      /* the disk's virtual size according to its header, or 0 */
 } Measured;
 
 typedef struct Usage {
-        uint64_t number; /* of the state that all this is for */
-        Measured *lvs;   /* in the state's order */
+        uint64_t number; /* the number of the group's state that these figures belong to */
+        Measured *lvs;   /* one for each LV, in the order of the group's state */
         size_t n, next;
-        Places places; /* read when they are needed */
+        Places places; /* read on first use */
 } Usage;
 
 void space_deinit(Lvm *l)
@@ -47,7 +47,7 @@ static int by_uuid(const void *a, const void *b)
         return strcmp(((const Measured *) a)->uuid, ((const Measured *) b)->uuid);
 }
 
-/* Carries the figures over to a new state. NULL: out of memory. */
+/* Carries the measurements over to the group's current state. Returns NULL if memory is short. */
 static Usage *follow_state(Lvm *l)
 {
         Usage *u = l->usage = l->usage ?: calloc(1, sizeof(*u));
@@ -80,14 +80,18 @@ static void measure(Lvm *l, const char *volume, uint64_t age_usec)
         uint64_t now = now_usec(), end = 0;
         Usage *u = follow_state(l);
 
-        for (size_t k = 0; u && k < u->n && (end == 0 || now < end); k++) {
+        if (!u)
+                return;
+        for (size_t k = 0; k < u->n && (end == 0 || now < end); k++) {
                 size_t i = u->next++ % u->n;
                 const VgLv *lv = &l->state.lvs[i];
                 Measured *m = &u->lvs[i];
+                const bool is_fresh = m->usec && now - m->usec < age_usec;
                 ImageInfo image;
 
-                if (!thin_is(lv) || unfinished_is(lv) || (volume && !layer_is_of(lv, volume)) ||
-                    (m->usec && now - m->usec < age_usec))
+                if (is_fresh || !thin_is(lv) || unfinished_is(lv))
+                        continue;
+                if (volume && !layer_is_of(lv, volume))
                         continue;
                 if (!u->places.items && places_read(l, false, &u->places, NULL) < 0)
                         return;
@@ -109,7 +113,7 @@ uint64_t space_used_now(const Lvm *l, const char *name)
 
 /* --- sums */
 
-/* Only the top layer of a disk grows. */
+/* The size that the LV may reach. Only the top layer of a thin disk grows. */
 static uint64_t promised_by(const VgLv *lv)
 {
         return thin_is(lv) && str_skip(lv->name, "vm-") ? MAX(lv->bytes, layer_get_size(lv)) : lv->bytes;
@@ -118,8 +122,9 @@ static uint64_t promised_by(const VgLv *lv)
 static const Measured *find_measured(const Lvm *l, const VgLv *lv)
 {
         const Usage *u = l->usage;
+        const bool is_current = u && u->lvs && u->number == l->state.number;
 
-        return lv && u && u->lvs && u->number == l->state.number ? &u->lvs[lv - l->state.lvs] : NULL;
+        return lv && is_current ? &u->lvs[lv - l->state.lvs] : NULL;
 }
 
 struct storaged_space space_of_layer(const Lvm *l, const VgLv *lv)
@@ -215,7 +220,7 @@ typedef struct Listing {
         Lvm *l;
         storaged_volume_fn fn;
         void *userdata;
-        ImageInfo image; /* the header of the only volume; or zeroed */
+        ImageInfo image; /* the image's header if a single volume is listed; else zeroed */
 } Listing;
 
 static int complete_row(void *userdata, const struct storaged_volume *plain)
@@ -232,7 +237,10 @@ static int complete_row(void *userdata, const struct storaged_volume *plain)
                 return to->fn(to->userdata, plain);
         row.space = sum_volume(l, &vol);
         measured = find_measured(l, vg_find(&l->state, vol.name));
-        row.bytes = MAX(row.bytes, to->image.bytes ?: measured ? measured->bytes : 0);
+        if (to->image.bytes)
+                row.bytes = MAX(row.bytes, to->image.bytes);
+        else if (measured)
+                row.bytes = MAX(row.bytes, measured->bytes);
         row.is_encrypted = to->image.is_encrypted;
         row.has_data_file = to->image.has_data_file;
         row.has_bitmaps = to->image.has_bitmaps;
@@ -263,13 +271,17 @@ int space_list_stamp(void *self, uint64_t *ret, struct storaged_error *err)
         return 0;
 }
 
-/* QEMU enlarges an image without telling LVM. *ret stays as it is if the header can't be read. */
+/*
+ * Reads an image's header, because QEMU enlarges an image without telling LVM. *ret stays as it is if the header can't
+ * be read.
+ */
 static void read_header(Lvm *l, const char *name, ImageInfo *ret)
 {
         Usage *u = follow_state(l);
 
-        if (places_read_header(l, NULL, name, ret) < 0 && u &&
-            (u->places.items || places_read(l, false, &u->places, NULL) == 0))
+        if (places_read_header(l, NULL, name, ret) >= 0 || !u)
+                return;
+        if (u->places.items || places_read(l, false, &u->places, NULL) == 0)
                 (void) places_read_header(l, &u->places, name, ret);
 }
 

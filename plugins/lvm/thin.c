@@ -14,8 +14,11 @@
 #include "lvm/places.h"
 #include "wire/json.h"
 
-/* Against nodes that would not grow the LV. lvm_create() also sets the activation-skip flag of every thin LV. */
-#define GUARD "--addtag " UNFINISHED_FOR_OLD_TAG
+/*
+ * A tag that keeps old releases, which would not grow the LV, from using it. lvm_create() also sets the activation-skip
+ * flag of every thin LV.
+ */
+#define OLD_RELEASE_TAG_OPTION "--addtag " UNFINISHED_FOR_OLD_TAG
 #define CHECK_LEAKS 3 /* exit status of qemu-img check: clusters are lost, as after a crash, but no data is */
 
 int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
@@ -25,8 +28,8 @@ int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const cha
 
         unfinished_tag(l, tag);
         return lvm_create(l, name, vmid, MIN(lvm_round_up(l, room), lvm_qcow2_bytes(bytes)), err,
-                          GUARD " --addtag %s --addtag " THIN_TAG " --addtag " LVM_SIZE_TAG "%" PRIu64
-                                " --addtag " LVM_CHAIN_TAG "%s",
+                          OLD_RELEASE_TAG_OPTION " --addtag %s --addtag " THIN_TAG " --addtag " LVM_SIZE_TAG "%" PRIu64
+                                                 " --addtag " LVM_CHAIN_TAG "%s",
                           tag, bytes, image_of);
 }
 
@@ -40,7 +43,7 @@ int thin_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err
         return r < 0 ? error_set(err, r, "cannot read the qcow2 image in %s: %s", path, strerror(-r)) : 0;
 }
 
-/* Also finds an LV that is unfinished. */
+/* Finds an LV in the current metadata, even if its creation is unfinished. */
 static int find_current(Lvm *l, const char *name, const VgLv **ret, struct storaged_error *err)
 {
         TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
@@ -77,7 +80,9 @@ int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, struct
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 
-/* Unlike thin_end(), this does not trust the reference counts: it compares them with all tables. */
+/*
+ * Finds the image's end with `qemu-img check`. Unlike thin_end(), this compares the reference counts with all tables.
+ */
 static int check_end(Lvm *l, const char *name, uint64_t *ret, struct storaged_error *err)
 {
         char image[2 * LVM_NAME_MAX + 128];
@@ -154,11 +159,11 @@ int thin_shorten(Lvm *l, const char *volume, const char *name, uint64_t written,
         AUTO(closep) int lock = thin_lock_size(l, volume, false, err);
         uint64_t end = 0;
         DmDevice d;
-        int r = lock < 0 ? lock : thin_end(l, name, &end, err);
 
-        r = r ?: dm_lookup(l->vg, name, &d, err);
-        if (r != 0)
-                return r;
+        if (lock < 0)
+                return lock;
+        TRY(thin_end(l, name, &end, err));
+        TRY(dm_lookup(l->vg, name, &d, err));
         end = roundup(MAX(end, written) + 2 * l->thin_step, 1 << 20);
         return end < d.bytes ? dm_shorten(l->vg, name, end, err) : 0;
 }
@@ -169,14 +174,17 @@ int thin_fit(Lvm *l, const char *volume, const char *name, struct storaged_error
         const VgLv *lv = NULL;
         uint64_t end = 0;
         DmDevice d;
-        int r = lock < 0 ? lock : find_current(l, name, &lv, err);
 
-        r = r ?: dm_lookup(l->vg, name, &d, err);
-        if (r != 0 || !thin_is(lv) || d.n_open == 0 || lvm_round_up(l, d.bytes) >= lv->bytes)
-                return r;
-        r = thin_end(l, name, &end, err) ?: lvm_before(l, "thin.fit", err);
-        if (r < 0 || end > d.bytes)
-                return r;
+        if (lock < 0)
+                return lock;
+        TRY(find_current(l, name, &lv, err));
+        TRY(dm_lookup(l->vg, name, &d, err));
+        if (!thin_is(lv) || d.n_open == 0 || lvm_round_up(l, d.bytes) >= lv->bytes)
+                return 0;
+        TRY(thin_end(l, name, &end, err));
+        TRY(lvm_before(l, "thin.fit", err));
+        if (end > d.bytes)
+                return 0;
         TRY(thin_reduce(l, name, lvm_round_up(l, d.bytes), err));
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }

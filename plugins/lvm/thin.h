@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Thin layers: qcow2 images on LVs that are only as large as their data, plus some room. */
+/* Thin layers: qcow2 images on LVs that are only as large as their data, plus some headroom. */
 #include "common-lvm/reserve.h"
 #include "lvm/lvm.h"
 
 #define THIN_STEP_DEFAULT_MIB 1024
-/* For qemu-img: the image in VG and LV without its backing file. */
+/* A file name for qemu-img that opens an image without its backing file. The format takes the VG and the LV. */
 #define THIN_IMAGE_ALONE                                                                                           \
         "json:{\"driver\":\"qcow2\",\"backing\":null,\"file\":{\"driver\":\"host_device\",\"filename\":\"/dev/%s/" \
         "%s\"}}"
@@ -17,20 +17,30 @@
 int thin_make(Lvm *l, const char *name, uint32_t vmid, uint64_t bytes, const char *image_of, uint64_t room,
               STORAGED_ERR);
 
-/* For the following, the LV is active here, exclusively if it changes. Those that change it refresh l->state. */
+/*
+ * The following functions need the LV active on this node. Those that change the LV need it exclusively, and refresh
+ * l->state.
+ */
 
-/* Where its last cluster in use ends. Exact if nobody writes to it; else QEMU may have more in its cache. */
+/*
+ * Finds where the image's last used cluster ends. The result is exact only if nobody writes to the image, because QEMU
+ * caches its tables.
+ */
 int thin_end(Lvm *l, const char *name, uint64_t *ret, STORAGED_ERR);
-/* Extends it to `bytes`, or to its limit, without touching the reserve. Does nothing if it is not thin. */
+/* Extends a thin LV to `bytes`, or to its limit, without touching the reserve. Does nothing to other LVs. */
 int thin_need(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
-/* The same for room that will come back: it may take the reserve, and makes do with `least` in a full group. */
+/*
+ * Like thin_need(), for space that will be returned. May take the reserve, and makes do with `least` in a full group.
+ */
 int thin_borrow(Lvm *l, const char *name, uint64_t least, uint64_t bytes, STORAGED_ERR);
 /*
- * Reduces it to the end of its image plus `spare`. The caller makes sure that nobody writes to it. Does nothing if it
- * is not thin; -EIO if the image is damaged.
+ * Reduces a thin LV to the end of its image plus `spare`; does nothing to other LVs. The caller makes sure that nobody
+ * writes to the LV. Fails with -EIO if the image is damaged.
  */
 int thin_trim(Lvm *l, const char *name, uint64_t spare, STORAGED_ERR);
-/* Only its last step, for room that nobody has written to. It leaves l->state outdated. */
+/*
+ * Reduces the LV to `bytes` without checking the image, for space that nobody has written to. Leaves l->state outdated.
+ */
 int thin_reduce(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 
 /*
@@ -40,5 +50,8 @@ int thin_reduce(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
  */
 int thin_shorten(Lvm *l, const char *volume, const char *name, uint64_t written, STORAGED_ERR);
 int thin_fit(Lvm *l, const char *volume, const char *name, STORAGED_ERR);
-/* Keeps those two and the extensions of an active volume apart, until the returned descriptor is closed. */
+/*
+ * Takes the lock that keeps reductions and extensions of an active volume apart. Closing the returned descriptor
+ * releases it.
+ */
 int thin_lock_size(const Lvm *l, const char *volume, bool waits, STORAGED_ERR);

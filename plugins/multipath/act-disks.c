@@ -9,14 +9,21 @@
 
 #define COLUMNS "NAME,TYPE,SIZE,MODEL,VENDOR,SERIAL,WWN,ROTA,TRAN,PTTYPE,FSTYPE,MOUNTPOINT"
 
-/* NULL: nothing. lsblk learns a disk's content from udev; without that, no disk may be called unused. */
+/*
+ * Returns what uses the disk, or NULL if nothing does. lsblk learns a disk's content from udev, so without udev no disk
+ * is called unused.
+ */
 static const char *find_use(json_object *device, bool has_udev)
 {
         const char *signature = json_get_string(device, "fstype");
         json_object *children = json_get(device, "children");
 
+        if (str_eq(signature, "LVM2_member"))
+                return "LVM";
+        if (str_eq(signature, "zfs_member"))
+                return "ZFS";
         if (signature)
-                return str_eq(signature, "LVM2_member") ? "LVM" : str_eq(signature, "zfs_member") ? "ZFS" : signature;
+                return signature;
         if (json_get(device, "mountpoint"))
                 return "mounted";
         if (children)

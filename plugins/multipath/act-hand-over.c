@@ -25,8 +25,8 @@ typedef struct Handover {
         Apply apply;
         Settings kept;
         Settings of_pve;        /* what Proxmox VE has generated for single LUNs */
-        json_object *inventory; /* of this node's LUNs */
-        int error;              /* of add_extra() */
+        json_object *inventory; /* this node's LUNs */
+        int error;              /* an error that the callback add_extra() has met */
 } Handover;
 
 static void handover_deinit(Handover *h)
@@ -56,7 +56,10 @@ static void add_extra(void *userdata, const char *wwid, const char *key, const c
                 h->error = -ENOMEM;
 }
 
-/* The rest of the LUN's line in the argument `entries`, which lists the keys that its entry sets; NULL: no entry. */
+/*
+ * Finds the LUN's line in `entries`, and returns the part that lists the keys of its entry. Returns NULL if the LUN has
+ * no entry.
+ */
 static const char *find_entry(const char *entries, const char *wwid)
 {
         while (*entries) {
@@ -70,14 +73,16 @@ static const char *find_entry(const char *entries, const char *wwid)
         return NULL;
 }
 
-/* A no_path_retry that storaged had chosen itself, and that the LUN's entry does not have. */
+/* Whether to keep a no_path_retry that storaged had chosen itself, and that the LUN's entry does not have. */
 static bool is_retry_still_needed(const Handover *h, const char *wwid)
 {
         json_object *lun = json_find_row(json_get(h->inventory, "luns"), "wwid", wwid);
 
         if (settings_find(&h->of_pve, wwid, "no_path_retry"))
-                return true; /* that is outdated, or from a misread entry, and is about to go */
-        /* Ours would overrule what has since been set for the LUN's array, which is known only while the LUN is there.
+                return true; /* Proxmox VE's value is outdated or from a misread entry, and is about to go */
+        /*
+         * Our value would overrule one that the site has set for the LUN's array. The array is known only while the LUN
+         * is present.
          */
         return !*act_text(lun, "vendor") || !apply_has_site_retry(&h->apply, wwid, lun);
 }
@@ -142,7 +147,7 @@ static int decide_settings(Handover *h)
         if (h->kept.n == 0)
                 return 0;
 
-        /* It may be an administrator's file of that name. What can't be read only keeps our settings for longer. */
+        /* The file may be an administrator's own. If it can't be read, our settings are only kept for longer. */
         (void) read_settings(p, PVE_ALIASES, &h->of_pve);
         *p->act->err = (struct storaged_error) STORAGED_ERROR_INIT;
         TRY(act_collect(p->act, NULL, false, &h->inventory));
@@ -186,7 +191,7 @@ static void report(const Handover *h, json_object *reply)
         json_add_int(reply, "pve", 1);
 }
 
-/* The files are in place by now, so a failure is only a warning. */
+/* Turns on recheck_wwid. The other files are in place by now, so a failure is only a warning. */
 static void enable_recheck(const Act *a)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

@@ -7,34 +7,37 @@
 
 #define DROP_IN "storaged.conf"
 #define DROP_IN_OVERRIDES "storaged-overrides.conf"
-/* These replace the two above where Proxmox VE manages multipath. They sort just before its pve-*.conf, which win. */
+/*
+ * The names of our drop-ins where Proxmox VE manages multipath. They sort just before its pve-*.conf, which therefore
+ * win.
+ */
 #define DROP_IN_PREVIOUS "previous-storaged.conf"
 #define DROP_IN_PREVIOUS_OVERRIDES "previous-storaged-overrides.conf"
 
 /* Defaults that the node's administrator has set. */
 typedef struct Hand {
         char (*keys)[64], (*values)[128];
-        size_t n, n_all;      /* n_all: keywords of all sections */
+        size_t n, n_all;      /* the number of defaults, and of keywords in all sections */
         bool has_kpartx_else; /* skip_kpartx is set for arrays or LUNs */
         bool has_own_wwids;   /* see names_own_wwids() */
-        StrList texts;        /* of its files */
+        StrList texts;        /* the contents of the node's configuration files */
         size_t n_of_node;     /* the defaults after these are from the cluster's overrides */
 } Hand;
 
 typedef struct Apply {
         Act *act;
-        const char *config_name; /* of the file that the argument `config` is from; NULL: multipath.cfg */
+        const char *config_name; /* the file that the argument `config` is from; NULL means multipath.cfg */
         Cfg cfg;
         Hand hand;
         char *conf, *overrides;              /* the new drop-ins; NULL: no file */
-        char *previous, *previous_overrides; /* likewise */
-        char *old_conf;                      /* or NULL */
-        char *dump;                          /* of `multipath -t`, which has the built-in table of arrays; or NULL */
-        StrBuf notes;                        /* comments at the end of the drop-in */
-        const char *retry;                   /* no_path_retry of the listed LUNs, or NULL */
+        char *previous, *previous_overrides; /* the new previous-*.conf drop-ins; NULL: no file */
+        char *old_conf;                      /* the present drop-in, or NULL */
+        char *dump;        /* The output of `multipath -t`, which has the built-in table of arrays; or NULL. */
+        StrBuf notes;      /* comments at the end of the drop-in */
+        const char *retry; /* no_path_retry of the listed LUNs, or NULL */
         char retry_buf[CFG_NUMBER_SIZE];
         json_object *differences;
-        bool is_real; /* not with --root: then multipath isn't run */
+        bool is_real; /* false with --root, where multipath isn't run */
 } Apply;
 
 void apply_deinit(Apply *p);
@@ -44,11 +47,14 @@ int apply_read(Apply *p);
 int apply_read_drop_in(const Apply *p, const char *name, char **ret);
 /* Whether the node's administrator or the cluster's overrides have set that default. */
 bool apply_has_site_default(const Apply *p, const char *key);
-/* The same for no_path_retry of a LUN. `lun` NULL: it is not there, so any section for an array may be meant for it. */
+/*
+ * Whether the site has set no_path_retry for a LUN. If `lun` is NULL the LUN is absent, so any section for an array may
+ * be meant for it.
+ */
 bool apply_has_site_retry(const Apply *p, const char *wwid, json_object *lun);
 /* Whether the node's administrator or the cluster's overrides have set skip_kpartx anywhere. */
 bool apply_has_site_kpartx(const Apply *p);
 /* Replaces the four drop-ins. If multipath rejects the result, the old ones are restored. */
 int apply_replace_files(Apply *p, bool *ret_changed);
-/* Makes multipathd read them if they have changed, and notes both in the reply. */
+/* Makes multipathd read the drop-ins if they have changed, and reports both facts in the reply. */
 void apply_reconfigure(Apply *p, bool is_changed);

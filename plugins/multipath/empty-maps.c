@@ -31,7 +31,7 @@ static bool is_empty_map(json_object *lun, json_object *wwids)
         return false;
 }
 
-/* False if waiting is pointless. */
+/* Tries once to remove the LUN's map. Returns false if further attempts are pointless. */
 static bool try_to_remove(json_object *lun)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

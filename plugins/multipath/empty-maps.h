@@ -4,7 +4,7 @@
 #include "multipath/actions.h"
 
 /*
- * `wwids`: the LUNs whose paths the scan replaced. The empty maps that stay are named in the reply as "kept".
- * *ret is the inventory afterwards.
+ * Removes the empty maps of the LUNs in `wwids`, whose paths the scan has replaced. The maps that stay are named in the
+ * reply as "kept". *ret gets the inventory afterwards.
  */
 int empty_maps_remove(Act *a, json_object *wwids, json_object **ret);

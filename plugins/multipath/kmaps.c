@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "common/sysfs.h"
 
@@ -64,11 +65,10 @@ static int read_map(KernelMap *m, int sys, uint64_t inode)
                 m->inode = 0;
                 (void) snprintf(path, sizeof(path), "block/%.31s/dm/uuid", m->dm);
                 if (sysfs_text(sys, path, uuid, sizeof(uuid)) > 0)
-                        m->inode = inode; /* else it is being created or is gone: read it again next time */
+                        /* A device without a UUID is being created or is gone, so it is read again next time. */
+                        m->inode = inode;
                 if (strncmp(uuid, UUID_PREFIX, strlen(UUID_PREFIX)) == 0) {
-                        m->wwid = strdup(uuid + strlen(UUID_PREFIX));
-                        if (!m->wwid)
-                                return -ENOMEM;
+                        m->wwid = xstrdup(uuid + strlen(UUID_PREFIX));
                 }
         }
         if (m->wwid) {
@@ -81,7 +81,7 @@ static int read_map(KernelMap *m, int sys, uint64_t inode)
 typedef struct MapsRound {
         KernelMapList *list;
         int sys;
-        char *holder; /* of a single disk; or NULL */
+        char *holder; /* receives the map above a single disk; or NULL */
 } MapsRound;
 
 static int on_dm(void *userdata, int dir, const char *name, uint64_t inode)

@@ -22,11 +22,14 @@ typedef struct KernelMapList {
 } KernelMapList;
 
 void kernel_maps_deinit(KernelMapList *l);
-/* Updates the list; -errno. `sys`: descriptor of /sys. */
+/* Updates the list from `sys`, a descriptor of /sys. Returns 0 or a negative errno. */
 int kernel_maps_refresh(KernelMapList *l, int sys);
-/* Borrowed until the list changes; NULL. */
+/* Finds a map by its device, such as "dm-0", or returns NULL. The result is valid until the list changes. */
 const KernelMap *kernel_maps_find(const KernelMapList *l, const char *dm);
-/* The device of the map with the path `dev`, or "". Adds the map to the list if it is new. -errno. */
+/*
+ * Finds the device of the map that has the path `dev`, or "". Adds the map to the list if it is new. Returns 0 or a
+ * negative errno.
+ */
 int kernel_maps_find_holder(KernelMapList *l, int sys, const char *dev, char ret[static 32]);
 /* Makes queued and future I/O fail while the map has no path. Does nothing if the map is gone. */
 void kernel_map_stop_queueing(const char *name);

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/str.h"
 #include "base/try.h"
 #include "common/sysfs.h"
@@ -49,8 +50,9 @@ int act_park_path(Act *a, const char *dev)
 }
 
 /*
- * 1: the path needs no more attention; 0: it is still down. multipathd itself adds a device that the kernel has
- * removed and found again. It refuses a path whose size differs from that of the map.
+ * Gives a parked path back to multipathd. Returns 1 if the path needs no more attention, and 0 if it is still down. The
+ * path is rescanned first, because multipathd refuses one whose size differs from the map's. multipathd itself adds a
+ * device that the kernel has removed and found again.
  */
 static int restore_path(Act *a, const LiveDisk *disk, json_object *inventory)
 {
@@ -88,9 +90,7 @@ int act_restore_paths(Act *a)
 
         locate_note(a, "", path);
         (void) sysfs_each(AT_FDCWD, path, add_name, &names); /* the daemon asks again while the directory exists */
-        disks = calloc(names.n + 1, sizeof(*disks));
-        if (!disks)
-                return -ENOMEM;
+        disks = xcalloc(names.n + 1, sizeof(*disks));
         for (size_t i = 0; i < names.n; i++)
                 (void) snprintf(disks[i].dev, sizeof(disks[i].dev), "%.31s", names.items[i]);
         scsi_ask(disks, names.n);
@@ -106,6 +106,6 @@ int act_restore_paths(Act *a)
                         (void) unlink(path);
         }
         locate_note(a, "", path);
-        (void) rmdir(path); /* only if it is empty */
+        (void) rmdir(path); /* succeeds only if no path is parked any more */
         return result;
 }

@@ -29,7 +29,7 @@ static void keep(Cfg *c, const char *wwid)
                         c->maps_partitions[i] = wwid_is_same(c->wwids[i], wwid);
 }
 
-/* After a boot we may run before the LUN is there. */
+/* Keeps the decisions of the present drop-in, because after a boot a LUN may not be there yet. */
 static int keep_earlier(void *userdata, const char *section, const char *key, const char *value)
 {
         Earlier *e = userdata;
@@ -56,7 +56,10 @@ static int keep_mapped(void *cfg, int dir, const char *name, uint64_t inode)
         return 0;
 }
 
-/* The node may use a partition of a single path, which the map replaces at the next boot. */
+/*
+ * Keeps the partitions of LUNs that the node uses through a single path, because the map replaces that path at the next
+ * boot.
+ */
 static int keep_used(Act *a, Cfg *c)
 {
         AUTO_JSON *all = NULL;
@@ -81,8 +84,8 @@ int partitions_decide(Act *a, const char *drop_in, Cfg *c)
                 return -ENOMEM;
         for (size_t i = 0; i < of_storages.n; i++)
                 keep(c, of_storages.items[i]);
-        if (drop_in) /* a damaged one is about to be replaced */
+        if (drop_in) /* a damaged drop-in is about to be replaced */
                 (void) conf_read(drop_in, strlen(drop_in), keep_earlier, &(Earlier) { c }, &ignored);
-        (void) sysfs_each(sys, "block", keep_mapped, c); /* keep_used() reports it */
+        (void) sysfs_each(sys, "block", keep_mapped, c); /* keep_used() reports an unreadable /sys */
         return keep_used(a, c);
 }

@@ -4,5 +4,8 @@
 #include "multipath/actions.h"
 #include "multipath/cfg.h"
 
-/* Sets c->maps_partitions. `drop_in` is the present one, or NULL. */
+/*
+ * Decides for each allowed LUN whether its partitions get devices, in c->maps_partitions. `drop_in` is the present
+ * drop-in, or NULL.
+ */
 int partitions_decide(Act *a, const char *drop_in, Cfg *c);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The keywords of a section may come in any order, so it is judged at its end. */
+/*
+ * The state of a search through multipath.conf. A section's keywords may come in any order, so each section is
+ * evaluated at its end.
+ */
 #include "multipath/queueing.h"
 
 #include <regex.h>
@@ -10,7 +13,7 @@
 
 typedef struct Search {
         const char *wwid, *vendor, *product;
-        bool has_retry, is_for_others; /* the present section */
+        bool has_retry, is_for_others; /* these describe the section that is being read */
         long retry;
         bool is_set;
         long last_retry;

@@ -12,7 +12,7 @@
 
 typedef struct SettingsReader {
         Settings *settings;
-        char wwid[256]; /* of the present section */
+        char wwid[256]; /* the WWID of the section that is being read */
         struct storaged_error *err;
 } SettingsReader;
 
@@ -63,7 +63,8 @@ static int read_setting(void *userdata, const char *section, const char *key, co
                 (void) snprintf(r->wwid, sizeof(r->wwid), "%s", value);
                 return 0;
         }
-        if (!(is_default || (is_of_lun && r->wwid[0])) || !is_keyword(key) || strchr(value, '"'))
+        const bool is_in_known_section = is_default || (is_of_lun && r->wwid[0]);
+        if (!is_in_known_section || !is_keyword(key) || strchr(value, '"'))
                 return error_set(r->err, -EINVAL, "'%.40s' can't be set %s", key, "there");
         return settings_set(r->settings, is_default ? "" : r->wwid, key, value, false);
 }

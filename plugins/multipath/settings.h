@@ -18,9 +18,9 @@ typedef struct Settings {
 } Settings;
 
 void settings_deinit(Settings *s);
-/* Borrowed, or NULL. */
+/* Finds a setting, or returns NULL. The result is borrowed. */
 const Setting *settings_find(const Settings *s, const char *wwid, const char *key);
-/* Adds or replaces one. 0 or -ENOMEM. */
+/* Adds or replaces a setting. Returns 0 or -ENOMEM. */
 int settings_set(Settings *s, const char *wwid, const char *key, const char *value, bool is_from_cluster);
 /*
  * Adds the settings of a drop-in; `text` may be NULL. Those that settings_render() has marked as from the cluster are

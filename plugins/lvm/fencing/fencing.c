@@ -18,11 +18,11 @@
 #define PROGRAM_MS 20000
 
 typedef struct Walk {
-        const FencingCall *call; /* NULL: when locks start */
+        const FencingCall *call; /* NULL when the key is registered at the start of the group's locks */
         const Vg *vg;
         uint64_t key;
         const char *device;
-        const ReservationProtocol *protocol; /* NVMe's, if any LUN has it */
+        const ReservationProtocol *protocol; /* NVMe's protocol if any LUN is an NVMe namespace */
         unsigned n_accepted, n_refused;
 } Walk;
 
@@ -67,8 +67,8 @@ static int run(const struct storaged_host *host, const char *const *argv, STORAG
 /* --- this node's key */
 
 /*
- * multipathd registers a path before it uses it, which we can't. It does so only with `reservation_key file`, and only
- * while the LUN still has the key.
+ * Tells multipathd this node's key. Unlike us, multipathd can register a new path before the path is used. It does so
+ * only with `reservation_key file`, and only while the LUN still has the key.
  */
 static void tell_multipathd(const Walk *w, const Reservation *lun)
 {
@@ -107,7 +107,8 @@ static int register_key(Walk *w, Reservation *lun, STORAGED_ERR)
                                          w->device);
         }
         TRY(fail(w, reservation_register(lun, w->key), "register this node's key on", err));
-        if (w->call && lun->map[0] && lun->protocol == &reservation_scsi && reservation_read(lun) == 0)
+        const bool is_scsi_map = lun->map[0] && lun->protocol == &reservation_scsi;
+        if (w->call && is_scsi_map && reservation_read(lun) == 0)
                 tell_multipathd(w, lun);
         return 0;
 }
@@ -119,7 +120,10 @@ static int withdraw_key(Walk *w, Reservation *lun, STORAGED_ERR)
                        : 0;
 }
 
-/* storaged keeps the file while this node is in a cluster and not fenced. 0: none. */
+/*
+ * Reads this node's reservation key, or returns 0. The daemon keeps the key's file while this node is in a cluster and
+ * not fenced.
+ */
 static uint64_t read_own_key(const struct storaged_host *host)
 {
         AUTO(freep) char *path = NULL;
@@ -144,15 +148,21 @@ void lvm_fencing_forget(const struct storaged_host *host, const char *device)
         AUTO(reservation_deinit) Reservation lun = { 0 };
         Walk w = { .key = read_own_key(host), .device = device };
 
-        if (w.key && reservation_init(&lun, device) == 0 && lun.n_keys > 0 && check_not_foreign(&w, &lun, NULL) == 0 &&
-            (register_key(&w, &lun, NULL) < 0 || reservation_clear(&lun, w.key) < 0))
+        if (!w.key || reservation_init(&lun, device) != 0)
+                return;
+        if (lun.n_keys == 0 || check_not_foreign(&w, &lun, NULL) != 0)
+                return;
+        if (register_key(&w, &lun, NULL) < 0 || reservation_clear(&lun, w.key) < 0)
                 host->log(host->handle, STORAGED_LOG_WARNING, "can't remove the reservation keys from %s", device);
 }
 
 /* --- another node's key */
 
-/* Any key but those of the nodes that stay may be the fenced node's: its key changes when it gets a host id. */
-static uint64_t find_stranger(const Walk *w, const Reservation *lun)
+/*
+ * Returns a key on the LUN that belongs to none of the nodes that stay, or 0. Any such key may be the fenced node's,
+ * because a node's key changes when it gets a host id.
+ */
+static uint64_t find_foreign_key(const Walk *w, const Reservation *lun)
 {
         for (size_t i = 0; i < lun->n_keys; i++) {
                 char text[24];
@@ -184,7 +194,7 @@ static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
         int r = lun->type == 0 ? fail(w, reservation_reserve(lun, w->key), "reserve", err) : 0;
         uint64_t victim;
 
-        for (size_t left = lun->n_keys; r >= 0 && left > 0 && (victim = find_stranger(w, lun)); left--) {
+        for (size_t left = lun->n_keys; r >= 0 && left > 0 && (victim = find_foreign_key(w, lun)); left--) {
                 r = reservation_preempt(lun, w->key, victim);
                 if (r >= 0 || r == -EBADE) /* the key may have been withdrawn meanwhile */
                         r = reservation_read(lun);
@@ -195,7 +205,7 @@ static int shut_out(Walk *w, Reservation *lun, STORAGED_ERR)
 
 static int confirm(Walk *w, Reservation *lun, STORAGED_ERR)
 {
-        uint64_t stranger = find_stranger(w, lun);
+        uint64_t stranger = find_foreign_key(w, lun);
 
         if (lun->type != RESERVATION_TYPE)
                 return error_set(err, -EBUSY, "%s is not reserved", w->device);
@@ -209,7 +219,9 @@ static int release(Walk *w, Reservation *lun, STORAGED_ERR)
         if (lun->type != RESERVATION_TYPE)
                 return 0;
         r = reservation_register(lun, w->key);
-        return fail(w, r < 0 ? r : reservation_release(lun, w->key), "release the reservation of", err);
+        if (r >= 0)
+                r = reservation_release(lun, w->key);
+        return fail(w, r, "release the reservation of", err);
 }
 
 static int try_write(Walk *w, Reservation *lun, STORAGED_ERR)
@@ -247,16 +259,18 @@ static int act_try(Walk *w, STORAGED_ERR)
                               w->n_accepted ? w->n_accepted : w->n_refused, w->n_accepted + w->n_refused);
 }
 
-/* sanlock gives a host's leases away at once if its host id is free. The host can't write to take it again. */
+/*
+ * Frees the sanlock host id of a fenced node, so that sanlock gives its leases away at once. The fence keeps the node
+ * from taking the id again.
+ */
 static int free_host_id(Lvm *l, const char *id, STORAGED_ERR)
 {
         char space[LVM_NAME_MAX + 64];
         DmDevice d = { 0 };
 
-        if (*id)
-                TRY(dm_lookup(l->vg, LVMLOCK, &d, err));
-        else
+        if (!*id)
                 return error_set(err, -ENOENT, "its sanlock host id is unknown");
+        TRY(dm_lookup(l->vg, LVMLOCK, &d, err));
         if (!d.exists)
                 return error_set(err, -ENOENT, "the locks of volume group %s are not started on this node", l->vg);
         (void) snprintf(space, sizeof(space), "lvm_%s:%lu:/dev/dm-%u:0", l->vg, strtoul(id, NULL, 10), d.minor);
@@ -274,7 +288,7 @@ static int act_unlock(Lvm *l, Walk *w, STORAGED_ERR)
         return r;
 }
 
-/* A LUN without reservations has nothing to undo. */
+/* Turns "reservations are not supported" into success, because such a LUN has nothing to undo. */
 static int ignore_unsupported(int r)
 {
         return r == -ENOTBLK || r == -EOPNOTSUPP ? 0 : r;
@@ -298,7 +312,7 @@ int lvm_fencing_act(Lvm *l, const FencingCall *f, STORAGED_ERR)
                 return fencing_answer(f, true, "search for the volume group", "no LUN of volume group %s is visible",
                                       l->vg);
         if (r == -ENOENT && (str_eq(f->action, "fence-withdraw") || str_eq(f->action, "fence-register")))
-                return 0; /* if this node needs a key, check_others() misses it */
+                return 0; /* if this node needs a key, check_others() reports that it has none */
         if (r < 0)
                 return r;
         if (str_eq(f->action, "fence-try"))

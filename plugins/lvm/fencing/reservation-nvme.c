@@ -19,7 +19,7 @@ enum { NVME_FLUSH = 0x00, NVME_REGISTER = 0x0d, NVME_REPORT = 0x0e, NVME_ACQUIRE
 enum { KEY_ADD, KEY_REMOVE, KEY_REPLACE };
 enum { INVALID_OPCODE = 0x01, INVALID_FIELD = 0x02, SHORT_HOST_ID = 0x18, CONFLICT = 0x83, PATH_ERRORS = 0x300 };
 
-/* In the extended form, for the long host identifiers of fabrics. */
+/* NVMe's reservation report in its extended form, which fabrics need for their long host identifiers. */
 typedef struct Report {
         uint8_t generation[4], type, n_registrants[2], reserved[2], is_lasting, more[54];
         struct {
@@ -27,7 +27,10 @@ typedef struct Report {
         } registrants[REGISTRANTS_MAX];
 } Report;
 
-/* The kernel does not repeat such a command on another path, but it chooses another for the next. */
+/*
+ * Sends an NVMe command, and repeats it after a path error. The kernel does not repeat a passthrough command, but
+ * chooses another path for the next one.
+ */
 static int nvme_command(int fd, struct nvme_passthru_cmd c)
 {
         int status = ioctl(fd, NVME_IOCTL_ID);
@@ -36,7 +39,7 @@ static int nvme_command(int fd, struct nvme_passthru_cmd c)
         c.timeout_ms = COMMAND_MS;
         for (int i = 0; status >= 0 && i < PATH_TRIES; i++) {
                 status = ioctl(fd, NVME_IOCTL_IO_CMD, &c);
-                if (status < 0 && errno == EINTR) /* it was cancelled with its controller */
+                if (status < 0 && errno == EINTR) /* the command was cancelled with its controller */
                         status = PATH_ERRORS;
                 if (status < 0 || (status & 0x700) == PATH_ERRORS)
                         continue;
@@ -67,8 +70,24 @@ static int nvme_read(int fd, Reservation *r)
                 r->keys[r->n_keys] = le64toh(report.registrants[r->n_keys].key);
         r->type = scsi_types[report.type];
         r->is_lasting = report.is_lasting;
-        r->can_last = true; /* one that can't refuses the bit, and is asked again */
+        r->can_last = true; /* a controller without persistence refuses that bit, and is asked again without it */
         return 0;
+}
+
+/* The action field of NVMe's Reservation Register command. */
+static uint32_t register_action(const Change *c)
+{
+        if (!c->key)
+                return KEY_ADD;
+        return c->other ? KEY_REPLACE : KEY_REMOVE;
+}
+
+/* The action field of NVMe's Reservation Acquire command. */
+static uint32_t acquire_action(const Change *c)
+{
+        if (c->action == RESERVE)
+                return 0;
+        return c->action == PREEMPT ? 1 : 2;
 }
 
 static int nvme_change(int fd, const Change *c)
@@ -78,21 +97,19 @@ static int nvme_change(int fd, const Change *c)
 
         if (c->action == REGISTER) {
                 command.opcode = NVME_REGISTER;
-                command.cdw10 = (c->is_lasting ? PERSIST : 0) | (!c->key    ? KEY_ADD
-                                                                 : c->other ? KEY_REPLACE
-                                                                            : KEY_REMOVE);
+                command.cdw10 = (c->is_lasting ? PERSIST : 0) | register_action(c);
         } else if (c->action == RELEASE || c->action == CLEAR) {
                 command.opcode = NVME_RELEASE;
                 command.cdw10 = c->action == CLEAR ? 1 : WRITE_EXCLUSIVE_ALL << 8;
                 command.data_len = sizeof(keys[0]);
         } else {
                 command.opcode = NVME_ACQUIRE;
-                command.cdw10 = WRITE_EXCLUSIVE_ALL << 8 | (c->action == RESERVE ? 0 : c->action == PREEMPT ? 1 : 2);
+                command.cdw10 = WRITE_EXCLUSIVE_ALL << 8 | acquire_action(c);
         }
         return nvme_command(fd, command);
 }
 
-/* NVMe has no empty write, but a reservation treats a flush as one. */
+/* Tests write access with a flush. NVMe has no empty write, but a reservation treats a flush as a write. */
 static int nvme_try_write(int fd, bool is_reserved)
 {
         (void) is_reserved;

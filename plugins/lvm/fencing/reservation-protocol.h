@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The commands behind reservation.h, over one path, with its errors. SCSI's terms and numbers stand for NVMe's, too. */
+/*
+ * The commands that reservation.c sends over one path. They return the errors that reservation.h lists. SCSI's terms
+ * and numbers are used for NVMe, too.
+ */
 #include "lvm/fencing/reservation.h"
 
-#define COMMAND_MS 30000 /* like the kernel's own: a timeout starts its error recovery */
+#define COMMAND_MS 30000 /* the same as the kernel's timeout, because a timeout starts its error recovery */
 
 typedef struct Change {
         enum { REGISTER, RESERVE, RELEASE, CLEAR, PREEMPT, PREEMPT_AND_ABORT } action;
-        uint64_t key;    /* the path's present one, or 0 */
-        uint64_t other;  /* the new one, or the one to preempt */
+        uint64_t key;    /* the path's present key, or 0 */
+        uint64_t other;  /* the new key, or the key to preempt */
         bool is_lasting; /* the array keeps the state across a power loss */
 } Change;
 

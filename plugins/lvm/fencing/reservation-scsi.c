@@ -68,7 +68,7 @@ static int scsi_read(int fd, Reservation *r)
         for (r->n_keys = 0; r->n_keys < n; r->n_keys++)
                 r->keys[r->n_keys] = be64toh(list[1 + r->n_keys]);
         r->type = holder[7] ? holder[21] & 15u : 0;
-        e = ask(fd, REPORT_CAPABILITIES, capabilities, sizeof(capabilities)); /* optional */
+        e = ask(fd, REPORT_CAPABILITIES, capabilities, sizeof(capabilities)); /* a LUN need not support this */
         r->can_last = e == 0 && (capabilities[2] & 1);
         r->is_lasting = e == 0 && (capabilities[3] & 1);
         return e == -ENOLINK ? e : 0;
@@ -83,7 +83,9 @@ static int scsi_change(int fd, const Change *c)
         return command(fd, cdb, SG_DXFER_TO_DEV, list, sizeof(list));
 }
 
-/* LIO tells a write by the data that comes with it. A MODE SELECT without pages has data, and changes nothing either.
+/*
+ * Tests write access with a write of no blocks. LIO counts only commands with data as writes, so a MODE SELECT without
+ * pages follows, which has data and changes nothing either.
  */
 static int scsi_try_write(int fd, bool is_reserved)
 {

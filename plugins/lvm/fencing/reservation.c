@@ -14,6 +14,7 @@
 #include <sys/sysmacros.h>
 
 #include "base/alloc.h"
+#include "base/try.h"
 #include "lvm/fencing/reservation-protocol.h"
 
 /* --- paths */
@@ -85,10 +86,12 @@ static int change(const Reservation *r, const char *disk, Change c)
 {
         AUTO(closep) int fd = open_path(disk);
 
-        return fd < 0 ? fd : r->protocol->change(fd, &c);
+        if (fd < 0)
+                return fd;
+        return r->protocol->change(fd, &c);
 }
 
-/* Over the first path that is up and registered. */
+/* Sends a change over the first path that is up and registered. */
 static int change_once(const Reservation *r, Change c)
 {
         int e = -ENOLINK;
@@ -107,7 +110,10 @@ int reservation_read(Reservation *r)
         for (size_t i = 0; e == -ENOLINK && i < r->paths.n; i++) {
                 AUTO(closep) int fd = open_path(r->paths.items[i]);
 
-                e = fd < 0 ? fd : r->protocol->read(fd, r);
+                if (fd < 0)
+                        e = fd;
+                else
+                        e = r->protocol->read(fd, r);
         }
         return e;
 }
@@ -116,7 +122,6 @@ int reservation_init(Reservation *r, const char *device)
 {
         struct stat st;
         char link[64];
-        int e;
 
         if (stat(device, &st) < 0)
                 return -errno;
@@ -124,8 +129,8 @@ int reservation_init(Reservation *r, const char *device)
                 return -ENOTBLK;
         (void) snprintf(link, sizeof(link), "/sys/dev/block/%u:%u", major(st.st_rdev), minor(st.st_rdev));
         r->protocol = &reservation_scsi;
-        e = find_paths(r, link);
-        return e < 0 ? e : reservation_read(r);
+        TRY(find_paths(r, link));
+        return reservation_read(r);
 }
 
 void reservation_deinit(Reservation *r)
@@ -148,16 +153,22 @@ bool reservation_is_lvm_key(uint64_t key)
 
 /* --- changes */
 
-/* A conflict means a new path, or that this node has been fenced since it read the keys. */
+/*
+ * Fails with -EBADE if this node has been fenced since it read the keys. Otherwise a reservation conflict only means
+ * that a path is new.
+ */
 static int check_not_preempted(const Reservation *r, uint64_t key)
 {
-        Reservation now = { r->protocol, r->paths }; /* borrowed */
+        Reservation now = { r->protocol, r->paths }; /* borrows the paths of `r` */
         int e = reservation_read(&now);
 
         return e >= 0 && now.type != 0 && !reservation_has_key(&now, key) ? -EBADE : e;
 }
 
-/* REGISTER needs the path's present key. The variant that ignores it would replace the keys of other software. */
+/*
+ * Registers `key` on one path. REGISTER needs the path's present key, so the likely keys are tried in turn. The variant
+ * that ignores the present key would replace the keys of other software.
+ */
 static int register_path(const Reservation *r, const char *disk, uint64_t key, bool is_lasting)
 {
         uint64_t likely = reservation_has_key(r, key) ? key : 0;
@@ -182,7 +193,8 @@ int reservation_register(const Reservation *r, uint64_t key)
         for (size_t i = 0; i < r->paths.n; i++) {
                 int e = register_path(r, r->paths.items[i], key, is_lasting);
 
-                if (e < 0 && e != -EBADE && is_lasting) /* LIO offers it even if it has no place to store the state */
+                /* LIO offers persistence even if it has no place to store the state. */
+                if (e < 0 && e != -EBADE && is_lasting)
                         e = register_path(r, r->paths.items[i], key, false);
                 if (e != -ENOLINK && (result == 0 || result == -ENOLINK))
                         result = e;
@@ -192,7 +204,7 @@ int reservation_register(const Reservation *r, uint64_t key)
 
 int reservation_unregister(const Reservation *r, uint64_t key)
 {
-        bool is_lasting = r->can_last; /* the last REGISTER decides this for all hosts */
+        bool is_lasting = r->can_last; /* the last REGISTER decides on persistence for all hosts */
 
         for (size_t i = 0; i < r->paths.n; i++) {
                 int e = change(r, r->paths.items[i], (Change) { REGISTER, key, 0, is_lasting });
@@ -213,11 +225,13 @@ int reservation_reserve(const Reservation *r, uint64_t key)
 /* Linux's NVMe target ignores a release unless it comes from the host that made the reservation. */
 int reservation_release(Reservation *r, uint64_t key)
 {
-        int e = change_once(r, (Change) { RELEASE, key }) ?: reservation_read(r);
-
-        if (e < 0 || r->type == 0 || r->protocol != &reservation_nvme)
-                return e;
-        return reservation_clear(r, key) ?: reservation_read(r) ?: reservation_register(r, key);
+        TRY(change_once(r, (Change) { RELEASE, key }));
+        TRY(reservation_read(r));
+        if (r->type == 0 || r->protocol != &reservation_nvme)
+                return 0;
+        TRY(reservation_clear(r, key));
+        TRY(reservation_read(r));
+        return reservation_register(r, key);
 }
 
 int reservation_clear(const Reservation *r, uint64_t key)
@@ -238,8 +252,10 @@ int reservation_try_write(const Reservation *r, unsigned *ret_refused)
 
         for (size_t i = 0; i < r->paths.n; i++) {
                 AUTO(closep) int fd = open_path(r->paths.items[i]);
-                int e = fd < 0 ? fd : r->protocol->try_write(fd, r->type != 0);
+                int e = fd;
 
+                if (fd >= 0)
+                        e = r->protocol->try_write(fd, r->type != 0);
                 if (e < 0 && e != -EBADE && e != -ENOLINK)
                         return e;
                 accepted += e == 0;

@@ -15,7 +15,7 @@ typedef struct Reservation Reservation;
 struct Change;
 
 typedef struct ReservationProtocol {
-        const char *method, *trial; /* their names in a proof */
+        const char *method, *trial; /* how a proof of fencing names the protocol and its test write */
         int (*read)(int fd, Reservation *r);
         int (*change)(int fd, const struct Change *c);
         int (*try_write)(int fd, bool is_reserved);
@@ -23,10 +23,11 @@ typedef struct ReservationProtocol {
 
 struct Reservation {
         const ReservationProtocol *protocol;
-        StrList paths;             /* "sda": those that are up */
-        char map[128];             /* of multipath, or "" */
-        unsigned type;             /* 0: the LUN is not reserved */
-        bool can_last, is_lasting; /* the array keeps keys and reservation across a power loss */
+        StrList paths; /* the paths that are up, such as "sda" */
+        char map[128]; /* the name of the multipath map, or "" */
+        unsigned type; /* 0: the LUN is not reserved */
+        /* whether the array can keep, and does keep, keys and reservation across a power loss */
+        bool can_last, is_lasting;
         size_t n_keys;
         uint64_t keys[RESERVATION_KEYS_MAX]; /* one for each registered path of each host */
 };
@@ -39,7 +40,7 @@ bool reservation_has_key(const Reservation *r, uint64_t key);
 /* Whether a key has the form that LVM and storaged use. */
 bool reservation_is_lvm_key(uint64_t key);
 
-/* On every path. Of the keys that a path may have, only one in LVM's form is replaced. */
+/* Registers `key` on every path. A different key that a path has is replaced only if it has LVM's form. */
 int reservation_register(const Reservation *r, uint64_t key);
 int reservation_unregister(const Reservation *r, uint64_t key);
 

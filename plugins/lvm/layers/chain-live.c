@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/alloc.h"
 #include "base/blockdev.h"
 #include "base/try.h"
 #include "common-lvm/owner.h"
@@ -45,13 +46,13 @@ static int match_tag(void *userdata, const VgLv *lv, const char *snap)
         return 1;
 }
 
-/* Searches the volume and its snapshots. */
+/* Searches the volume and its snapshots for a tag that begins with t->prefix. */
 static bool find_tag(Lvm *l, STORAGED_VOL, Tagged *t)
 {
         return match_tag(t, vg_find(&l->state, vol->name), NULL) || lvm_each_snapshot(l, vol, match_tag, t);
 }
 
-/* `option`: addtag or deltag. */
+/* Adds or deletes the tag. `option` is "addtag" or "deltag". */
 static int change_tag(Lvm *l, const char *option, const Tagged *t, struct storaged_error *err)
 {
         return layer_change(l, t->lv, err, "--%s %s%s", option, t->prefix, t->value);
@@ -59,21 +60,25 @@ static int change_tag(Lvm *l, const char *option, const Tagged *t, struct storag
 
 /* --- finishing what is half done */
 
-/* The snapshot becomes the volume: it loses its time, and QEMU may have grown it. */
+/*
+ * Turns a snapshot into the volume: drops its creation time, records its size, which QEMU may have changed, and renames
+ * it.
+ */
 static int promote(Lvm *l, STORAGED_VOL, const char *lv, struct storaged_error *err)
 {
         Tagged time = { .prefix = SNAPSHOT_TAG };
         uint64_t bytes = 0;
-        int r = match_tag(&time, vg_find(&l->state, lv), NULL) ? change_tag(l, "deltag", &time, err) : 0;
 
-        if (r == 0 && lvm_qcow2_size(l, lv, &bytes, NULL) == 0)
-                r = lvm_note_size(l, lv, bytes, err);
-        if (r == 0 && layer_is_thin(l, lv))
-                r = layer_change(l, lv, err, "--deltag " DELETING_TAG " --deltag " LOOSE_TAG);
-        return r < 0 ? r : layer_rename(l, lv, vol->name, err);
+        if (match_tag(&time, vg_find(&l->state, lv), NULL))
+                TRY(change_tag(l, "deltag", &time, err));
+        if (lvm_qcow2_size(l, lv, &bytes, NULL) == 0)
+                TRY(lvm_note_size(l, lv, bytes, err));
+        if (layer_is_thin(l, lv))
+                TRY(layer_change(l, lv, err, "--deltag " DELETING_TAG " --deltag " LOOSE_TAG));
+        return layer_rename(l, lv, vol->name, err);
 }
 
-/* The tag of a finished step. While a LUN is missing it stays, so that the guest can start. */
+/* Removes the tag of a finished step. While a LUN is missing the tag stays, so that the guest can start. */
 static int drop_tag(Lvm *l, const Tagged *t, struct storaged_error *err)
 {
         return l->cmd.lacks_device ? 0 : change_tag(l, "deltag", t, err);
@@ -82,35 +87,31 @@ static int drop_tag(Lvm *l, const Tagged *t, struct storaged_error *err)
 static int finish_merge(Lvm *l, STORAGED_VOL, Tagged *t, struct storaged_error *err)
 {
         const VgLv *top = vg_find(&l->state, vol->name);
-        int r = 0;
 
         if (top && strcmp(top->uuid, t->value) != 0) /* only the tag is left */
                 return drop_tag(l, t, err);
-        if (top)
-                r = lvm_refuse_open(l, vol->name, err);
-        if (r == 0 && top)
-                r = lvm_discard(l, vol->name, err);
-        if (r == 0)
-                r = lvm_fault(l, "chain.removed", err);
-        if (r == 0)
-                r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-        if (r == 0)
-                r = promote(l, vol, t->lv, err);
-        if (r == 0)
-                r = lvm_fault(l, "chain.promoted", err);
+        if (top) {
+                TRY(lvm_refuse_open(l, vol->name, err));
+                TRY(lvm_discard(l, vol->name, err));
+        }
+        TRY(lvm_fault(l, "chain.removed", err));
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        TRY(promote(l, vol, t->lv, err));
+        TRY(lvm_fault(l, "chain.promoted", err));
         (void) snprintf(t->lv, sizeof(t->lv), "%.*s", LVM_NAME_MAX - 1, vol->name);
-        if (r < 0)
-                return r;
         return change_tag(l, "deltag", t, err);
 }
 
-/* Corrects the headers that name `old`. Returns how many are left, as QEMU has them open. */
+/*
+ * Changes the backing file from `old` to `new` in each header that names it. Returns how many headers were skipped
+ * because QEMU has them open.
+ */
 static int redirect(Lvm *l, STORAGED_VOL, const Links *all, const char *old, const char *new,
                     struct storaged_error *err)
 {
-        int r = 0, n_open = 0;
+        int n_open = 0;
 
-        for (size_t i = 0; r == 0 && i <= all->n; i++) {
+        for (size_t i = 0; i <= all->n; i++) {
                 const char *child = i < all->n ? all->links[i].lv : vol->name;
 
                 if (!str_eq(i < all->n ? all->links[i].on : all->on, old))
@@ -118,10 +119,8 @@ static int redirect(Lvm *l, STORAGED_VOL, const Links *all, const char *old, con
                 if (lvm_refuse_open(l, child, NULL) < 0)
                         n_open++;
                 else
-                        r = layer_set_backing(l, child, new, err);
+                        TRY(layer_set_backing(l, child, new, err));
         }
-        if (r != 0)
-                return r;
         return n_open;
 }
 
@@ -129,18 +128,13 @@ static int finish_rename(Lvm *l, STORAGED_VOL, const Tagged *t, struct storaged_
 {
         AUTO(freep) Links *all = NULL;
         char old[LVM_NAME_MAX];
-        int r = lvm_snapshot_name(vol, t->value, old, err);
 
-        if (r == 0)
-                r = links_read(l, vol, &all, err);
-        if (r == 0 && !str_eq(old, t->lv) && layer_has_tag(l, t->lv, DELETING_TAG))
-                r = layer_change(l, t->lv, err, "--deltag " DELETING_TAG);
-        if (r == 0 && !vg_find(&l->state, old))
-                r = redirect(l, vol, all, old, t->lv, err);
-        if (r > 0)
-                return 0; /* QEMU may still do it */
-        if (r < 0)
-                return r;
+        TRY(lvm_snapshot_name(vol, t->value, old, err));
+        TRY(links_read(l, vol, &all, err));
+        if (!str_eq(old, t->lv) && layer_has_tag(l, t->lv, DELETING_TAG))
+                TRY(layer_change(l, t->lv, err, "--deltag " DELETING_TAG));
+        if (!vg_find(&l->state, old) && TRY(redirect(l, vol, all, old, t->lv, err)) > 0)
+                return 0; /* QEMU may still rewrite the open headers */
         return drop_tag(l, t, err);
 }
 
@@ -149,45 +143,43 @@ int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_err
         Tagged merged = { .prefix = MERGED_TAG }, renamed = { .prefix = RENAMED_TAG };
         const VgLv *top = vg_find(&l->state, vol->name);
         bool has_merged = find_tag(l, vol, &merged);
-        int r = 0;
+        bool is_merge_unfinished = has_merged && (!top || strcmp(top->uuid, merged.value) == 0);
 
-        if (!may_write && has_merged && (!top || strcmp(top->uuid, merged.value) == 0))
+        if (!may_write && is_merge_unfinished)
                 return error_set(err, -EBUSY,
                                  "volume %s:%s: the deletion of a snapshot was interrupted; activate it on a single "
                                  "node to finish it",
                                  l->storage, vol->name);
         if (may_write && has_merged)
-                r = finish_merge(l, vol, &merged, err);
-        if (r == 0 && may_write && find_tag(l, vol, &renamed))
-                r = finish_rename(l, vol, &renamed, err);
-        return r;
+                TRY(finish_merge(l, vol, &merged, err));
+        if (may_write && find_tag(l, vol, &renamed))
+                return finish_rename(l, vol, &renamed, err);
+        return 0;
 }
 
-/* --- what there is */
+/* --- scanning the chain */
 
 static int find_holder(Lvm *l, const OpenFiles *open, const char *lv, struct storaged_error *err)
 {
         char path[PATH_MAX];
-        int r = lvm_device_path(l, lv, path, sizeof(path), err);
 
-        if (r == 0)
-                r = open_files_query(open, path, err);
-        if (r < 0 || r == HOLDER_WRITER)
-                return r;
+        TRY(lvm_device_path(l, lv, path, sizeof(path), err));
+        if (TRY(open_files_query(open, path, err)) == HOLDER_WRITER)
+                return HOLDER_WRITER;
         /* This waits for udev, which reads each device that QEMU has just closed. */
         return lvm_refuse_open(l, lv, NULL) < 0 ? HOLDER_READER : HOLDER_NONE;
 }
 
-typedef struct Survey {
+typedef struct ChainScan {
         Lvm *l;
         OpenFiles open;
         LiveChain *chain;
         struct storaged_error *err;
-} Survey;
+} ChainScan;
 
-static int survey_lv(void *userdata, const VgLv *lv, const char *name)
+static int scan_lv(void *userdata, const VgLv *lv, const char *name)
 {
-        Survey *s = userdata;
+        ChainScan *s = userdata;
         LiveImage *image = &s->chain->images[s->chain->n];
         int r = s->chain->n <= CHAIN_MAX ? find_holder(s->l, &s->open, lv->name, s->err) : -EMLINK;
 
@@ -208,25 +200,29 @@ static int add_header(Lvm *l, STORAGED_VOL, const Links *all, LiveImage *image, 
         if (r < 0)
                 return r;
         image->bytes = k ? k->bytes : all->bytes;
-        if ((k ? k->is_sound : all->bytes > 0) &&
-            (!on[0] || str_eq(on, all->base) || chain_is_snapshot_of(on, vol->name, image->on)))
+        const bool is_sound = k ? k->is_sound : all->bytes > 0;
+        const bool is_bottom = !on[0] || str_eq(on, all->base);
+        if (is_sound && (is_bottom || chain_is_snapshot_of(on, vol->name, image->on)))
                 return 0;
         return error_set(err, -EIO, "volume %s:%s: nothing was changed, because its image \"%s\" is damaged: %s",
                          l->storage, vol->name, image->name, all->why[0] ? all->why : "it is based on another volume");
 }
 
-/* The headers are read last, as finding the holders flushes them. */
-static int survey(Lvm *l, STORAGED_VOL, LiveChain *c, Links **ret, struct storaged_error *err)
+/*
+ * Finds the volume's images, who has them open, and their backing files. The headers are read last, because finding the
+ * holders flushes them.
+ */
+static int scan_chain(Lvm *l, STORAGED_VOL, LiveChain *c, Links **ret, struct storaged_error *err)
 {
-        Survey s = { .l = l, .chain = c, .err = err };
+        ChainScan s = { .l = l, .chain = c, .err = err };
         const VgLv *top = vg_find(&l->state, vol->name);
         int r = open_files_read(&s.open, err);
 
         c->volume = vol->volname;
         if (r == 0 && top)
-                r = survey_lv(&s, top, STORAGED_CHAIN_TOP);
+                r = scan_lv(&s, top, STORAGED_CHAIN_TOP);
         if (r == 0)
-                r = lvm_each_snapshot(l, vol, survey_lv, &s);
+                r = lvm_each_snapshot(l, vol, scan_lv, &s);
         open_files_deinit(&s.open);
         if (r == 0)
                 r = links_read(l, vol, ret, err);
@@ -249,33 +245,37 @@ static void set_read_only(const Lvm *l, const char *lv, bool is_read_only)
         char path[PATH_MAX];
 
         if (lvm_device_path(l, lv, path, sizeof(path), NULL) == 0)
-                (void) blockdev_set_read_only(path, is_read_only); /* a write that fails for it says so */
+                /* after a failure, the next write reports the error */
+                (void) blockdev_set_read_only(path, is_read_only);
 }
 
 static int protect_snapshot(void *userdata, const VgLv *lv, const char *snap)
 {
         Protection *p = userdata;
         DmDevice d;
-        int r = dm_lookup(p->l->vg, lv->name, &d, p->err);
 
         (void) snap;
-        if (r < 0 || !d.exists || d.is_read_only || vg_has_tag(lv->tags, DELETING_TAG))
-                return r;
+        TRY(dm_lookup(p->l->vg, lv->name, &d, p->err));
+        if (!d.exists || d.is_read_only || vg_has_tag(lv->tags, DELETING_TAG))
+                return 0;
         if (d.n_open > 0) {
-                r = p->has_open ? 0 : open_files_read(&p->open, p->err);
+                if (!p->has_open)
+                        TRY(open_files_read(&p->open, p->err));
                 p->has_open = true;
-                r = r ?: find_holder(p->l, &p->open, lv->name, p->err);
+                if (TRY(find_holder(p->l, &p->open, lv->name, p->err)) == HOLDER_WRITER)
+                        return 0;
         }
-        if (r >= 0 && r != HOLDER_WRITER)
-                set_read_only(p->l, lv->name, true);
-        return MIN(r, 0);
+        set_read_only(p->l, lv->name, true);
+        return 0;
 }
 
 int chain_protect(Lvm *l, STORAGED_VOL, struct storaged_error *err)
 {
         Protection p = { .l = l, .err = err };
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err) ?: lvm_each_snapshot(l, vol, protect_snapshot, &p);
+        int r;
 
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        r = lvm_each_snapshot(l, vol, protect_snapshot, &p);
         open_files_deinit(&p.open);
         return r;
 }
@@ -286,8 +286,9 @@ static int unprotect_snapshot(void *userdata, const VgLv *lv, const char *snap)
         DmDevice d;
 
         (void) snap;
-        if (dm_lookup(p->l->vg, lv->name, &d, NULL) == 0 && d.is_read_only &&
-            (p->for_merge || lvm_refuse_open(p->l, lv->name, NULL) == 0))
+        if (dm_lookup(p->l->vg, lv->name, &d, NULL) != 0 || !d.is_read_only)
+                return 0;
+        if (p->for_merge || lvm_refuse_open(p->l, lv->name, NULL) == 0)
                 set_read_only(p->l, lv->name, false);
         return 0;
 }
@@ -315,16 +316,16 @@ static int rename_snapshot(Lvm *l, STORAGED_VOL, const char *lv, const struct st
 {
         Tagged t = { .prefix = RENAMED_TAG };
         char to[LVM_NAME_MAX];
-        int r = lvm_snapshot_name(vol, spec->target, to, err) ?: lvm_forget(l, to, err);
+
+        TRY(lvm_snapshot_name(vol, spec->target, to, err));
+        TRY(lvm_forget(l, to, err));
 
         (void) snprintf(t.lv, sizeof(t.lv), "%s", lv);
         (void) snprintf(t.value, sizeof(t.value), "%s", spec->image);
-        if (r == 0)
-                r = change_tag(l, "addtag", &t, err);
-        if (r == 0)
-                r = lvm_fault(l, "chain.tagged", err);
-        r = r ?: layer_rename(l, lv, to, err);
-        return r < 0 || !layer_is_thin(l, to) ? r : chain_settle_steps(l, vol, true, err);
+        TRY(change_tag(l, "addtag", &t, err));
+        TRY(lvm_fault(l, "chain.tagged", err));
+        TRY(layer_rename(l, lv, to, err));
+        return layer_is_thin(l, to) ? chain_settle_steps(l, vol, true, err) : 0;
 }
 
 static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, struct storaged_error *err)
@@ -336,46 +337,49 @@ static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, st
 }
 
 /*
- * QEMU has committed a snapshot into its parent if the chain now passes by it: lvm_prepare_merge() has left the parent
- * no other child. Branches that QEMU does not know still name the snapshot.
+ * After QEMU has committed a snapshot into its parent, points the branches that QEMU does not know at the parent. The
+ * commit has happened if the volume's chain now bypasses the snapshot, because lvm_prepare_merge() has left the parent
+ * no other child.
  */
 static int follow_commit(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
-        AUTO(freep) LiveChain *c = calloc(1, sizeof(*c));
+        AUTO(freep) LiveChain *c = xcalloc(1, sizeof(*c));
         const Link *k = NULL, *parent;
-        int r = c ? survey(l, vol, c, &all, err) : error_set(err, -ENOMEM, "out of memory");
 
-        if (r != 0 || all->why[0] || links_find(l, vol, all, snap, &k, NULL) < 0)
-                return r;
+        TRY(scan_chain(l, vol, c, &all, err));
+        if (all->why[0] || links_find(l, vol, all, snap, &k, NULL) < 0)
+                return 0;
         parent = links_of(all, k->on);
-        if (parent && parent->is_deleting && links_above(all, parent->lv, vol->name) &&
-            !links_above(all, k->lv, vol->name))
-                r = redirect(l, vol, all, k->lv, parent->lv, err);
-        return MIN(r, 0);
+        if (!parent || !parent->is_deleting)
+                return 0;
+        if (links_above(all, parent->lv, vol->name) && !links_above(all, k->lv, vol->name))
+                TRY(redirect(l, vol, all, k->lv, parent->lv, err));
+        return 0;
 }
 
-static int replace_child(Lvm *l, STORAGED_VOL, const char *heir, const char *child, struct storaged_error *err)
+static int replace_child(Lvm *l, STORAGED_VOL, const char *replacement, const char *child, struct storaged_error *err)
 {
         char lv[LVM_NAME_MAX];
 
         if (chain_is_top(child)) {
-                (void) thin_fit(l, vol->name, heir, NULL); /* else its rename restores the device's size */
+                /* If the LV can't be reduced, the rename restores the size of its device. */
+                (void) thin_fit(l, vol->name, replacement, NULL);
                 TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
-                return replace_swap(l, vol, vol->name, heir, err);
+                return replace_swap(l, vol, vol->name, replacement, err);
         }
         TRY(lvm_snapshot_name(vol, child, lv, err));
-        return replace_swap(l, vol, lv, heir, err);
+        return replace_swap(l, vol, lv, replacement, err);
 }
 
 static int trim_snapshot(Lvm *l, const char *lv, struct storaged_error *err)
 {
         AUTO(open_files_deinit) OpenFiles open = { 0 };
-        int r = open_files_read(&open, err) ?: find_holder(l, &open, lv, err);
 
-        if (r == HOLDER_READER)
+        TRY(open_files_read(&open, err));
+        if (TRY(find_holder(l, &open, lv, err)) == HOLDER_READER)
                 layer_trim(l, lv, 0);
-        return MIN(r, 0);
+        return 0;
 }
 
 static bool keeps_chain(uint32_t step)
@@ -383,18 +387,20 @@ static bool keeps_chain(uint32_t step)
         return step == STORAGED_CHAIN_SETTLE || step == STORAGED_CHAIN_PURGE;
 }
 
-/* Those steps, after chain_settle(). An overlay whose creation was interrupted is not active yet. */
-static int tend(Lvm *l, STORAGED_VOL, const struct storaged_chain_spec *spec, struct storaged_error *err)
+/*
+ * Runs a step that leaves the chain as it is: activates the top layer, or trims a snapshot. An overlay whose creation
+ * was interrupted is not active yet.
+ */
+static int run_maintenance_step(Lvm *l, STORAGED_VOL, const struct storaged_chain_spec *spec,
+                                struct storaged_error *err)
 {
         enum LvmHold hold = LVM_NOT_HELD;
         char lv[LVM_NAME_MAX];
-        int r;
 
         if (chain_is_top(spec->image)) {
-                r = lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
-                if (r == 0)
-                        chain_drop_unused(l, vol->name);
-                return r;
+                TRY(lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err));
+                chain_drop_unused(l, vol->name);
+                return 0;
         }
         TRY(lvm_snapshot_name(vol, spec->image, lv, err));
         return trim_snapshot(l, lv, err);
@@ -433,33 +439,28 @@ static int begin(Lvm *l, STORAGED_VOL, struct storaged_error *err)
 int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *spec, struct storaged_error *err)
 {
         Lvm *l = self;
-        AUTO(freep) LiveChain *c = calloc(1, sizeof(*c));
+        AUTO(freep) LiveChain *c = xcalloc(1, sizeof(*c));
         AUTO(freep) Links *all = NULL;
-        int r;
 
-        r = c ? begin(l, vol, err) : error_set(err, -ENOMEM, "out of memory");
-        if (r == 0)
-                r = template_refuse(l, vol, err) ?: owner_need_certain(l, vol->name, err);
-        if (r == 0)
-                r = chain_settle(l, vol, true, err);
-        if (r == 0 && keeps_chain(spec->step))
-                return tend(l, vol, spec, err);
-        if (r == 0 && spec->step == STORAGED_CHAIN_DROP && layer_is_thin(l, vol->name))
-                r = follow_commit(l, vol, spec->image, err);
-        if (r == 0)
-                r = survey(l, vol, c, &all, err);
-        if (r == 0)
-                r = chain_step_judge(c, spec, err);
-        if (r == 0)
-                r = lvm_before(l, "chain.before", err);
-        if (r == 0)
-                r = take_step(l, vol, all, spec, err);
-        if (r >= 0)
-                r = lvm_fault(l, "chain.done", err);
-        if (r < 0 || spec->step != STORAGED_CHAIN_ADD)
-                return r;
+        TRY(begin(l, vol, err));
+        TRY(template_refuse(l, vol, err));
+        TRY(owner_need_certain(l, vol->name, err));
+        TRY(chain_settle(l, vol, true, err));
+        if (keeps_chain(spec->step))
+                return run_maintenance_step(l, vol, spec, err);
+        if (spec->step == STORAGED_CHAIN_DROP && layer_is_thin(l, vol->name))
+                TRY(follow_commit(l, vol, spec->image, err));
+        TRY(scan_chain(l, vol, c, &all, err));
+        const bool is_done_already = TRY(chain_step_judge(c, spec, err)) > 0;
+        if (!is_done_already) {
+                TRY(lvm_before(l, "chain.before", err));
+                TRY(take_step(l, vol, all, spec, err));
+        }
+        TRY(lvm_fault(l, "chain.done", err));
+        if (spec->step != STORAGED_CHAIN_ADD)
+                return 0;
         TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
-        return lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* for QEMU to open */
+        return lvm_activate(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, err); /* QEMU opens the new layer next */
 }
 
 /* The guest is paused meanwhile, so this runs no command of LVM. */
@@ -470,12 +471,13 @@ int chain_bypass_top(Lvm *l, const char *volume, const char *paused_at, struct s
         char snap[LVM_NAME_MAX];
         ImageInfo top;
 
-        TRY(l->host->parse_volname(l->host->handle, volume ?: "", &vol, err) ?: open_files_read(&open, err));
+        TRY(l->host->parse_volname(l->host->handle, volume ?: "", &vol, err));
+        TRY(open_files_read(&open, err));
         if (places_read_header(l, NULL, vol.name, &top) < 0 || !chain_is_snapshot_of(top.backing, vol.name, snap) ||
             find_holder(l, &open, top.backing, err) != HOLDER_WRITER)
                 return error_set(err, -EBUSY, "volume %s:%s: no guest writes to its newest snapshot", l->storage,
                                  vol.name);
-        if (paused_at) /* else it keeps that room */
+        if (paused_at) /* without the guest's last offset, the snapshot keeps its spare space */
                 (void) thin_shorten(l, vol.name, top.backing, strtoull(paused_at, NULL, 10), NULL);
         return layer_empty(l, vol.name, err);
 }
@@ -486,16 +488,12 @@ int lvm_list_chain(void *self, STORAGED_VOL, storaged_snapshot_fn fn, void *user
         AUTO(freep) Links *all = NULL;
         struct storaged_snapshot row = { .size = sizeof(row), .name = STORAGED_CHAIN_TOP };
         const VgLv *lv = NULL;
-        int r = begin(l, vol, err);
+        int r;
 
-        if (r == 0)
-                r = lvm_find(l, vol->name, &lv, err);
-        if (r == 0)
-                r = links_read(l, vol, &all, err);
-        if (r == 0)
-                r = links_need_sound(l, vol, all, err);
-        if (r < 0)
-                return r;
+        TRY(begin(l, vol, err));
+        TRY(lvm_find(l, vol->name, &lv, err));
+        TRY(links_read(l, vol, &all, err));
+        TRY(links_need_sound(l, vol, all, err));
         chain_unprotect(l, vol, false); /* a manager that opens each layer itself may open them for writing */
         row.bytes = all->bytes;
         for (const Link *k = links_of(all, all->on);; k = links_of(all, k->on)) {

@@ -22,7 +22,7 @@ typedef struct Linking {
         struct storaged_error *err;
 } Linking;
 
-/* Removes those of the group's LVs that no longer exist. */
+/* Removes the links to LVs of this group that no longer exist. */
 static void sweep(const Lvm *l)
 {
         AUTO(globfree) glob_t found = { 0 };
@@ -72,7 +72,10 @@ static int add_layer(void *userdata, const struct storaged_snapshot *s)
         return json_add_string(row, "link", link);
 }
 
-/* QEMU may run as another user. If this fails, so does the first link. */
+/*
+ * Creates a directory that everybody can read, because QEMU may run as another user. If this fails, so does the first
+ * link.
+ */
 static void make_directory(const char *path)
 {
         if (mkdir(path, 0755) == 0)
@@ -81,16 +84,17 @@ static void make_directory(const char *path)
 
 int layer_links_make(Lvm *l, const char *volume, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *answer = json_object_new_object();
+        AUTO_JSON *answer = json_empty_object();
         Linking k = { l, { .size = sizeof(k.vol) }, json_ensure(answer, "stored", json_object_new_array), err };
-        int r = l->host->parse_volname(l->host->handle, volume ?: "", &k.vol, err);
+        int r;
 
+        TRY(l->host->parse_volname(l->host->handle, volume ?: "", &k.vol, err));
         make_directory("/dev/storaged");
         make_directory(LAYER_LINKS);
-        r = r ?: lvm_list_chain(l, &k.vol, add_layer, &k, err);
-        r = r ?: json_add_bool01(answer, "thin", layer_is_thin(l, k.vol.name));
+        r = lvm_list_chain(l, &k.vol, add_layer, &k, err);
         if (r < 0)
                 return r == -ENOMEM ? error_set(err, r, "out of memory") : r;
+        JSON_SET(answer, J_BOOL01("thin", layer_is_thin(l, k.vol.name)));
         sweep(l);
         *ret = TAKE(answer);
         return 0;

@@ -15,7 +15,7 @@
 #include "lvm/places.h"
 #include "lvm/share.h"
 
-#define AUTOCLEAR_OFFSET 88 /* in the header: without these bits, QEMU does not trust the bitmaps */
+#define AUTOCLEAR_OFFSET 88 /* of the autoclear bits in a qcow2 header; without them, QEMU distrusts the bitmaps */
 
 bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_MAX])
 {
@@ -82,13 +82,16 @@ int layer_rename(Lvm *l, const char *from, const char *to, struct storaged_error
 int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, struct storaged_error *err)
 {
         const VgLv *lv = NULL;
-        int r = lvm_find(l, name, &lv, err);
-        uint64_t old = r < 0 ? 0 : layer_get_size(lv);
+        uint64_t old;
 
-        if (r == 0 && !thin_is(lv) && lv->bytes < lvm_qcow2_image_bytes(bytes))
-                r = lvm_extend(l, lv, lvm_qcow2_bytes(bytes), err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
-        if (r < 0 || old == 0 || old == bytes)
-                return r;
+        TRY(lvm_find(l, name, &lv, err));
+        old = layer_get_size(lv);
+        if (!thin_is(lv) && lv->bytes < lvm_qcow2_image_bytes(bytes)) {
+                TRY(lvm_extend(l, lv, lvm_qcow2_bytes(bytes), err));
+                TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        }
+        if (old == 0 || old == bytes)
+                return 0;
         return layer_change(l, name, err, "--deltag " LVM_SIZE_TAG "%" PRIu64 " --addtag " LVM_SIZE_TAG "%" PRIu64, old,
                             bytes);
 }
@@ -119,7 +122,10 @@ void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret
                         is_alone ? "\"backing\":null," : "", layer_get_table_bytes(l, name), l->vg, name);
 }
 
-/* Only for a new image. Without its backing file, a discard changes nothing but that QEMU allocates the table. */
+/*
+ * Makes QEMU allocate all L2 tables of a new image, by discarding a range in each. The image is opened without its
+ * backing file, so the discards change nothing else.
+ */
 static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storaged_error *err)
 {
         char image[PATH_MAX + 192];
@@ -149,15 +155,20 @@ static int write_tables(Lvm *l, const char *path, uint64_t bytes, struct storage
         return r;
 }
 
-/* A full-size volume never runs out of room, and a rollback must not need any. */
+/*
+ * Preallocates the L2 tables of a thin image if they fit in its LV. A full-size volume does not need that, and a
+ * rollback must not need more space.
+ */
 static int add_tables(Lvm *l, const char *name, const char *path, uint64_t bytes, struct storaged_error *err)
 {
         uint64_t tables = share_for_tables(bytes, l->thin_step);
         DmDevice d;
-        int r = tables > 0 ? dm_lookup(l->vg, name, &d, err) : 0;
 
-        if (r < 0 || tables == 0 || d.bytes >= bytes || d.bytes < tables + tables / 64 + 8 * SHARE_TABLE_BYTES)
-                return r;
+        if (tables == 0)
+                return 0;
+        TRY(dm_lookup(l->vg, name, &d, err));
+        if (d.bytes >= bytes || d.bytes < tables + tables / 64 + 8 * SHARE_TABLE_BYTES)
+                return 0;
         return write_tables(l, path, bytes, err);
 }
 
@@ -173,8 +184,8 @@ int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, 
 
         (void) snprintf(size, sizeof(size), "%" PRIu64, bytes);
         TRY(lvm_device_path(l, name, path, sizeof(path), err));
-        return qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err)
-                       ?: add_tables(l, name, path, bytes, err);
+        TRY(qemu_img_run(&l->dir, backing[0] ? overlay : alone, "make", name, err));
+        return add_tables(l, name, path, bytes, err);
 }
 
 static int write_zeroes(int fd, uint64_t offset, size_t n)
@@ -200,7 +211,8 @@ int layer_empty(Lvm *l, const char *name, struct storaged_error *err)
         r = fd < 0 ? -errno : places_read_header(l, NULL, name, &image);
         if (r == 0 && image.has_bitmaps)
                 r = write_zeroes(fd, AUTOCLEAR_OFFSET, sizeof(uint64_t));
-        r = r ?: write_zeroes(fd, image.l1_offset, (size_t) image.l1_bytes);
+        if (r == 0)
+                r = write_zeroes(fd, image.l1_offset, (size_t) image.l1_bytes);
         return r < 0 ? error_set(err, r, "cannot empty the qcow2 image in %s: %s", path, strerror(-r)) : 0;
 }
 
@@ -238,7 +250,7 @@ int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *
         return r;
 }
 
-/* --- its bitmaps */
+/* --- the image's bitmaps */
 
 #define IMAGE_NAME_MAX (2 * LVM_NAME_MAX + sizeof(THIN_IMAGE_ALONE))
 

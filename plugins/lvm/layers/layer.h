@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* One LV of a qcow2 volume: its own, or a snapshot's. Functions that change the group refresh l->state. */
+/*
+ * A layer is one LV of a qcow2 volume: the volume's own LV, or a snapshot's. Functions that change the group refresh
+ * l->state.
+ */
 #include "common-lvm/unfinished.h"
 #include "common/bitmaps.h"
 #include "lvm/thin.h"
@@ -14,36 +17,50 @@ bool layer_get_tag(const VgLv *lv, const char *prefix, char ret[static LVM_NAME_
 /* The virtual size according to its tag, or 0. */
 uint64_t layer_get_size(const VgLv *lv);
 bool layer_is_of(const VgLv *lv, const char *volume);
-/* False also if there is no such LV. */
+/* Whether the named LV exists and has the tag. */
 bool layer_has_tag(const Lvm *l, const char *name, const char *tag);
 bool layer_is_thin(const Lvm *l, const char *name);
 
 /* Runs lvchange with these options, in one commit. */
 int layer_change(Lvm *l, const char *name, STORAGED_ERR, const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 int layer_rename(Lvm *l, const char *from, const char *to, STORAGED_ERR);
-/* Lets its image have that virtual size: a thin LV may then grow so far, another one is extended. */
+/* Lets the LV's image have that virtual size. A thin LV gets a new limit; any other LV is extended. */
 int layer_allow_size(Lvm *l, const char *name, uint64_t bytes, STORAGED_ERR);
 /* thin_trim() for an operation that has succeeded anyway, so a failure is only logged. */
 void layer_trim(Lvm *l, const char *name, uint64_t spare);
 
 /*
- * The l2-cache-entry-size for a qemu-img that scans the image. By default it reads the tables of a large one in pieces
- * of 4 KiB, one at a time.
+ * The l2-cache-entry-size for a qemu-img that scans the image. By default, qemu-img reads the tables of a large image
+ * in pieces of 4 KiB, one at a time.
  */
 uint64_t layer_get_table_bytes(const Lvm *l, const char *name);
-/* The image with that option, as a file name for qemu-img. `is_alone`: without its backing file. */
+/*
+ * Builds a file name for qemu-img that opens the image with a suitable l2-cache-entry-size. With `is_alone`, the
+ * backing file is left out.
+ */
 void layer_name_for_scan(const Lvm *l, const char *name, bool is_alone, char ret[static PATH_MAX]);
-/* Writes an empty image to an active LV; a large thin one has its L2 tables. `backing`: another LV, or "". */
+/*
+ * Writes an empty image to an active LV. A large thin image gets all its L2 tables at once. `backing` is another LV, or
+ * "".
+ */
 int layer_format(Lvm *l, const char *name, const char *backing, uint64_t bytes, STORAGED_ERR);
-/* Makes an overlay that nobody has open show its backing file. Its clusters leak, and its bitmaps end. */
+/*
+ * Empties an overlay that nobody has open, so that it shows its backing file. Its clusters leak, and its bitmaps become
+ * invalid.
+ */
 int layer_empty(Lvm *l, const char *name, STORAGED_ERR);
-/* Changes only the header: the data is the same. */
+/*
+ * Names another backing file in the image's header, without copying data. Both backing files must have the same
+ * content.
+ */
 int layer_set_backing(Lvm *l, const char *name, const char *backing, STORAGED_ERR);
 /* The call's bandwidth limit in bytes a second, or 0. */
 uint64_t layer_get_rate(const Lvm *l);
 /* Runs a qemu-img that may take hours, if possible without the storage's lock. */
 int layer_copy(Lvm *l, const char *const *argv, const char *action, const char *name, STORAGED_ERR);
-/* common/bitmaps.h for active LVs. One whose header shows no bitmaps costs no process. */
+/*
+ * The functions of common/bitmaps.h for active LVs. No process is started for an image whose header shows no bitmaps.
+ */
 bool layer_has_bitmaps(const Lvm *l, const char *name);
 int layer_drop_bitmaps(Lvm *l, const char *name, enum bitmaps_choice which, STORAGED_ERR);
 int layer_copy_bitmaps(Lvm *l, const char *from, const char *to, STORAGED_ERR);

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/try.h"
 #include "lvm/layers/layer.h"
 #include "lvm/layers/template.h"
@@ -32,7 +33,7 @@ static int read_header(Lvm *l, const Places *places, const char *lv, ImageInfo *
         return r;
 }
 
-/* The LV of the backing file in a header; false: not in this volume group. */
+/* Extracts the LV from a header's backing file. Returns false if the file is not in this volume group. */
 static bool name_of(const Lvm *l, const char *backing, char ret[static LVM_NAME_MAX])
 {
         size_t n = strlen(l->vg);
@@ -47,7 +48,7 @@ static bool name_of(const Lvm *l, const char *backing, char ret[static LVM_NAME_
 
 static void complain(Links *all, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-/* Keeps only the first problem. */
+/* Records why the chain is damaged. Only the first reason is kept. */
 static void complain(Links *all, const char *fmt, ...)
 {
         va_list ap;
@@ -160,8 +161,8 @@ void links_sort(Links *all)
 }
 
 /*
- * During a rollback the volume's own image may be incomplete. It belongs on the snapshot on which no other image is
- * based.
+ * Finds the volume's backing file during a rollback, when its own image may be incomplete. That is the snapshot on
+ * which no other image is based.
  */
 static void stand_on_newest(Links *all)
 {
@@ -212,17 +213,17 @@ static int read_headers(Lvm *l, STORAGED_VOL, Links *all, struct storaged_error 
 
 int links_read(Lvm *l, STORAGED_VOL, Links **ret, struct storaged_error *err)
 {
-        AUTO(freep) Links *all = calloc(1, sizeof(*all));
-        int r = all ? lvm_each_snapshot(l, vol, add_link, all) : -ENOMEM;
+        AUTO(freep) Links *all = xcalloc(1, sizeof(*all));
+        int r = lvm_each_snapshot(l, vol, add_link, all);
 
         if (r < 0)
                 return error_set(err, r, "volume %s:%s: cannot read its snapshots: %s", l->storage, vol->name,
                                  strerror(-r));
-        /* Also without snapshots: the header may name other files, which QEMU would open. */
-        r = strcmp(vol->format, "qcow2") == 0 ? read_headers(l, vol, all, err) : 0;
-        if (r == 0)
-                *ret = TAKE(all);
-        return r;
+        /* The header is read even without snapshots, because it may name other files, which QEMU would open. */
+        if (strcmp(vol->format, "qcow2") == 0)
+                TRY(read_headers(l, vol, all, err));
+        *ret = TAKE(all);
+        return 0;
 }
 
 int links_refuse_inner(const Lvm *l, const char *lv, struct storaged_error *err)

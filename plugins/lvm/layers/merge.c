@@ -17,7 +17,7 @@
 
 #define SCAN_SPEEDUP 32 /* without a new backing file, qemu-img rebase also reads the holes, about this much faster */
 
-#define BITMAPS_ROOM (UINT64_C(256) << 20) /* QEMU stores them all anew before it frees the old ones */
+#define BITMAPS_BYTES (UINT64_C(256) << 20) /* QEMU stores all bitmaps anew before it frees the old ones */
 
 typedef struct Merge {
         Lvm *l;
@@ -28,7 +28,10 @@ typedef struct Merge {
 
 typedef int (*CopyFn)(const Merge *m, const char *child, STORAGED_ERR);
 
-/* Each write is flushed, because qemu-img changes the header before it flushes its tables. */
+/*
+ * Pulls the snapshot's data up into `child`. Each write is flushed, because qemu-img changes the header before it
+ * flushes its tables.
+ */
 static int run_rebase(const Merge *m, const char *child, struct storaged_error *err)
 {
         char limit[80], image[PATH_MAX], onto[PATH_MAX] = "";
@@ -37,7 +40,9 @@ static int run_rebase(const Merge *m, const char *child, struct storaged_error *
                                      "-T",       "none",         "--object", limit, "-b",
                                      onto,       "--image-opts", format,     image, NULL };
         Lvm *l = m->l;
-        int r = m->snapshot->on[0] ? lvm_device_path(l, m->snapshot->on, onto, sizeof(onto), err) : 0;
+
+        if (m->snapshot->on[0])
+                TRY(lvm_device_path(l, m->snapshot->on, onto, sizeof(onto), err));
 
         (void) snprintf(limit, sizeof(limit), "throttle-group,id=limit,x-bps-write=%" PRIu64, layer_get_rate(l));
         (void) snprintf(image, sizeof(image),
@@ -45,10 +50,10 @@ static int run_rebase(const Merge *m, const char *child, struct storaged_error *
                         "file.file.driver=host_device,file.file.filename=/dev/%s/%s,"
                         "l2-cache-entry-size=%" PRIu64 ",backing.l2-cache-entry-size=%" PRIu64,
                         l->vg, child, layer_get_table_bytes(l, child), layer_get_table_bytes(l, m->snapshot->lv));
-        r = r ?: layer_copy(l, argv, "detach from its snapshot", child, err);
-        r = r ?: lvm_fault(l, "merge.pulled", err);
-        /* Through a filter it can't resolve the bare name. */
-        return r < 0 || !onto[0] ? r : layer_set_backing(l, child, m->snapshot->on, err);
+        TRY(layer_copy(l, argv, "detach from its snapshot", child, err));
+        TRY(lvm_fault(l, "merge.pulled", err));
+        /* Through the throttle filter qemu-img needs the backing file's full path, so restore the bare name. */
+        return onto[0] ? layer_set_backing(l, child, m->snapshot->on, err) : 0;
 }
 
 static int run_commit(const Merge *m, const char *child, struct storaged_error *err)
@@ -66,10 +71,11 @@ static int run_commit(const Merge *m, const char *child, struct storaged_error *
 }
 
 /*
- * For `data` bytes, and if possible some `spare`. Removing snapshots is a way out of a full group, so a merge that
- * returns its room may use the reserve. One with several branches needs more space for good.
+ * Extends a thin layer for `data` bytes, and if possible for `spare` more. Removing snapshots is a way out of a full
+ * group, so a merge that returns its space may use the reserve. A merge into several branches may not, as it needs more
+ * space for good.
  */
-static int make_room(const Merge *m, const char *name, uint64_t data, uint64_t spare, struct storaged_error *err)
+static int extend_layer(const Merge *m, const char *name, uint64_t data, uint64_t spare, struct storaged_error *err)
 {
         Lvm *l = m->l;
         const char *user = NULL;
@@ -78,7 +84,8 @@ static int make_room(const Merge *m, const char *name, uint64_t data, uint64_t s
 
         if (!layer_is_thin(l, name))
                 return 0;
-        r = thin_end(l, name, &end, err) ?: thin_need(l, name, end + data + spare, err);
+        TRY(thin_end(l, name, &end, err));
+        r = thin_need(l, name, end + data + spare, err);
         if (r == -ENOSPC && links_users(m->all, m->snapshot->lv, m->vol->name, &user) == 1)
                 r = thin_borrow(l, name, end + data, end + data + spare, err);
         if (r < 0)
@@ -86,7 +93,10 @@ static int make_room(const Merge *m, const char *name, uint64_t data, uint64_t s
         return lvm_fault(l, "merge.extended", err);
 }
 
-/* The data that `to` gets from `from`, of at most `most` bytes. Only a full group is worth reading all their tables. */
+/*
+ * Estimates how much data `to` gets from `from`, at most `most` bytes. The tables of both images are read only if
+ * `most` would not fit in the group.
+ */
 static uint64_t measure_need(const Lvm *l, const char *from, const char *to, uint64_t most)
 {
         uint64_t lacking = most;
@@ -96,7 +106,7 @@ static uint64_t measure_need(const Lvm *l, const char *from, const char *to, uin
         return MIN(lacking, most);
 }
 
-static bool has_room(Lvm *l, const char *from, const char *to)
+static bool has_free_space(Lvm *l, const char *from, const char *to)
 {
         uint64_t end = 0, need = measure_need(l, from, to, space_used_now(l, from));
 
@@ -116,9 +126,12 @@ static bool is_top(const Merge *m, const char *lv)
         return str_eq(lv, m->vol->name);
 }
 
-/* The room is enough, unless QEMU writes out ranges that were only marked as zeroes. */
-static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const char *target,
-                          struct storaged_error *err)
+/*
+ * Extends the target and runs the copy, and repeats both if the space runs out. That happens when QEMU writes out
+ * ranges that were only marked as zeroes.
+ */
+static int extend_and_copy(const Merge *m, CopyFn copy, const char *child, const char *target,
+                           struct storaged_error *err)
 {
         const char *source = target == child ? m->snapshot->lv : child;
         uint64_t more = measure_need(m->l, source, target, space_used_now(m->l, source)), end = 0;
@@ -129,7 +142,7 @@ static int copy_with_room(const Merge *m, CopyFn copy, const char *child, const 
         for (;; more = MAX(2 * more, m->l->thin_step)) {
                 int r;
 
-                TRY(make_room(m, target, more, 0, err));
+                TRY(extend_layer(m, target, more, 0, err));
                 r = copy(m, child, err);
                 if (r != -ENOSPC || !can_grow(m->l, target))
                         return r;
@@ -143,11 +156,10 @@ static void trim(const Merge *m, const char *lv)
 
 static int pull(const Merge *m, const char *child, struct storaged_error *err)
 {
-        int r = lvm_refuse_open(m->l, child, err) ?: copy_with_room(m, run_rebase, child, child, err);
-
-        if (r == 0)
-                trim(m, child);
-        return r;
+        TRY(lvm_refuse_open(m->l, child, err));
+        TRY(extend_and_copy(m, run_rebase, child, child, err));
+        trim(m, child);
+        return 0;
 }
 
 static int allow_size_of(const Merge *m, const char *child, struct storaged_error *err)
@@ -159,44 +171,44 @@ static int allow_size_of(const Merge *m, const char *child, struct storaged_erro
 
 static int commit(const Merge *m, const char *child, struct storaged_error *err)
 {
-        int r = lvm_refuse_open(m->l, child, err);
-
-        r = r ?: allow_size_of(m, child, err);
-        r = r ?: layer_drop_bitmaps(m->l, m->snapshot->lv, BITMAPS_BROKEN, err);
-        r = r ?: copy_with_room(m, run_commit, child, m->snapshot->lv, err);
-        if (r == 0 && layer_has_bitmaps(m->l, child)) /* without room they end, and the merge goes on */
-                (void) make_room(m, m->snapshot->lv, 0, MAX(m->l->thin_step, BITMAPS_ROOM), NULL);
-        r = r ?: layer_copy_bitmaps(m->l, child, m->snapshot->lv, err);
-        r = r ?: replace_layer(m->l, m->vol, child, m->snapshot->lv, err);
-        if (r == 0)
-                trim(m, child);
-        return r;
+        TRY(lvm_refuse_open(m->l, child, err));
+        TRY(allow_size_of(m, child, err));
+        TRY(layer_drop_bitmaps(m->l, m->snapshot->lv, BITMAPS_BROKEN, err));
+        TRY(extend_and_copy(m, run_commit, child, m->snapshot->lv, err));
+        if (layer_has_bitmaps(m->l, child)) /* without space the bitmaps are lost, and the merge goes on */
+                (void) extend_layer(m, m->snapshot->lv, 0, MAX(m->l->thin_step, BITMAPS_BYTES), NULL);
+        TRY(layer_copy_bitmaps(m->l, child, m->snapshot->lv, err));
+        TRY(replace_layer(m->l, m->vol, child, m->snapshot->lv, err));
+        trim(m, child);
+        return 0;
 }
 
 static bool prefers_commit(const Merge *m, const char *child)
 {
         const Link *k = m->snapshot, *above = links_of(m->all, child);
 
-        if (!layer_is_thin(m->l, k->lv) || !layer_is_thin(m->l, child) || (above && above->is_deleting) ||
-            (above ? above->bytes : m->all->bytes) < k->bytes)
+        if (!layer_is_thin(m->l, k->lv) || !layer_is_thin(m->l, child))
+                return false;
+        if ((above && above->is_deleting) || (above ? above->bytes : m->all->bytes) < k->bytes)
                 return false;
         if (space_used_now(m->l, child) < space_used_now(m->l, k->lv) + (k->on[0] ? 0 : k->bytes / SCAN_SPEEDUP))
-                return has_room(m->l, child, k->lv);
-        return !has_room(m->l, k->lv, child);
+                return has_free_space(m->l, child, k->lv);
+        return !has_free_space(m->l, k->lv, child);
 }
 
-/* Into all snapshots that are based on it, except `spared`, which may be NULL. */
+/* Pulls the snapshot's data into all snapshots that are based on it, except `spared`, which may be NULL. */
 static int pull_others(const Merge *m, const char *spared, struct storaged_error *err)
 {
-        int r = 0;
-
-        for (const Link *k = m->all->links; r == 0 && k < m->all->links + m->all->n; k++)
+        for (const Link *k = m->all->links; k < m->all->links + m->all->n; k++)
                 if (str_eq(k->on, m->snapshot->lv) && !str_eq(k->lv, spared))
-                        r = pull(m, k->lv, err);
-        return r;
+                        TRY(pull(m, k->lv, err));
+        return 0;
 }
 
-/* A commit would drop them, and a pull would leave them without the snapshot's data. */
+/*
+ * Refuses the merge if a child has internal snapshots. A commit would drop them, and a pull would leave them without
+ * the snapshot's data.
+ */
 static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
 {
         for (const Link *k = m->all->links; k < m->all->links + m->all->n; k++)
@@ -206,27 +218,29 @@ static int refuse_inner_snapshots(const Merge *m, struct storaged_error *err)
                                                                         : 0;
 }
 
-/* A rebase skips data that is equal, so it would not mark all that the snapshot's bitmaps have. */
+/*
+ * Merges the snapshot's bitmaps into the child's. A rebase skips equal data, so it would not set all the bits that the
+ * snapshot's bitmaps have.
+ */
 static int raise_bitmaps(const Merge *m, const char *child, struct storaged_error *err)
 {
         int r;
 
         TRY(lvm_refuse_open(m->l, child, err));
         r = layer_raise_bitmaps(m->l, m->snapshot->lv, child, UINT64_MAX, err);
-        return r == -EBUSY ? 0 : r; /* those of the child are broken anyway */
+        return r == -EBUSY ? 0 : r; /* -EBUSY: the child's bitmaps are broken anyway */
 }
 
 static int merge(const Merge *m, const char *last, struct storaged_error *err)
 {
-        int r = pull_others(m, last, err);
-
-        if (r == 0 && last && prefers_commit(m, last))
+        TRY(pull_others(m, last, err));
+        if (last && prefers_commit(m, last))
                 return commit(m, last, err);
-        if (r == 0 && last)
-                r = raise_bitmaps(m, last, err) ?: pull(m, last, err);
-        r = r ?: lvm_before(m->l, "snapshot.detached", err);
-        if (r != 0)
-                return r;
+        if (last) {
+                TRY(raise_bitmaps(m, last, err));
+                TRY(pull(m, last, err));
+        }
+        TRY(lvm_before(m->l, "snapshot.detached", err));
         return replace_drop(m->l, m->vol, m->snapshot->lv, err);
 }
 
@@ -235,16 +249,17 @@ static int delete_snapshot(void *self, STORAGED_VOL, const char *snap, bool is_d
         AUTO(freep) Links *all = NULL;
         AUTO(chain_let_go) ChainHold hold = { 0 };
         const char *last = NULL;
-        int r = chain_begin(self, vol, false, &all, err);
-        Merge m = { .l = self, .vol = vol, .all = all };
+        Merge m = { .l = self, .vol = vol };
 
-        r = r ?: links_find(m.l, vol, all, snap, &m.snapshot, err);
-        r = r ?: lvm_refuse_open(m.l, m.snapshot->lv, err);
-        if (r == 0 && links_users(all, m.snapshot->lv, vol->name, &last) > 0)
-                r = links_need_own(m.l, vol, all, m.snapshot, err);
-        r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
-        r = r ?: refuse_inner_snapshots(&m, err);
-        return r != 0 || is_dry_run ? r : merge(&m, last, err);
+        TRY(chain_begin(self, vol, false, &all, err));
+        m.all = all;
+        TRY(links_find(m.l, vol, all, snap, &m.snapshot, err));
+        TRY(lvm_refuse_open(m.l, m.snapshot->lv, err));
+        if (links_users(all, m.snapshot->lv, vol->name, &last) > 0)
+                TRY(links_need_own(m.l, vol, all, m.snapshot, err));
+        TRY(chain_hold(m.l, vol->name, all, &hold, err));
+        TRY(refuse_inner_snapshots(&m, err));
+        return is_dry_run ? 0 : merge(&m, last, err);
 }
 
 int lvm_check_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct storaged_error *err)
@@ -259,7 +274,10 @@ int lvm_delete_snapshot(void *self, STORAGED_VOL, const char *snap, struct stora
 
 /* --- for a running QEMU */
 
-/* The guest may write meanwhile. */
+/*
+ * Extends and tags the layer that a running QEMU will merge into. Adds spare space, because the guest may write
+ * meanwhile.
+ */
 static int prepare_chain(const Merge *m, const char *child, bool commits, struct storaged_error *err)
 {
         Lvm *l = m->l;
@@ -270,7 +288,7 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
         if (!commits && links_of(m->all, m->snapshot->on)) {
                 if (above)
                         TRY(layer_change(l, child, err, "--addtag " LOOSE_TAG));
-                return make_room(m, child, measure_need(l, lv, child, space_used_now(l, lv)), more, err);
+                return extend_layer(m, child, measure_need(l, lv, child, space_used_now(l, lv)), more, err);
         }
         if (above && above->is_deleting)
                 return links_need_content(l, m->vol, above, err);
@@ -278,20 +296,20 @@ static int prepare_chain(const Merge *m, const char *child, bool commits, struct
         most = above ? space_used_now(l, child) : vg_find(&l->state, child)->bytes;
         need = measure_need(l, child, lv, most);
         TRY(allow_size_of(m, child, err));
-        TRY(make_room(m, lv, need, most - need + more, err));
+        TRY(extend_layer(m, lv, need, most - need + more, err));
         return layer_change(l, lv, err, "--addtag " DELETING_TAG " --addtag " LOOSE_TAG);
 }
 
 int chain_check_merge(Lvm *l, STORAGED_VOL, const char *snap, struct storaged_error *err)
 {
         AUTO(freep) Links *all = NULL;
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err) ?: links_read(l, vol, &all, err);
-        Merge m = { .l = l, .vol = vol, .all = all };
+        Merge m = { .l = l, .vol = vol };
 
-        r = r ?: links_find(l, vol, all, snap, &m.snapshot, err);
-        r = r ?: links_need_own(l, vol, all, m.snapshot, err);
-        if (r != 0)
-                return r;
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        TRY(links_read(l, vol, &all, err));
+        m.all = all;
+        TRY(links_find(l, vol, all, snap, &m.snapshot, err));
+        TRY(links_need_own(l, vol, all, m.snapshot, err));
         return refuse_inner_snapshots(&m, err);
 }
 
@@ -300,16 +318,16 @@ int lvm_prepare_merge(void *self, STORAGED_VOL, const char *snap, bool commits, 
         AUTO(freep) Links *all = NULL;
         AUTO(chain_let_go) ChainHold hold = { 0 };
         const char *child;
-        int r = chain_begin(self, vol, true, &all, err);
-        Merge m = { .l = self, .vol = vol, .all = all };
+        Merge m = { .l = self, .vol = vol };
 
-        r = r ?: links_find(m.l, vol, all, snap, &m.snapshot, err);
-        r = r ?: links_need_own(m.l, vol, all, m.snapshot, err);
-        r = r ?: chain_hold(m.l, vol->name, all, &hold, err);
-        if (r != 0)
-                return r;
+        TRY(chain_begin(self, vol, true, &all, err));
+        m.all = all;
+        TRY(links_find(m.l, vol, all, snap, &m.snapshot, err));
+        TRY(links_need_own(m.l, vol, all, m.snapshot, err));
+        TRY(chain_hold(m.l, vol->name, all, &hold, err));
         chain_unprotect(m.l, vol, true);
         child = links_above(all, m.snapshot->lv, vol->name);
-        r = refuse_inner_snapshots(&m, err) ?: pull_others(&m, child, err);
-        return r < 0 || !child ? r : prepare_chain(&m, child, commits, err);
+        TRY(refuse_inner_snapshots(&m, err));
+        TRY(pull_others(&m, child, err));
+        return child ? prepare_chain(&m, child, commits, err) : 0;
 }

@@ -16,9 +16,12 @@
 #include "lvm/space.h"
 #include "wire/json.h"
 
-#define GAIN_MIN_PERCENT 5 /* less is not worth copying the layer */
+#define GAIN_MIN_PERCENT 5 /* a smaller gain is not worth copying the layer */
 
-/* With discard-no-unref, which Proxmox VE sets, freed clusters keep their reference. Only the tables show them. */
+/*
+ * Measures how large a compact copy of the layer would be. The reference counts can't tell: with discard-no-unref,
+ * which Proxmox VE sets, freed clusters keep their reference.
+ */
 static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_error *err)
 {
         char image[PATH_MAX];
@@ -36,7 +39,8 @@ static int measure_copy(Lvm *l, const Link *k, uint64_t *ret, struct storaged_er
         if (!json_get(report, "required"))
                 return error_set(err, -EIO, "cannot measure the image in %s/%s: %s", l->vg, k->lv, result.last_error);
         bytes = json_get_uint(report, "required", 0) + json_get_uint(report, "bitmaps", 0);
-        *ret = space_used_now(l, k->lv) + share_for_tables(k->bytes, l->thin_step); /* it may lack them */
+        /* The copy gets all its L2 tables, which the layer may lack. */
+        *ret = space_used_now(l, k->lv) + share_for_tables(k->bytes, l->thin_step);
         *ret = MIN(*ret, bytes);
         return 0;
 }
@@ -59,16 +63,32 @@ static int run_convert(Lvm *l, const Link *k, const char *copy, struct storaged_
         return layer_copy(l, argv, "compact", k->lv, err);
 }
 
+/* Copies the layer to a new LV of `bytes`, which then replaces it. */
+static int replace_by_copy(Lvm *l, STORAGED_VOL, const Link *k, uint64_t bytes, struct storaged_error *err)
+{
+        char copy[LVM_NAME_MAX];
+
+        replace_name_copy(vol, copy);
+        TRY(lvm_before(l, "reclaim.before", err));
+        TRY(thin_make(l, copy, vol->vmid, k->bytes, vol->name, bytes, err));
+        TRY(unfinished_end(l, copy, err));
+        TRY(template_pass_on(l, vol->name, copy, err));
+        TRY(layer_format(l, copy, k->on, k->bytes, err));
+        TRY(lvm_fault(l, "reclaim.made", err));
+        TRY(run_convert(l, k, copy, err));
+        return replace_layer(l, vol, k->lv, copy, err);
+}
+
 static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct storaged_error *err)
 {
         uint64_t end = 0, needed = 0;
-        char copy[LVM_NAME_MAX];
         ImageInfo info;
         int r;
 
+        if (k->is_deleting || !layer_is_thin(l, k->lv))
+                return 0;
         /* A copy would lose the snapshots inside the image. */
-        if (k->is_deleting || !layer_is_thin(l, k->lv) || places_read_header(l, NULL, k->lv, &info) < 0 ||
-            info.n_snapshots > 0)
+        if (places_read_header(l, NULL, k->lv, &info) < 0 || info.n_snapshots > 0)
                 return 0;
         TRY(thin_end(l, k->lv, &end, err));
         TRY(measure_copy(l, k, &needed, err));
@@ -76,18 +96,10 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
                 return 0;
         if (lvm_round_up(l, needed + spare) >= vg_find(&l->state, k->lv)->bytes)
                 return 0; /* with its spare room, the copy would be no smaller */
-        replace_name_copy(vol, copy);
-        r = lvm_before(l, "reclaim.before", err);
-        r = r ?: thin_make(l, copy, vol->vmid, k->bytes, vol->name, needed + MAX(spare, l->state.extent), err);
-        r = r ?: unfinished_end(l, copy, err);
-        r = r ?: template_pass_on(l, vol->name, copy, err);
-        r = r ?: layer_format(l, copy, k->on, k->bytes, err);
-        r = r ?: lvm_fault(l, "reclaim.made", err);
-        r = r ?: run_convert(l, k, copy, err);
-        r = r ?: replace_layer(l, vol, k->lv, copy, err);
+        r = replace_by_copy(l, vol, k, needed + MAX(spare, l->state.extent), err);
         if (r < 0 && vg_refresh(&l->state, &l->cmd, l->vg, NULL) == 0 &&
             l->host->may_commit(l->host->handle, &(struct storaged_error) STORAGED_ERROR_INIT) == 0)
-                (void) replace_reconcile(l, vol, true, NULL); /* else its next use does it */
+                (void) replace_reconcile(l, vol, true, NULL); /* if this fails, the volume's next use cleans up */
         if (r != 0)
                 return r;
         return thin_trim(l, k->lv, spare, err);
@@ -96,16 +108,18 @@ static int compact(Lvm *l, STORAGED_VOL, const Link *k, uint64_t spare, struct s
 static int reclaim_layers(Lvm *l, STORAGED_VOL, const Links *all, struct storaged_error *err)
 {
         Link top = { .bytes = all->bytes };
-        int r = thin_trim(l, vol->name, l->thin_step, err);
+
+        TRY(thin_trim(l, vol->name, l->thin_step, err));
 
         (void) snprintf(top.lv, sizeof(top.lv), "%.127s", vol->name);
         memcpy(top.on, all->on, sizeof(top.on));
-        for (const Link *k = all->links; r == 0 && k < all->links + all->n; k++)
-                r = links_need_own(l, vol, all, k, err) ?: lvm_refuse_open(l, k->lv, err) ?: thin_trim(l, k->lv, 0, err);
-        for (size_t i = 0; r == 0 && i < all->n; i++)
-                r = compact(l, vol, &all->links[i], 0, err);
-        if (r != 0)
-                return r;
+        for (const Link *k = all->links; k < all->links + all->n; k++) {
+                TRY(links_need_own(l, vol, all, k, err));
+                TRY(lvm_refuse_open(l, k->lv, err));
+                TRY(thin_trim(l, k->lv, 0, err));
+        }
+        for (size_t i = 0; i < all->n; i++)
+                TRY(compact(l, vol, &all->links[i], 0, err));
         return compact(l, vol, &top, l->thin_step, err);
 }
 
@@ -122,9 +136,9 @@ int lvm_reclaim(void *self, STORAGED_VOL, uint64_t *ret_bytes, struct storaged_e
                 return error_set_param(err, -EOPNOTSUPP, "volume",
                                        "volume %s:%s is not thin, so it has no space to return; a move converts it",
                                        l->storage, vol->name);
-        r = r ?: chain_hold(l, vol->name, all, &hold, err);
-        if (r != 0)
+        if (r < 0)
                 return r;
+        TRY(chain_hold(l, vol->name, all, &hold, err));
         before = space_of_volume(l, vol).allocated;
         TRY(reclaim_layers(l, vol, all, err));
         after = space_of_volume(l, vol).allocated;

@@ -5,14 +5,14 @@
 
 /* The name for a new LV that is to replace a layer of the volume. replace_reconcile() removes it if it never does. */
 void replace_name_copy(STORAGED_VOL, char ret[static LVM_NAME_MAX]);
-/* `heir` gets the name and the time of the layer `name`, which is removed. */
-int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *heir, STORAGED_ERR);
-/* The same, but it leaves the removal to replace_reconcile(). QEMU may have the heir open. */
-int replace_swap(Lvm *l, STORAGED_VOL, const char *name, const char *heir, STORAGED_ERR);
+/* Gives the LV `replacement` the name and the creation time of the layer `name`, and removes that layer. */
+int replace_layer(Lvm *l, STORAGED_VOL, const char *name, const char *replacement, STORAGED_ERR);
+/* Like replace_layer(), but leaves the removal to replace_reconcile(). QEMU may have the replacement open. */
+int replace_swap(Lvm *l, STORAGED_VOL, const char *name, const char *replacement, STORAGED_ERR);
 /* Removes a layer that nothing is based on, and returns its space to the array. */
 int replace_drop(Lvm *l, STORAGED_VOL, const char *name, STORAGED_ERR);
 
-/* The part of chain_settle() for these. */
+/* Finishes or undoes an interrupted replacement of one of the volume's layers. */
 int replace_reconcile(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
-/* The part of chain_repair(): gives volumes their names back. */
+/* Gives each volume of the group its name back, if an interrupted replacement has left it without one. */
 void replace_repair(Lvm *l);

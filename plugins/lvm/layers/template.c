@@ -13,7 +13,7 @@
 #include "lvm/layers/layer.h"
 #include "lvm/space.h"
 
-#define SEALED_TAG "storaged-template" /* its LV is read-only */
+#define SEALED_TAG "storaged-template" /* on a template whose LV has been made read-only */
 
 bool template_of(const Lvm *l, const char *volume, char ret[static LVM_NAME_MAX])
 {
@@ -40,7 +40,10 @@ int template_refuse(const Lvm *l, STORAGED_VOL, struct storaged_error *err)
                                l->storage, vol->name);
 }
 
-/* A layer of one of its clones, or NULL. From the end, where the volumes' own LVs are. */
+/*
+ * Returns a layer of one of the template's clones, or NULL. Searches from the end of the list, so that volumes come
+ * before snapshots.
+ */
 static const char *find_clone(const Lvm *l, const char *base, bool only_active)
 {
         for (size_t i = l->state.n_lvs; i > 0; i--) {
@@ -48,8 +51,9 @@ static const char *find_clone(const Lvm *l, const char *base, bool only_active)
                 char its[LVM_NAME_MAX];
                 DmDevice d;
 
-                if (layer_get_tag(lv, CLONE_TAG, its) && str_eq(its, base) && !str_skip(lv->name, "del-") &&
-                    (!only_active || dm_lookup(l->vg, lv->name, &d, NULL) < 0 || d.exists))
+                if (!layer_get_tag(lv, CLONE_TAG, its) || !str_eq(its, base) || str_skip(lv->name, "del-"))
+                        continue;
+                if (!only_active || dm_lookup(l->vg, lv->name, &d, NULL) < 0 || d.exists)
                         return lv->name;
         }
         return NULL;
@@ -67,7 +71,7 @@ int template_let_go(Lvm *l, const char *base, struct storaged_error *err)
         return r < 0 || !base[0] || find_clone(l, base, true) ? r : lvm_deactivate(l, base, err);
 }
 
-/* If `template` was interrupted before this, the first clone does it. */
+/* Makes a template's LV read-only. If `pvesm template` was interrupted before this step, the first clone takes it. */
 static int seal(Lvm *l, const char *base, struct storaged_error *err)
 {
         if (layer_has_tag(l, base, SEALED_TAG))
@@ -111,6 +115,14 @@ static int check_source(Lvm *l, STORAGED_VOL, const char *base, struct storaged_
         return 0;
 }
 
+/* Trims a future template and drops its bitmaps, which would clash with those of its clones. */
+static int strip_source(Lvm *l, const char *name, enum LvmHold *hold, struct storaged_error *err)
+{
+        TRY(lvm_hold(l, name, STORAGED_ACTIVATION_EXCLUSIVE, hold, err));
+        TRY(layer_drop_bitmaps(l, name, BITMAPS_ALL, err));
+        return thin_trim(l, name, 0, err);
+}
+
 int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLNAME_MAX], struct storaged_error *err)
 {
         Lvm *l = self;
@@ -119,19 +131,28 @@ int lvm_template(void *self, STORAGED_VOL, char ret_volname[static STORAGED_VOLN
         int r;
 
         (void) snprintf(base, sizeof(base), "base-%.124s", vol->name + strlen("vm-"));
-        r = check_source(l, vol, base, err);
-        r = r ?: lvm_hold(l, vol->name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
-        r = r ?: layer_drop_bitmaps(l, vol->name, BITMAPS_ALL, err); /* they would clash with those of its clones */
-        r = r ?: thin_trim(l, vol->name, 0, err);
+        TRY(check_source(l, vol, base, err));
+        r = strip_source(l, vol->name, &hold, err);
         lvm_let_go(l, vol->name, hold);
-        r = r ?: lvm_forget(l, base, err);
-        r = r ?: lvm_before(l, "template.before", err);
-        r = r ?: layer_rename(l, vol->name, base, err);
-        r = r ?: lvm_fault(l, "template.renamed", err);
-        r = r ?: seal(l, base, err);
-        if (r == 0)
-                (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s", base);
-        return r;
+        if (r < 0)
+                return r;
+        TRY(lvm_forget(l, base, err));
+        TRY(lvm_before(l, "template.before", err));
+        TRY(layer_rename(l, vol->name, base, err));
+        TRY(lvm_fault(l, "template.renamed", err));
+        TRY(seal(l, base, err));
+        (void) snprintf(ret_volname, STORAGED_VOLNAME_MAX, "%s", base);
+        return 0;
+}
+
+/* Turns a new, unfinished LV into a clone of the template. */
+static int format_clone(Lvm *l, const char *base, const char *name, uint64_t bytes, struct storaged_error *err)
+{
+        TRY(layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base));
+        TRY(layer_format(l, name, base, bytes, err));
+        TRY(lvm_fault(l, "clone.created", err));
+        TRY(lvm_deactivate(l, name, err));
+        return unfinished_end(l, name, err);
 }
 
 static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid, uint64_t bytes,
@@ -143,11 +164,7 @@ static int make_clone(Lvm *l, const char *base, const char *name, uint32_t vmid,
                 TRY(thin_make(l, name, vmid, bytes, name, l->thin_step, err));
         else
                 TRY(unfinished_make(l, name, vmid, bytes, name, err));
-        r = layer_change(l, name, err, "--addtag " CLONE_TAG "%s", base);
-        r = r ?: layer_format(l, name, base, bytes, err);
-        r = r ?: lvm_fault(l, "clone.created", err);
-        r = r ?: lvm_deactivate(l, name, err);
-        r = r ?: unfinished_end(l, name, err);
+        r = format_clone(l, base, name, bytes, err);
         if (r < 0)
                 (void) lvm_remove(l, name, NULL); /* report the first error */
         return r;
@@ -160,23 +177,22 @@ int lvm_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char re
         AUTO(freep) Links *all = NULL;
         char name[LVM_NAME_MAX];
         const VgLv *lv = NULL;
-        int r = vg_refresh(&l->state, &l->cmd, l->vg, err);
 
-        r = r ?: lvm_clean_up(l, err);
-        r = r ?: lvm_find(l, vol->name, &lv, err);
-        if (r == 0 && (!vol->is_base || snap))
+        TRY(vg_refresh(&l->state, &l->cmd, l->vg, err));
+        TRY(lvm_clean_up(l, err));
+        TRY(lvm_find(l, vol->name, &lv, err));
+        if (!vol->is_base || snap)
                 return error_set_param(
                         err, -EOPNOTSUPP, snap ? "snapshot" : "volume",
                         "volume %s:%s: on lvm only a template can be cloned; make one with `pvesm template`",
                         l->storage, vol->name);
-        r = r ?: links_read(l, vol, &all, err);
-        r = r ?: links_need_sound(l, vol, all, err);
-        r = r ?: lvm_new_name(l, vmid, STORAGED_FORMAT_QCOW2, NULL, name, err);
-        r = r ?: space_may_promise(l, name, all->bytes, err);
-        r = r ?: lvm_before(l, "clone.before", err);
-        r = r ?: seal(l, vol->name, err);
-        r = r ?: make_clone(l, vol->name, name, vmid, all->bytes, err);
-        if (r == 0)
-                template_name_clone(vol->name, name, ret_volname);
-        return r;
+        TRY(links_read(l, vol, &all, err));
+        TRY(links_need_sound(l, vol, all, err));
+        TRY(lvm_new_name(l, vmid, STORAGED_FORMAT_QCOW2, NULL, name, err));
+        TRY(space_may_promise(l, name, all->bytes, err));
+        TRY(lvm_before(l, "clone.before", err));
+        TRY(seal(l, vol->name, err));
+        TRY(make_clone(l, vol->name, name, vmid, all->bytes, err));
+        template_name_clone(vol->name, name, ret_volname);
+        return 0;
 }

@@ -11,18 +11,20 @@ int lvm_clone(void *self, STORAGED_VOL, const char *snap, uint32_t vmid, char re
 
 /* Whether the volume is a linked clone; `ret` gets its template, or "". */
 bool template_of(const Lvm *l, const char *volume, char ret[static LVM_NAME_MAX]);
-/* Call it for each new layer of a volume. */
+/* Tags a new layer with the volume's template, if the volume is a linked clone. Call it for each new layer. */
 int template_pass_on(Lvm *l, const char *volume, const char *layer, STORAGED_ERR);
-/* -EPERM if the volume is a template. */
+/* Fails with -EPERM if the volume is a template. */
 int template_refuse(const Lvm *l, STORAGED_VOL, STORAGED_ERR);
-/* Makes a template ready to be removed. -EBUSY: it has clones. */
+/* Makes a template ready to be removed. Fails with -EBUSY if it has clones. */
 int template_unseal(Lvm *l, const char *base, STORAGED_ERR);
 
-/* For the following, `base` may be "". */
+/* The following functions accept "" as `base`, for a volume without a template. */
 
-/* BASE/NAME */
+/* Builds a clone's volume name, BASE/NAME. */
 void template_name_clone(const char *base, const char *name, char ret[static STORAGED_VOLNAME_MAX]);
-/* Activates it with a shared lock. Call it after a layer of the clone is active. */
+/* Activates the template with a shared lock. Call it after a layer of the clone is active. */
 int template_hold(Lvm *l, const char *base, STORAGED_ERR);
-/* Deactivates it, unless a layer of a clone is active here. -EBUSY: something else has it open. */
+/*
+ * Deactivates the template, unless a layer of a clone is active here. Fails with -EBUSY if something else has it open.
+ */
 int template_let_go(Lvm *l, const char *base, STORAGED_ERR);

@@ -10,7 +10,10 @@
 
 #define TOOL_MS 3000
 
-/* Its output, which the caller frees; or NULL. With --root, the machine's own daemons are ignored. */
+/*
+ * Runs a daemon's tool and returns its output, which the caller frees; or NULL. With --root, the machine's own daemons
+ * are ignored.
+ */
 static char *ask(const struct storaged_host *host, const char *sign_of_life, const char *const *argv)
 {
         struct storaged_proc proc = { sizeof(proc), argv, .stdin_fd = -1, .stdout_fd = -1, .deadline_ms = TOOL_MS };
@@ -22,7 +25,7 @@ static char *ask(const struct storaged_host *host, const char *sign_of_life, con
         return result.out;
 }
 
-/* The lines "fence ID REASON ...". The first line is always about the cluster. */
+/* Parses the lines "fence ID REASON ...". The first line of the status is never one of them. */
 json_object *dlm_parse_awaited(const char *status)
 {
         json_object *ids = json_object_new_array();
@@ -31,7 +34,9 @@ json_object *dlm_parse_awaited(const char *status)
                 char *end = NULL;
                 long long id = strtoll(str_skip(at, "\nfence "), &end, 10);
 
-                if (*end == ' ' && id != 0 && id >= INT32_MIN && id <= UINT32_MAX) /* it prints them as signed */
+                const bool is_node_id =
+                        id != 0 && id >= INT32_MIN && id <= UINT32_MAX; /* dlm_tool prints ids as signed */
+                if (*end == ' ' && is_node_id)
                         (void) json_object_array_add(ids, json_object_new_int64((uint32_t) id));
         }
         return ids;

@@ -9,7 +9,7 @@
 
 static void check_group(Doctor *d, const char *id, const char *vg)
 {
-        struct storaged_error ignored = STORAGED_ERROR_INIT; /* other checks report those causes */
+        struct storaged_error ignored = STORAGED_ERROR_INIT; /* other checks report why these calls fail */
         AUTO(strlist_deinit) StrList disks = STRLIST_INIT;
         size_t n_members = 0;
         char action[192];
@@ -34,7 +34,9 @@ void check_group_protection(Doctor *d)
                 const StorageConfig *s = d->core->config->storages[i];
                 char id[STORAGE_ID_MAX], vg[128];
 
-                if (!storage_get_volume_group(s) || !s->is_shared || !storage_config_is_enabled_on(s, d->core->node) ||
+                if (!storage_get_volume_group(s) || !s->is_shared)
+                        continue;
+                if (!storage_config_is_enabled_on(s, d->core->node) ||
                     storage_get_status(d->core, s)->state != STORAGE_ACTIVE)
                         continue;
                 (void) snprintf(id, sizeof(id), "%s", s->id);

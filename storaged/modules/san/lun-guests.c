@@ -7,12 +7,13 @@
 #include "wire/json-rows.h"
 #include "wire/wwid.h"
 
-/* `view`: the LUN on the guest's node. */
+/* Whether `path` names the LUN's map. `view` is the LUN as the guest's node sees it. */
 static bool is_by_map_name(json_object *view, const char *path)
 {
         const char *own = str_skip(json_get_string(view, "device") ?: "", "/dev/mapper/");
 
-        return own && str_eq(own, str_skip(path, "/dev/mapper/") ?: str_skip(path, "/dev/disk/by-id/dm-name-"));
+        return own &&
+               (str_eq(own, str_skip(path, "/dev/mapper/")) || str_eq(own, str_skip(path, "/dev/disk/by-id/dm-name-")));
 }
 
 static bool is_by_kernel_name(json_object *view, const char *name)

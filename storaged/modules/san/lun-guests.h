@@ -4,10 +4,10 @@
 #include "core/job/job.h"
 
 enum lun_change {
-        LUN_TAKEN,         /* it is overwritten or removed */
-        LUN_TAKEN_BY_SOME, /* the same, but not all nodes have to answer */
-        LUN_RENAMED,       /* its map gets another name */
+        LUN_TAKEN,         /* the LUN is overwritten or removed */
+        LUN_TAKEN_BY_SOME, /* like LUN_TAKEN, but not all nodes have to answer */
+        LUN_RENAMED,       /* the LUN's map gets another name */
 };
 
-/* -EBUSY if the change would take a disk from a guest. `lun`: a row of job_luns(), or NULL. */
+/* Fails with -EBUSY if the change would take a disk from a guest. `lun` is a row of job_luns(), or NULL. */
 int job_lun_check_guests(Job *j, json_object *lun, enum lun_change change, struct storaged_error *err);

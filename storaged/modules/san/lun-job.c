@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/try.h"
 #include "modules/san/lun-cluster.h"
@@ -24,24 +25,16 @@ static void lun_job_free(void *data)
         free(l);
 }
 
-static int copy(char **ret, const char *from)
-{
-        *ret = from ? strdup(from) : NULL;
-        return from && !*ret ? -ENOMEM : 0;
-}
-
 static int lun_job_new(const LunRequest *rq, lun_job_fn run, LunJob **ret)
 {
-        LunJob *l = calloc(1, sizeof(*l));
+        LunJob *l = xcalloc(1, sizeof(*l));
 
-        if (!l)
-                return -ENOMEM;
         *l = (LunJob) { .force = rq->force, .run = run };
-        if (copy(&l->wwid, rq->wwid) < 0 || copy(&l->target, rq->target) < 0 || copy(&l->lun, rq->lun) < 0 ||
-            copy(&l->node, rq->node) < 0 || copy(&l->user, rq->user ? rq->user : "root@pam") < 0) {
-                lun_job_free(l);
-                return -ENOMEM;
-        }
+        str_assign(&l->wwid, rq->wwid);
+        str_assign(&l->target, rq->target);
+        str_assign(&l->lun, rq->lun);
+        str_assign(&l->node, rq->node);
+        str_assign(&l->user, rq->user ? rq->user : "root@pam");
         *ret = l;
         return 0;
 }
@@ -92,11 +85,9 @@ int lun_job_read(Job *j, LunJob *l, json_object **ret, json_object **ret_lun, st
         TRY(job_luns(j, l->wwid, LUNS_FRESH, &matrix, err));
         *ret_lun = luns_find_in(matrix, l->wwid);
         wwid = json_get_string(*ret_lun, "wwid");
-        if (wwid && !str_eq(wwid, l->wwid)) { /* the request had another of its names, which only other nodes know */
-                free(l->wwid);
-                if (copy(&l->wwid, wwid) < 0)
-                        return error_set(err, -ENOMEM, "out of memory");
-        }
+        /* The request may have used another name of the LUN, which only other nodes know. */
+        if (wwid && !str_eq(wwid, l->wwid))
+                str_assign(&l->wwid, wwid);
         *ret = TAKE(matrix);
         return 0;
 }
@@ -112,7 +103,7 @@ int lun_job_act(Job *j, const LunJob *l, JobAction *a, Answers *ret, struct stor
         for (size_t i = 0; i < ret->n; i++) {
                 NodeAnswer *answer = &ret->items[i];
 
-                if (!answer->data && answer->err.code >= 0) /* nothing may be concluded from it */
+                if (!answer->data && answer->err.code >= 0) /* an empty answer must not count as success */
                         (void) error_set(&answer->err, -EPROTO, "node '%s': no answer to %s", answer->node, a->action);
                 if (answer->err.code >= 0)
                         continue;

@@ -8,6 +8,7 @@
 #include "modules/san/lun-journal.h"
 #include "modules/san/lun-summary.h"
 #include "modules/san/lun.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 #include "wire/json-scan.h"
 
@@ -16,7 +17,7 @@ typedef struct Glance {
         bool with_luns;
 } Glance;
 
-/* 0: there are answers, each of which may be an error. */
+/* Asks all nodes for their LUNs. Succeeds if there are answers, even if each is an error. */
 static int ask(Job *j, Glance *g, const char *more, Answers *ret, struct storaged_error *err)
 {
         char path[64];
@@ -33,7 +34,7 @@ static int gather(Job *j, Glance *g, Answers *ret, struct storaged_error *err)
         return ask(j, g, g->with_luns ? "&summary=luns" : "&summary=ports", ret, err);
 }
 
-/* In place: the cells are most of the answer. */
+/* Removes from each node's cell what the row already says. Works in place, because the cells are most of the answer. */
 static void trim_cells(json_object *row)
 {
         json_object_object_foreach (json_get(row, "nodes"), node, cell) {
@@ -66,14 +67,15 @@ static int read_removals(Core *c, void *rows, struct storaged_error *err)
 
 static json_object *ports_to_json(const Answers *answers)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         for (const NodeAnswer *a = answers->items; a < answers->items + answers->n; a++) {
-                json_object *row = json_push_object(rows);
+                json_object *row =
+                        JSON_OBJECT(J_STRING("node", a->node), J_BOOL01("online", a->data != NULL),
+                                    J_STRING("error", a->data ? json_get_string(a->data, "stale") : a->err.text));
 
-                if (json_add_string(row, "node", a->node) < 0 || json_add_bool01(row, "online", a->data != NULL) < 0 ||
-                    json_add_string(row, "error", a->data ? json_get_string(a->data, "stale") : a->err.text) < 0 ||
-                    json_copy_members(row, a->data, (const char *const[]) { "ports", "links", NULL }) < 0 ||
+                json_array_append(rows, row);
+                if (json_copy_members(row, a->data, (const char *const[]) { "ports", "links", NULL }) < 0 ||
                     !json_ensure(row, "ports", json_object_new_array) ||
                     !json_ensure(row, "links", json_object_new_array))
                         return NULL;

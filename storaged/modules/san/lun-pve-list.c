@@ -119,13 +119,13 @@ static int add_row(json_object *rows, const Core *c, const MultipathEntries *ent
         int64_t n_expected = expected ? strtol(expected, NULL, 10) : 0;
         json_object *row = json_push_object(rows);
 
-        if (!row || copy_texts(row, lun, names) < 0 || add_paths(row, lun) < 0 ||
-            json_add_int(row, "size", json_get_int(lun, "size", 0)) < 0 ||
-            json_add_string(row, "multipath", multipath) < 0 || json_add_string(row, "usage", usage) < 0 ||
-            json_add_text(row, "multipath-storage", s ? s->id : NULL) < 0 ||
-            json_add_text(row, "used-by-storage", json_object_get_string(json_get_row(json_get(lun, "storages"), 0))) <
-                    0)
+        if (!row)
                 return -ENOMEM;
+        TRY(copy_texts(row, lun, names));
+        TRY(add_paths(row, lun));
+        JSON_SET(row, J_INT("size", json_get_int(lun, "size", 0)), J_STRING("multipath", multipath),
+                 J_STRING("usage", usage), J_TEXT("multipath-storage", s ? s->id : NULL),
+                 J_TEXT("used-by-storage", json_object_get_string(json_get_row(json_get(lun, "storages"), 0))));
         if (n_expected > 0)
                 JSON_SET(row, J_INT("paths-expected", n_expected));
         if (!str_eq(name, json_get_string(lun, "wwid")))

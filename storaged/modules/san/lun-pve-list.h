@@ -3,5 +3,5 @@
 /* This node's SAN LUNs in the words of Proxmox VE's GET /nodes/{node}/san/luns, for its clients and scripts. */
 #include "core/core.h"
 
-/* Reply: an array of rows. `fn` is called once. */
+/* Lists the LUNs, and calls `fn` once with an array of rows. */
 void luns_query_for_pve(Core *c, reply_fn fn, void *userdata);

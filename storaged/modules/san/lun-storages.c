@@ -19,7 +19,9 @@ static json_object *get_pv(json_object *lun, size_t i)
 {
         json_object *partitions = json_get(lun, "partitions");
 
-        return partitions ? json_get_row(partitions, i) : i == 0 ? lun : NULL;
+        if (partitions)
+                return json_get_row(partitions, i);
+        return i == 0 ? lun : NULL;
 }
 
 static const char *text(json_object *o, const char *key)
@@ -39,7 +41,7 @@ static const char *find_recorded(json_object *lun, const VgRecord *record)
 enum vg_match lun_judge(json_object *lun, const VgRecord *record)
 {
         const char *recorded = find_recorded(lun, record);
-        enum vg_match kin = VG_MATCH_NONE;
+        enum vg_match match = VG_MATCH_NONE;
         bool has_label = false;
         json_object *pv;
 
@@ -51,10 +53,13 @@ enum vg_match lun_judge(json_object *lun, const VgRecord *record)
                 if (one == VG_MATCH_OWN || one == VG_MATCH_ADDED)
                         return VG_MATCH_OWN;
                 has_label |= found.pv_uuid[0] != '\0';
-                kin = kin == VG_MATCH_NONE ? one : kin;
+                match = match == VG_MATCH_NONE ? one : match;
         }
-        /* It can't be read now, or the physical volume is inside something else, such as LUKS. */
-        return recorded && !has_label && !str_eq(text(lun, "content"), "none") ? VG_MATCH_OWN : kin;
+        /*
+         * A recorded LUN without a label still counts: it can't be read now, or its physical volume is inside something
+         * else, such as LUKS.
+         */
+        return recorded && !has_label && !str_eq(text(lun, "content"), "none") ? VG_MATCH_OWN : match;
 }
 
 static bool has_group(json_object *lun, const char *vg)
@@ -81,20 +86,20 @@ static int push(json_object *lun, const char *key, const char *storage)
 
 static int mark(json_object *lun, const StorageConfig *s, const VgRecord *record)
 {
-        enum vg_match kin = vg_record_exists(record) ? lun_judge(lun, record) : VG_MATCH_NONE;
+        enum vg_match match = vg_record_exists(record) ? lun_judge(lun, record) : VG_MATCH_NONE;
         json_object *row;
 
-        if (kin == VG_MATCH_OWN || is_base(storage_config_get(s, "base"), json_get_string(lun, "wwid")))
+        if (match == VG_MATCH_OWN || is_base(storage_config_get(s, "base"), json_get_string(lun, "wwid")))
                 return push(lun, "storages", s->id);
         if (!vg_record_exists(record) && storage_get_volume_group(s) && has_group(lun, storage_get_volume_group(s))) {
                 TRY(push(lun, "storages", s->id));
                 return push(lun, "by_name", s->id);
         }
-        if (kin == VG_MATCH_NONE)
+        if (match == VG_MATCH_NONE)
                 return 0;
         row = json_push_object(json_ensure(lun, "lookalike_of", json_object_new_array));
         JSON_SET(row, J_STRING("storage", s->id), J_STRING("vg", record->name));
-        return json_add_string(row, "kind", kin == VG_MATCH_COPY ? "copy" : "namesake");
+        return json_add_string(row, "kind", match == VG_MATCH_COPY ? "copy" : "namesake");
 }
 
 const char *lun_get_target_of(const StorageConfig *s)
@@ -115,7 +120,10 @@ bool lun_is_on_target_of(json_object *lun, const StorageConfig *s)
         return false;
 }
 
-/* A storage that creates a LUN for each disk owns those of its target, however empty they look. */
+/*
+ * Assigns all LUNs of the storage's target to the storage. It creates a LUN for each disk, so it owns them however
+ * empty they look.
+ */
 static int mark_disks(json_object *luns, const StorageConfig *s)
 {
         json_object *lun;
@@ -176,7 +184,10 @@ static int merge_lookalikes(json_object *views, json_object *storages, json_obje
         return r;
 }
 
-/* Adds those that a record shows, or else those that only a name suggests and that no record denies. */
+/*
+ * Adds the storages that a record shows on the LUN. With `is_by_name`, adds instead those that only the group's name
+ * suggests, unless a record denies it.
+ */
 static int merge_names(json_object *views, bool is_by_name, json_object *lookalikes, json_object *ret)
 {
         int r = 0;
@@ -198,19 +209,15 @@ static int merge_names(json_object *views, bool is_by_name, json_object *lookali
 
 int lun_merge_storages(json_object *row)
 {
-        AUTO_JSON *storages = json_object_new_array();
-        AUTO_JSON *lookalikes = json_object_new_array();
+        AUTO_JSON *storages = json_array();
+        AUTO_JSON *lookalikes = json_array();
         json_object *views = json_get(row, "nodes");
-        int r = storages && lookalikes ? merge_names(views, false, NULL, storages) : -ENOMEM;
 
-        if (r >= 0)
-                r = merge_lookalikes(views, storages, lookalikes);
-        if (r >= 0)
-                r = merge_names(views, true, lookalikes, storages);
+        TRY(merge_names(views, false, NULL, storages));
+        TRY(merge_lookalikes(views, storages, lookalikes));
+        TRY(merge_names(views, true, lookalikes, storages));
         json_object_object_del(row, "lookalike_of");
-        if (r >= 0 && json_count_rows(lookalikes) > 0)
-                r = json_add(row, "lookalike_of", TAKE(lookalikes));
-        if (r < 0)
-                return r;
+        if (json_count_rows(lookalikes) > 0)
+                JSON_SET(row, J_VALUE("lookalike_of", TAKE(lookalikes)));
         return json_add(row, "storages", TAKE(storages));
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A node's inventory in short: a large SAN has too many paths to send them all. Pure. */
+/* Summarizes a node's inventory of LUNs, because a large SAN has too many paths to send them all. Pure. */
 #include <stdbool.h>
 
 #include <json-c/json.h>
@@ -11,8 +11,8 @@
  */
 json_object *luns_summarize(json_object *inventory, bool with_luns);
 /*
- * Gives each unusable path its "since": that in `before`, the result of the last call; else the time in `failures`
- * under its map's name; else `now`. Returns a new reference.
+ * Sets "since" on each unusable path. The time comes from `before`, which is the result of the last call; else from
+ * `failures`, by the name of the path's map; else it is `now`. Returns a new reference.
  */
 json_object *luns_date_lost_paths(json_object *inventory, json_object *before, json_object *failures, int64_t now);
 /* The members of a LUN that should be the same on all nodes, and those that a summary has for each node. */

@@ -4,8 +4,8 @@
 #include "core/module.h"
 
 typedef struct SanModuleState {
-        struct MultipathConfig *multipath; /* multipath-config.h; NULL: passive */
-        struct Luns *luns;                 /* lun.h; NULL: passive */
+        struct MultipathConfig *multipath; /* multipath-config.h; NULL in a passive core */
+        struct Luns *luns;                 /* lun.h; NULL in a passive core */
 } SanModuleState;
 
 SanModuleState *san_module_state(const Core *c);

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/log.h"
@@ -21,6 +22,7 @@
 #include "modules/san/multipath-config.h"
 #include "modules/san/multipath-pve.h"
 #include "modules/san/multipath-text.h"
+#include "wire/json-literal.h"
 #include "wire/json-rows.h"
 
 #define FILE_WAIT_USEC (20 * USEC_PER_SEC)
@@ -53,11 +55,13 @@ static void warn(Allow *a, const char *fmt, ...)
 
 /* --- the change */
 
-/* Two maps can't have one name: multipathd would ignore one of the aliases. */
+/* Refuses an alias that another LUN has, because multipathd would ignore one of the two. */
 static int check_alias_is_free(const Allow *a, const MultipathEntries *entries, struct storaged_error *err)
 {
+        if (!a->alias)
+                return 0;
         VEC_EACH (entry, &entries->list)
-                if (a->alias && entry->wwid && str_eq(multipath_entry_get(entry, "alias"), a->alias) &&
+                if (entry->wwid && str_eq(multipath_entry_get(entry, "alias"), a->alias) &&
                     !wwid_is_same(entry->wwid, a->wwid))
                         return error_set_param(err, -EEXIST, "alias",
                                                "alias '%s' is already used by LUN %s: choose another one", a->alias,
@@ -65,16 +69,22 @@ static int check_alias_is_free(const Allow *a, const MultipathEntries *entries, 
         return 0;
 }
 
-/* A new entry gets its no-path-retry in writing, because Proxmox VE would leave the array's default. */
+/*
+ * Adds the LUN in Proxmox VE's layout. A new entry gets an explicit no-path-retry, because Proxmox VE would leave the
+ * array's default.
+ */
 static int edit_for_pve(Allow *a, MultipathEntries *entries)
 {
         bool is_new = !multipath_entries_find(entries, a->wwid);
         MultipathEntry *entry = multipath_entries_ensure(entries, a->wwid);
         AUTO(freep) char *text = NULL;
 
-        if (!entry || (a->alias && multipath_entry_set(entry, "alias", a->alias) < 0) ||
-            (is_new && a->retry && multipath_entry_set(entry, "no-path-retry", a->retry) < 0))
+        if (!entry)
                 return -ENOMEM;
+        if (a->alias)
+                TRY(multipath_entry_set(entry, "alias", a->alias));
+        if (is_new && a->retry)
+                TRY(multipath_entry_set(entry, "no-path-retry", a->retry));
         a->is_new = is_new;
         text = multipath_entries_to_text(entries);
         if (!text)
@@ -83,21 +93,21 @@ static int edit_for_pve(Allow *a, MultipathEntries *entries)
         return strbuf_error(&a->text) < 0 ? -ENOMEM : is_new || a->alias;
 }
 
-/* 0: the file says so already. */
+/* Builds the new multipath.cfg in a->text. Returns 0 if the file needs no change. */
 static int edit(Job *j, Allow *a, struct storaged_error *err)
 {
         AUTO(multipath_entries_deinit) MultipathEntries entries = { 0 };
         AUTO(freep) char *bytes = NULL, *decoded = NULL;
         size_t len = 0;
-        int r = job_multipath_read(j, MULTIPATH_FILE, &bytes, &len, err);
+        int r;
 
-        if (r >= 0 && a->allow)
-                r = multipath_text_read(MULTIPATH_FILE, bytes, len, &decoded, err);
-        if (r >= 0 && a->allow)
-                r = multipath_entries_parse(&entries, bytes, len, NULL) < 0 ? error_oom(err)
-                                                                            : check_alias_is_free(a, &entries, err);
-        if (r < 0)
-                return r;
+        TRY(job_multipath_read(j, MULTIPATH_FILE, &bytes, &len, err));
+        if (a->allow) {
+                TRY(multipath_text_read(MULTIPATH_FILE, bytes, len, &decoded, err));
+                if (multipath_entries_parse(&entries, bytes, len, NULL) < 0)
+                        return error_oom(err);
+                TRY(check_alias_is_free(a, &entries, err));
+        }
 
         strbuf_adds(&a->text, ""); /* the file may become empty */
         if (!a->allow)
@@ -125,7 +135,7 @@ static int check(Job *j, const Allow *a, struct storaged_error *err)
         return r < 0 ? error_set(err, r, "%.800s; correct %s first, nothing was changed", why.text, a->path) : 0;
 }
 
-/* The new entry below the cluster's defaults, as the plugin parses it. The caller frees *ret. */
+/* Builds a configuration for the plugin with only the cluster's defaults and the new entry. The caller frees *ret. */
 static int describe_entry(Job *j, const Allow *a, char **ret, struct storaged_error *err)
 {
         AUTO(multipath_entries_deinit) MultipathEntries extras = { 0 };
@@ -146,28 +156,22 @@ static int prepare_for_pve(Job *j, Allow *a, struct storaged_error *err)
         AUTO(freep) char *config = NULL, *bytes = NULL, *overrides = NULL;
         AUTO_JSON *reply = NULL;
         size_t len = 0;
-        int r;
 
         if (!multipath_is_pve_wwid(a->wwid))
                 return error_set_param(err, -EINVAL, "wwid",
                                        "Proxmox VE manages multipath, and does not accept the WWID '%s'", a->wwid);
-        r = describe_entry(j, a, &config, err);
-        if (r >= 0)
-                r = job_multipath_read(j, MULTIPATH_OVERRIDES_FILE, &bytes, &len, err);
-        if (r >= 0)
-                r = multipath_text_read(MULTIPATH_OVERRIDES_FILE, bytes, len, &overrides, err);
-        if (r >= 0) {
-                const struct storaged_pair args[] = { { "config", config }, { "overrides", overrides } };
-                const ActionCall call = {
-                        .type = "multipath", .action = "config-retry", .args = args, .n_args = len > 0 ? 2 : 1
-                };
+        TRY(describe_entry(j, a, &config, err));
+        TRY(job_multipath_read(j, MULTIPATH_OVERRIDES_FILE, &bytes, &len, err));
+        TRY(multipath_text_read(MULTIPATH_OVERRIDES_FILE, bytes, len, &overrides, err));
 
-                r = job_act_here(j, &call, &reply, err);
-        }
-        if (r < 0 || !json_get_string(reply, "retry"))
-                return r;
-        a->retry = strdup(json_get_string(reply, "retry"));
-        return a->retry ? 0 : error_oom(err);
+        const struct storaged_pair args[] = { { "config", config }, { "overrides", overrides } };
+        const ActionCall call = {
+                .type = "multipath", .action = "config-retry", .args = args, .n_args = len > 0 ? 2 : 1
+        };
+
+        TRY(job_act_here(j, &call, &reply, err));
+        str_assign(&a->retry, json_get_string(reply, "retry"));
+        return 0;
 }
 
 /* Gives the LUN a section in multipath-storaged.cfg, by which the nodes tell our entries from those of Proxmox VE. */
@@ -187,7 +191,7 @@ static int mark_as_ours(Job *j, const Allow *a, const ClusterLock *lock, struct 
         return job_multipath_write(j, MULTIPATH_EXTRAS_FILE, text, strlen(text), lock, err);
 }
 
-/* Otherwise the LUN would get its old settings back if it is allowed again. */
+/* Removes the LUN from multipath-storaged.cfg, so that it does not get its old settings back if it is allowed again. */
 static void forget_extras(Job *j, Allow *a, const ClusterLock *lock)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -213,36 +217,29 @@ static int check_alias(Job *j, const Allow *a, struct storaged_error *err)
                                                                        : job_lun_check_guests(j, lun, LUN_RENAMED, err);
 }
 
-/* 1: the file was changed. */
+/* Changes multipath.cfg under its lock. Returns 1 if the file was changed, and 0 if it needed no change. */
 static int change(Job *j, Allow *a, struct storaged_error *err)
 {
         AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
-        int r = 0;
 
         a->is_pve = multipath_pve_is_anywhere(job_get_core(j));
         if (a->is_pve && a->allow)
-                r = prepare_for_pve(j, a, err);
-        if (r >= 0)
-                r = job_lock(j, MULTIPATH_LOCK_NAME, false, FILE_WAIT_USEC, &lock, err);
-        if (r >= 0)
-                r = edit(j, a, err);
-        if (r <= 0)
-                return r;
-
+                TRY(prepare_for_pve(j, a, err));
+        TRY(job_lock(j, MULTIPATH_LOCK_NAME, false, FILE_WAIT_USEC, &lock, err));
+        if (TRY(edit(j, a, err)) == 0)
+                return 0;
         assert(a->text.data);
-        r = a->is_pve ? 0 : check(j, a, err);
-        if (r >= 0 && a->is_new) /* first, so that no node sees the entry without the mark */
-                r = mark_as_ours(j, a, lock, err);
-        if (r >= 0)
-                r = job_multipath_write(j, MULTIPATH_FILE, a->text.data, a->text.len, lock, err);
-        if (r < 0)
-                return r;
+        if (!a->is_pve)
+                TRY(check(j, a, err));
+        if (a->is_new) /* this comes first, so that no node takes the entry for one of Proxmox VE's */
+                TRY(mark_as_ours(j, a, lock, err));
+        TRY(job_multipath_write(j, MULTIPATH_FILE, a->text.data, a->text.len, lock, err));
         if (a->is_pve && !a->allow)
                 forget_extras(j, a, lock);
         return 1;
 }
 
-/* --- what the nodes make of it */
+/* --- the result on the nodes */
 
 static void check_applied(Job *j, Allow *a)
 {
@@ -262,18 +259,18 @@ static void check_applied(Job *j, Allow *a)
 }
 
 /*
- * A LUN may be allowed before the array maps it to any node. A mistyped WWID looks the same, so a LUN that no node sees
- * is a warning.
+ * Lists the nodes that see the LUN. A LUN may be allowed before the array maps it to any node. A mistyped WWID looks
+ * the same, so a LUN that no node sees gets a warning.
  */
-static json_object *find_seers(Job *j, Allow *a)
+static json_object *list_nodes_with_lun(Job *j, Allow *a)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;
-        json_object *seers = json_object_new_array(), *row = NULL;
+        json_object *nodes = json_object_new_array(), *row = NULL;
         AUTO_JSON *matrix = NULL;
 
         if (job_luns(j, a->wwid, 0, &matrix, &err) < 0) {
                 warn(a, "can't find out which nodes see LUN %s: %s", a->wwid, err.text);
-                return seers;
+                return nodes;
         }
         row = luns_find_in(matrix, a->wwid);
         if (!row) {
@@ -281,13 +278,13 @@ static json_object *find_seers(Job *j, Allow *a)
                      "no node sees a LUN %s now; it is allowed for when it appears. Is the WWID right? See "
                      "pvesm lun list; after mapping it on the array, pvesm lun scan",
                      a->wwid);
-                return seers;
+                return nodes;
         }
         json_object_object_foreach (json_get(row, "nodes"), node, lun) {
                 (void) lun;
-                (void) json_object_array_add(seers, json_object_new_string(node));
+                (void) json_object_array_add(nodes, json_object_new_string(node));
         }
-        return seers;
+        return nodes;
 }
 
 static int allow_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
@@ -300,7 +297,7 @@ static int allow_run(Job *j, void *data, json_object **ret, struct storaged_erro
         if (a->allow) {
                 *ret = json_object_new_object();
                 (void) json_add_string(*ret, "wwid", a->wwid);
-                (void) json_add(*ret, "seen", find_seers(j, a));
+                (void) json_add(*ret, "seen", list_nodes_with_lun(j, a));
         }
         if (json_object_array_length(a->warnings) > 0) {
                 if (!*ret)
@@ -322,24 +319,16 @@ static void allow_free(void *data)
         free(a);
 }
 
-/* NULL with `err`: the WWID is invalid, or out of memory. */
+/* Creates the job's data. Returns NULL with `err` if the WWID is invalid. */
 static Allow *allow_new(const Core *c, const char *wwid, const char *alias, bool allow, struct storaged_error *err)
 {
-        Allow *a = calloc(1, sizeof(*a));
-        int r;
+        Allow *a = xcalloc(1, sizeof(*a));
 
-        if (!a) {
-                (void) error_oom(err);
-                return NULL;
-        }
         a->allow = allow;
-        a->warnings = json_object_new_array();
-        a->alias = alias ? strdup(alias) : NULL;
-        if (!a->warnings || (alias && !a->alias) || str_printf(&a->path, "%s/multipath.cfg", c->paths.cluster) < 0)
-                r = error_oom(err);
-        else
-                r = luns_resolve(c, wwid, a->wwid, err);
-        if (r >= 0)
+        a->warnings = json_array();
+        str_assign(&a->alias, alias);
+        a->path = xasprintf("%s/multipath.cfg", c->paths.cluster);
+        if (luns_resolve(c, wwid, a->wwid, err) >= 0)
                 return a;
         allow_free(a);
         return NULL;

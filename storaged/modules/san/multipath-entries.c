@@ -20,7 +20,7 @@ typedef struct Parser {
         MultipathEntries *entries;
         const StrList *old_luns;
         size_t current; /* the entry that takes the next key */
-        bool is_open;   /* no empty line has followed its header */
+        bool is_open;   /* no empty line has followed the current entry's header */
 } Parser;
 
 static void entry_deinit(MultipathEntry *entry)
@@ -57,16 +57,16 @@ MultipathEntry *multipath_entries_find(const MultipathEntries *e, const char *ww
         return NULL;
 }
 
-/* `header` counts only without a WWID. The comments at the end of the file move above the new entry. */
+/*
+ * Appends an entry for the WWID, or with `header` if `wwid` is NULL. The comments at the end of the file move above the
+ * new entry.
+ */
 static MultipathEntry *append(MultipathEntries *e, const char *header, const char *wwid)
 {
-        MultipathEntry entry = { .wwid = wwid ? strdup(wwid) : NULL };
-        int r = wwid ? str_printf(&entry.header, "wwid: %s", wwid) : str_printf(&entry.header, "%s", header);
+        MultipathEntry entry = { .header = wwid ? xasprintf("wwid: %s", wwid) : xstrdup(header) };
 
-        if (r < 0 || (wwid && !entry.wwid) || VEC_PUSH(&e->list, entry) < 0) {
-                entry_deinit(&entry);
-                return NULL;
-        }
+        str_assign(&entry.wwid, wwid);
+        VEC_APPEND(&e->list, entry);
         e->list.items[e->list.n - 1].comments = e->comments;
         e->comments = STRLIST_INIT;
         return &e->list.items[e->list.n - 1];
@@ -85,7 +85,7 @@ static const char *get_value(const char *line)
         return line + strspn(line, BLANKS);
 }
 
-/* `key` ends at its first blank, so it may be a whole line. */
+/* Whether the line sets that key. `key` ends at its first blank, so it may be a whole line. */
 static bool has_key(const char *line, const char *key)
 {
         size_t n = strcspn(key, BLANKS);
@@ -146,7 +146,7 @@ bool multipath_is_pve_wwid(const char *wwid)
 
 /* --- text */
 
-/* The old LUN that `typed` names, borrowed; or NULL. */
+/* Finds `typed`, in any spelling, among the WWIDs that storaged used to apply. Returns that WWID, or NULL. */
 static const char *find_old_lun(const Parser *p, const char *typed)
 {
         if (p->old_luns && strlist_has(p->old_luns, typed))
@@ -169,7 +169,8 @@ static int parse_header(Parser *p, const char *line)
         }
         if (wwid && !wwid_is_valid(old ? old : wwid))
                 wwid = NULL;
-        if (p->is_open || (old && (!str_eq(old, wwid) || multipath_entries_find(e, old))))
+        const bool is_respelled_or_repeated = old && (!str_eq(old, wwid) || multipath_entries_find(e, old));
+        if (p->is_open || is_respelled_or_repeated)
                 e->is_misread = true;
 
         entry = old ? multipath_entries_ensure(e, old) : append(e, line, wwid);
@@ -315,7 +316,10 @@ bool multipath_entries_drop_own(MultipathEntries *file)
         return is_changed;
 }
 
-/* The plugin takes a WWID only as multipath spells it. NVMe's eui.… is no other spelling, but a name of its own. */
+/*
+ * Converts a WWID to multipath's spelling, the only one that the plugin takes. NVMe's eui.… stays, because it is a name
+ * of its own.
+ */
 static const char *spell_for_multipath(const char *typed, char buf[static WWID_SIZE])
 {
         return str_skip(typed, "eui.") || wwid_read(typed, buf, NULL) < 0 ? typed : buf;

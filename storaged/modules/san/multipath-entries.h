@@ -8,7 +8,7 @@
 #include "base/vec.h"
 
 typedef struct MultipathEntry {
-        char *header;     /* its first line */
+        char *header;     /* the entry's first line */
         char *wwid;       /* NULL: the defaults, or a section that is not understood */
         StrList comments; /* above the header */
         StrList lines;    /* "key value" or a comment, without the indentation */
@@ -22,8 +22,9 @@ typedef struct MultipathEntries {
 
 void multipath_entries_deinit(MultipathEntries *e);
 /*
- * `e` starts zeroed, and needs multipath_entries_deinit() even after a failure. `old_luns`, which may be NULL, are the
- * WWIDs that storaged used to apply. Their other spellings are corrected, because Proxmox VE takes a WWID literally.
+ * Parses the file into `e`, which starts zeroed, and needs multipath_entries_deinit() even after a failure. `old_luns`,
+ * which may be NULL, are the WWIDs that storaged used to apply. Their other spellings are corrected, because Proxmox VE
+ * takes a WWID literally.
  */
 int multipath_entries_parse(MultipathEntries *e, const char *bytes, size_t len, const StrList *old_luns);
 /* The file in Proxmox VE's layout, with all keys and comments. The caller frees it; NULL: out of memory. */
@@ -31,11 +32,11 @@ char *multipath_entries_to_text(const MultipathEntries *e);
 
 /* The entry of a LUN in any spelling, or for a `wwid` of NULL the defaults. Valid until an entry is added; or NULL. */
 MultipathEntry *multipath_entries_find(const MultipathEntries *e, const char *wwid);
-/* The same, but appends a missing entry. NULL: out of memory. */
+/* Like multipath_entries_find(), but appends the entry if it is missing. */
 MultipathEntry *multipath_entries_ensure(MultipathEntries *e, const char *wwid);
-/* The value, borrowed; or NULL. `entry` may be NULL. */
+/* Returns the borrowed value of a key, or NULL. `entry` may be NULL. */
 const char *multipath_entry_get(const MultipathEntry *entry, const char *key);
-/* 1: changed; 0: it had that value; -ENOMEM. */
+/* Sets a key. Returns 1 if that is a change, 0 if the key had this value, or -ENOMEM. */
 int multipath_entry_set(MultipathEntry *entry, const char *key, const char *value);
 
 /* Whether Proxmox VE accepts an entry for that WWID. */
@@ -43,9 +44,9 @@ bool multipath_is_pve_wwid(const char *wwid);
 
 /* --- storaged's own keys: the defaults, and the settings of a LUN that Proxmox VE deletes when it writes the file */
 
-/* Sets them in `extras`. 1: that has changed; 0; -ENOMEM. */
+/* Copies storaged's own keys into `extras`. Returns 1 if that has changed `extras`, else 0; or -ENOMEM. */
 int multipath_entries_copy_own(const MultipathEntries *file, MultipathEntries *extras);
-/* Removes them. True if there were any. */
+/* Removes storaged's own keys. Returns true if there were any. */
 bool multipath_entries_drop_own(MultipathEntries *file);
 /* Appends those keys of `extras` that `file` lacks, as sections that the plugin can parse after the file's text. */
 void multipath_entries_write_missing(const MultipathEntries *file, const MultipathEntries *extras, StrBuf *to);

@@ -21,18 +21,18 @@
 #include "wire/json-rows.h"
 
 typedef struct Migration {
-        json_object *state; /* of this node: see multipath_config_to_json() */
-        StrList old_luns;   /* those for which this node has kept settings */
+        json_object *state; /* this node's state; see multipath_config_to_json() */
+        StrList old_luns;   /* the LUNs for which this node has kept settings */
         bool is_everywhere; /* every node leaves multipath to Proxmox VE */
-        Answers states;     /* of all nodes; empty unless all have answered */
+        Answers states;     /* the states of all nodes; empty unless all have answered */
 } Migration;
 
-/* The two files as they should be. */
+/* The new contents of multipath.cfg and multipath-storaged.cfg. */
 typedef struct Plan {
         MultipathEntries file, extras;
         bool changes_file, changes_extras;
         bool lacks_retries; /* an old entry has no no-path-retry */
-        bool has_own_keys;  /* in either file */
+        bool has_own_keys;  /* either file has keys that only storaged knows */
 } Plan;
 
 static void migration_deinit(Migration *m)
@@ -66,7 +66,10 @@ static bool is_retry_of_all_nodes(const Answers *states, const char *wwid, const
         return states->n > 0;
 }
 
-/* Leaves m->states empty unless every node has handed multipath over. Fails only if the job has to end. */
+/*
+ * Reads the multipath state of all nodes. Leaves m->states empty unless every node has handed multipath over. Fails
+ * only if the job has to end.
+ */
 static int ask_nodes(Job *j, Migration *m, struct storaged_error *err)
 {
         const EverywhereCall ask = { .method = "GET", .path = "/multipath" };
@@ -122,7 +125,10 @@ static int make_plan(Job *j, const Migration *m, Plan *p, struct storaged_error 
         return 0;
 }
 
-/* A mistake among the keys must stay in multipath.cfg: in the other file it would stop every node from applying it. */
+/*
+ * Has the plugin check the new multipath-storaged.cfg. A wrong key must not move there, because no node could apply
+ * that file any more.
+ */
 static int check_extras(Job *j, const char *text, struct storaged_error *err)
 {
         AUTO(freep) char *config = NULL;
@@ -179,13 +185,12 @@ static int read_state(const Core *c, Migration *m)
         return m->state ? 0 : -ENOMEM;
 }
 
-/* The files are first read without the lock, because there is hardly ever anything to do. */
+/* Converts the files. They are first read without the lock, because there is hardly ever anything to do. */
 static int migrate(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(migration_deinit) Migration m = { 0 };
         AUTO(plan_deinit) Plan preview = { 0 };
         const Core *c = job_get_core(j);
-        int r;
 
         (void) data;
         if (read_state(c, &m) < 0)
@@ -195,15 +200,14 @@ static int migrate(Job *j, void *data, struct storaged_error *err)
         if (!membership_is_quorate(c->members))
                 return BACKGROUND_E_AGAIN;
 
-        r = make_plan(j, &m, &preview, err);
-        if (r >= 0 && preview.lacks_retries && m.is_everywhere)
-                r = ask_nodes(j, &m, err);
-        if (r >= 0 && (preview.changes_file || preview.changes_extras || m.states.n > 0))
-                r = change_files(j, &m, err);
-        if (r < 0)
-                return r;
-
-        if ((preview.has_own_keys && !m.is_everywhere) || (preview.lacks_retries && m.states.n == 0))
+        TRY(make_plan(j, &m, &preview, err));
+        if (preview.lacks_retries && m.is_everywhere)
+                TRY(ask_nodes(j, &m, err));
+        if (preview.changes_file || preview.changes_extras || m.states.n > 0)
+                TRY(change_files(j, &m, err));
+        if (preview.has_own_keys && !m.is_everywhere)
+                return BACKGROUND_E_AGAIN;
+        if (preview.lacks_retries && m.states.n == 0)
                 return BACKGROUND_E_AGAIN;
         return 0;
 }

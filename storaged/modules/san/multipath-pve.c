@@ -14,15 +14,15 @@
 
 typedef struct FileCall {
         const char *name;
-        char *bytes;      /* read */
-        const char *text; /* to be written */
+        char *bytes;      /* the content that was read */
+        const char *text; /* the content to write */
         size_t len;
         Fence fence;
 } FileCall;
 
 /* --- which nodes have the feature */
 
-/* Whether the record of another member has the ability (`is_able`), or lacks it. */
+/* Whether there is another member on which Proxmox VE manages multipath (`is_able`), or on which it does not. */
 static bool has_other_node(const Core *c, bool is_able)
 {
         size_t n = 0;
@@ -114,7 +114,7 @@ int job_multipath_write(Job *j, const char *name, const char *text, size_t len, 
 
 /* --- work on a LUN */
 
-/* Every version counts here, because another node may already have a newer one. */
+/* The lock is taken on every version of Proxmox VE, because another node may already run a version that uses it. */
 int job_lock_lun_with_pve(Job *j, const char *wwid, ClusterLock **ret, struct storaged_error *err)
 {
         AUTO(freep) char *name = NULL;
@@ -138,7 +138,7 @@ const StorageConfig *multipath_find_mapping_storage(const Config *config, json_o
         return NULL;
 }
 
-/* The same on any node. */
+/* The storage that gives the LUN a map on any node, or NULL. */
 static const StorageConfig *find_mapping_storage(const Config *config, json_object *lun)
 {
         json_object_object_foreach (json_get(lun, "nodes"), node, view) {

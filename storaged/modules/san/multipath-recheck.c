@@ -41,7 +41,10 @@ static bool has_storage_for_luns(const Core *c)
         return false;
 }
 
-/* `lun` has the marks of luns_mark_storages(). A storage of whole LUNs that names no target offers all of them. */
+/*
+ * Whether the storage uses the LUN, which luns_mark_storages() has annotated. A storage of whole LUNs that names no
+ * target uses all of them.
+ */
 static bool is_on_lun(const StorageConfig *s, json_object *lun)
 {
         if (storage_has_whole_luns(s))
@@ -68,13 +71,16 @@ static int has_storage_on_map(Job *j, struct storaged_error *err)
         return 0;
 }
 
-/* The plugin also removes the drop-in, if the administrator has made a setting since. */
+/* Has the plugin write the drop-in, or remove it if the administrator has set recheck_wwid since. */
 static int update_drop_in(Job *j, struct storaged_error *err)
 {
         return job_act_here(j, &(ActionCall) { .type = PLUGIN, .action = "config-recheck" }, NULL, err);
 }
 
-/* BACKGROUND_E_AGAIN: multipathd may start later, or a storage's LUN may get its map later. */
+/*
+ * Writes the drop-in if this node needs it. Asks to be run again while multipathd may still start, or a storage's LUN
+ * may still get its map.
+ */
 static int run(Job *j, void *data, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);

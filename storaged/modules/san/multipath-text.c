@@ -27,7 +27,7 @@ static bool is_comment(const TextLine *l)
         return n < l->len && l->s[n] == '#';
 }
 
-/* Begins a section, or is a mistake. */
+/* Whether the line is not indented, so that it either begins a section or is a mistake. */
 static bool is_head(const TextLine *l)
 {
         return !is_blank(l) && !is_comment(l) && !strchr(BLANKS, l->s[0]);
@@ -64,7 +64,9 @@ static bool names(const TextLine *l, const char *wwid)
 /* In a file of unknown encoding, only comments may have bytes that are not ASCII. */
 static bool is_readable(const TextLine *l)
 {
-        for (size_t i = 0; l->is_legacy && i < l->len && l->s[i] != '#' && l->s[i] != '!'; i++)
+        if (!l->is_legacy)
+                return true;
+        for (size_t i = 0; i < l->len && l->s[i] != '#' && l->s[i] != '!'; i++)
                 if ((unsigned char) l->s[i] >= 0x80)
                         return false;
         return true;
@@ -103,9 +105,9 @@ static void put_head(const TextLine *l, StrList *typed, StrList *read, StrBuf *b
         bool is_again = false;
         size_t at;
 
+        const bool is_plain_header = get_wwid(l, text, &at) && at + strlen(text) == l->len;
         /* eui.… is the real name of an NVMe namespace, not another spelling */
-        if (!get_wwid(l, text, &at) || at + strlen(text) != l->len || str_skip(text, "eui.") ||
-            wwid_read(text, wwid, &err) < 0) {
+        if (!is_plain_header || str_skip(text, "eui.") || wwid_read(text, wwid, &err) < 0) {
                 strbuf_add(b, l->s, l->len);
                 return;
         }
@@ -151,7 +153,9 @@ int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored)
                 const char *key, *other;
                 size_t n = get_key(&t.lines[i], &key);
 
-                for (size_t k = i; n > 0 && i - k < SECTION_LINES_MAX && k-- > 0 && !is_head(&t.lines[k]);)
+                if (n == 0)
+                        continue;
+                for (size_t k = i; i - k < SECTION_LINES_MAX && k-- > 0 && !is_head(&t.lines[k]);)
                         if (get_key(&t.lines[k], &other) == n && memcmp(key, other, n) == 0) {
                                 r = ignored_add(ignored, (unsigned) i + 1,
                                                 "this key is also set in line %zu, and only one of them counts", k + 1);
@@ -161,7 +165,7 @@ int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored)
         return r;
 }
 
-/* --- changed; by lines, because an empty line does not end a section here */
+/* --- changing the file. This works on lines, because an empty line does not end a section here. */
 
 static bool is_alias(const TextLine *l)
 {
@@ -170,7 +174,7 @@ static bool is_alias(const TextLine *l)
         return !is_head(l) && rest && strchr(" \t\r\n", *rest);
 }
 
-/* The LUN's first `wwid:` line and its last alias; n_lines: there is none. */
+/* Finds the LUN's first `wwid:` line and its last alias. A line that is missing is reported as t->n_lines. */
 static void find_section(const TextFile *t, const char *wwid, size_t *ret_head, size_t *ret_alias)
 {
         bool is_in = false;
@@ -209,7 +213,8 @@ int multipath_text_allow(const char *bytes, size_t len, const char *wwid, const 
         if (r < 0)
                 return r;
         find_section(&e.text, wwid, &head, &old);
-        to = section_edit_after(&e, (unsigned) (old < n ? old + 1 : head < n ? head + 1 : n));
+        const size_t anchor = old < n ? old : head;
+        to = section_edit_after(&e, (unsigned) (anchor < n ? anchor + 1 : n));
         if (head == n)
                 strbuf_addf(to, "%swwid: %s\n", ends_in_section(&e) ? "\n" : "", wwid);
         if (alias)

@@ -11,11 +11,14 @@
 #include <storaged/error.h>
 
 /*
- * Decodes it to UTF-8, line for line, so that the plugin's errors have the file's line numbers. -EINVAL: a line can't
- * be decoded; in comments any byte is accepted.
+ * Decodes the file to UTF-8, line for line, so that the plugin's errors have the file's line numbers. Fails with
+ * -EINVAL if a line can't be decoded; in comments any byte is accepted.
  */
 int multipath_text_read(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err);
-/* The same with WWIDs as multipath writes them; a LUN's second section in another spelling gets `again: WWID`. */
+/*
+ * Like multipath_text_read(), and spells WWIDs as multipath does. A LUN's second section in another spelling gets the
+ * header `again: WWID`.
+ */
 int multipath_text_read_cfg(const char *name, const char *bytes, size_t len, char **ret, struct storaged_error *err);
 /* Finds repeated keys. With any other mistake, the plugin refuses the whole file. */
 int multipath_text_check(const char *bytes, size_t len, IgnoredLines *ignored);

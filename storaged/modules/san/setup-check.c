@@ -61,7 +61,7 @@ static int check_fields(Job *j, json_object *plan, json_object *verdict, struct 
         return 0;
 }
 
-/* Checks the matrix as if it listed only this node. */
+/* Checks the LUN for one node, as if the matrix of LUNs and nodes listed no other. */
 static int check_node(json_object *plan, const StrList *bystanders, json_object *matrix, json_object *node,
                       json_object *verdict)
 {
@@ -100,7 +100,7 @@ static int check_lun(Job *j, json_object *plan, const StrList *bystanders, json_
                 json_object_put(TAKE(matrix)); /* LVM and udev open a disk for a moment to scan it */
                 TRY(job_luns(j, wwid, LUNS_FRESH, &matrix, err));
         }
-        /* Before any advice to erase it. A node that does not answer is refused below. */
+        /* Check for guests before advising to erase the LUN. A node that does not answer is refused below. */
         if (job_lun_check_guests(j, luns_find_in(matrix, wwid), LUN_TAKEN, &why) == -EBUSY)
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);
         for (size_t i = 0; (node = json_get_row(json_get(matrix, "nodes"), i)); i++)
@@ -140,20 +140,16 @@ static int check_run(Job *j, void *plan, json_object **ret, struct storaged_erro
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
         AUTO_JSON *verdict = dry_run_result_new();
-        int r;
 
         if (json_add_string(verdict, "locking", json_get_string(plan, "locking")) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = check_fields(j, plan, verdict, err);
-        if (r >= 0)
-                r = vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan),
-                                       &bystanders, err);
-        if (r >= 0 && !dry_run_result_has_errors(verdict))
-                r = check_lun(j, plan, &bystanders, verdict, err);
-        if (r >= 0 && !dry_run_result_has_errors(verdict))
-                r = check_locking(j, plan, &bystanders, verdict, err);
-        if (r < 0)
-                return r;
+        TRY(check_fields(j, plan, verdict, err));
+        TRY(vg_list_bystanders(job_get_core(j), json_get_string(plan, "vgname"), setup_get_nodes(plan), &bystanders,
+                               err));
+        if (!dry_run_result_has_errors(verdict))
+                TRY(check_lun(j, plan, &bystanders, verdict, err));
+        if (!dry_run_result_has_errors(verdict))
+                TRY(check_locking(j, plan, &bystanders, verdict, err));
         if (!dry_run_result_has_errors(verdict) &&
             job_pve_require_for_locks(j, json_get_string(plan, "vgname"), json_get_string(plan, "locking"), &why) < 0)
                 dry_run_result_refuse_node(dry_run_result_get_node(verdict, job_get_core(j)->node), why.text, NULL);

@@ -25,6 +25,7 @@
 #include "modules/san/lun.h"
 #include "modules/san/record-kinds.h"
 #include "modules/san/vg.h"
+#include "wire/json-literal.h"
 #include "wire/message-codes.h"
 
 typedef struct Setup {
@@ -88,7 +89,7 @@ static int add_row(json_object *rows, json_object *journal)
         return json_add_string(row, "type", "vg") < 0 ? -ENOMEM : json_add_string(row, "id", vg_of(journal));
 }
 
-/* A damaged journal is left out: the next setup of that name reports it. */
+/* Lists the unfinished setups. A damaged journal is left out; the next setup of that name reports it. */
 static int list_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         AUTO(record_list_deinit) RecordList list = { 0 };
@@ -109,14 +110,17 @@ void setup_list(Core *c, reply_fn fn, void *userdata)
 
 /* --- the volume group */
 
-/* The nodes of the new storage. The first is asked about the group: this node, if it is one of them. */
+/*
+ * Lists the nodes of the new storage. This node comes first if it is one of them, because the first node is asked about
+ * the group.
+ */
 static int list_users(const Core *c, json_object *plan, StrList *ret, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList bystanders = STRLIST_INIT;
 
         TRY(vg_list_bystanders(c, vg_of(plan), setup_get_nodes(plan), &bystanders, err));
         TRY(vg_list_other_members(c, &bystanders, ret, err));
-        if (ret->n == 0 && strlist_adds(ret, c->node) < 0) /* they have left the cluster */
+        if (ret->n == 0 && strlist_adds(ret, c->node) < 0) /* all of the storage's nodes have left the cluster */
                 return error_oom(err);
         return 0;
 }
@@ -136,7 +140,10 @@ static int read_group(Job *j, json_object *plan, json_object **ret, struct stora
         return 0;
 }
 
-/* *ret: the group of that name if it is on the LUN; else it stays NULL. Fails if the first node can't tell. */
+/*
+ * Reads the plan's volume group if it is on the LUN; otherwise *ret stays NULL. Fails if the storage's first node can't
+ * read the LUN.
+ */
 static int find_group(Job *j, json_object *plan, json_object **ret, struct storaged_error *err)
 {
         const char *wwid = json_get_string(plan, "wwid"), *node;
@@ -165,7 +172,7 @@ static int check_own_group(json_object *plan, json_object *group, struct storage
                          vg_of(plan));
 }
 
-/* It comes before the steps: what fails here has changed nothing, and leaves no journal. */
+/* Checks the storage and the LUN before the first step. A failure here has changed nothing, and leaves no journal. */
 static int check_lun(Job *j, Setup *s, struct storaged_error *err)
 {
         AUTO_JSON *wipe = json_object_get(json_get(s->plan, "wipe"));
@@ -223,7 +230,7 @@ static int start_locks(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* VG_DESTROY refuses a group that has volumes or a storage. */
+/* Undoes the creation of the group. VG_DESTROY refuses a group that has volumes or a storage. */
 static int remove_group(Job *j, void *data, struct storaged_error *err)
 {
         json_object *plan = ((Setup *) data)->plan;
@@ -242,7 +249,9 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
                         vg_of(plan));
         TRY(job_read_config(j, err));
         job_reach(j, "vg");
-        /* Removing a group takes its lock. This node starts first, so the removal may work even if another one fails.
+        /*
+         * Removing a group needs its locks. This node starts them first, so the removal may work even if another node
+         * fails.
          */
         if (!str_eq(json_get_string(plan, "step"), "storage") &&
             job_vg(j, &(VgCall) { .work = VG_START, .vg = vg_of(plan), .nodes = setup_get_nodes(plan) }, err) < 0)
@@ -293,9 +302,8 @@ static int save_step(Job *j, StepRun *run, struct storaged_error *err)
 
         job_reach(j, run->step->name);
         json_object_object_del(plan, "error");
-        if (json_add_string(plan, "step", run->step->name) < 0 || json_add_string(plan, "upid", job_get_upid(j)) < 0 ||
-            json_add_string(plan, "node", job_get_core(j)->node) < 0 || json_add_int(plan, "time", time(NULL)) < 0)
-                return error_oom(err);
+        JSON_SET(plan, J_STRING("step", run->step->name), J_STRING("upid", job_get_upid(j)),
+                 J_STRING("node", job_get_core(j)->node), J_INT("time", time(NULL)));
         return write_journal(j, plan, err);
 }
 
@@ -312,23 +320,23 @@ static int run_all(Job *j, json_object *plan, struct storaged_error *err)
         return r;
 }
 
-/* The LUN says where to continue: the journal can't tell whether the group was created. */
+/* Resumes a setup. The LUN's content decides where, because the journal can't tell whether the group was created. */
 static int run_rest(Job *j, json_object *plan, struct storaged_error *err)
 {
         StepRun run = { &setup_procedure, &(Setup) { plan }, steps_find(&setup_procedure, "locks") };
         AUTO_JSON *group = NULL;
-        int r = find_group(j, plan, &group, err);
 
-        if (r < 0 || !group)
-                return r < 0 ? r : run_all(j, plan, err);
+        TRY(find_group(j, plan, &group, err));
+        if (!group)
+                return run_all(j, plan, err);
         if (json_get(plan, "vg_uuid") || json_get_uint(group, "lvs", 0) > 0)
-                r = check_own_group(plan, group, err);
-        return r < 0 ? r : job_steps_run(j, &run, err);
+                TRY(check_own_group(plan, group, err));
+        return job_steps_run(j, &run, err);
 }
 
 /* --- the tasks */
 
-/* `r`: how the steps have ended. */
+/* Ends a setup whose steps have returned `r`: removes the journal after a success, and else records the error in it. */
 static int finish(Job *j, json_object *plan, int r, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -368,17 +376,19 @@ static int resume_run(Job *j, void *request, json_object **ret, struct storaged_
 static int undo_run(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *plan = NULL;
-        int r;
 
         (void) ret;
         job_plan(j, (const char *const[]) { "check", "vg", NULL });
-        r = read_journal(j, storage_of(request), &plan, err);
-        if (r >= 0 && !json_get_bool(request, "keep", false))
-                r = job_steps_undo(j, &(StepRun) { &setup_procedure, &(Setup) { plan } }, err);
-        return r < 0 ? r : remove_journal(j, plan, err);
+        TRY(read_journal(j, storage_of(request), &plan, err));
+        if (!json_get_bool(request, "keep", false))
+                TRY(job_steps_undo(j, &(StepRun) { &setup_procedure, &(Setup) { plan } }, err));
+        return remove_journal(j, plan, err);
 }
 
-/* Takes spec.data, which has "storage" and "user"; NULL: out of memory. */
+/*
+ * Starts a task of the setup. Takes ownership of spec.data, which has "storage" and "user", or is NULL if memory was
+ * short.
+ */
 static void task_begin(Core *c, JobSpec spec, reply_fn fn, void *userdata)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

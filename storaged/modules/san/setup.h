@@ -9,23 +9,26 @@
 #include "core/config/pairs.h"
 #include "core/job/steps.h"
 
-/* The steps after the check. */
+/* The steps of a setup that follow its check. */
 extern const Procedure setup_procedure;
 
-/* These reply with a UPID. The plan is borrowed, and will be changed. */
+/* Begins a setup, and replies with the task's UPID. Borrows the plan, and changes it. */
 void setup_begin(Core *c, json_object *plan, reply_fn fn, void *userdata);
 /* Continues a setup that has failed or was interrupted. */
 void setup_resume(Core *c, const char *storage, const char *user, reply_fn fn, void *userdata);
-/* is_kept: only forgets the setup, and removes nothing. */
+/* Undoes an unfinished setup. With `is_kept`, only forgets the setup and removes nothing. */
 void setup_undo(Core *c, const char *storage, bool is_kept, const char *user, reply_fn fn, void *userdata);
-/* Reply: the unfinished setups. */
+/* Replies with the unfinished setups. */
 void setup_list(Core *c, reply_fn fn, void *userdata);
-/* Fails if that storage has one. */
+/* Fails if the storage has an unfinished setup. */
 int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
 
 /* --- setup-check.c */
 
-/* The dry run. Reply: a verdict (storage/dry-run-result.h) with "locking". */
+/*
+ * Checks a plan without changing anything. Replies with a dry run's result (storage/dry-run-result.h) that also has
+ * "locking".
+ */
 void setup_check(Core *c, json_object *plan, reply_fn fn, void *userdata);
 /* The properties of the storage. 0 or -ENOMEM. */
 int setup_get_pairs(json_object *plan, Pairs *ret);

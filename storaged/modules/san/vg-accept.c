@@ -73,7 +73,7 @@ static int record(Job *j, const Accept *a, struct storaged_error *err)
         return 0;
 }
 
-/* A node that misses this reads the record before it activates a volume. */
+/* Makes the nodes read the new record. A node that misses this reads the record before it activates a volume. */
 static void reload(Job *j, const Accept *a)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -87,7 +87,7 @@ static void reload(Job *j, const Accept *a)
                         job_log(j, "WARN: node %s does not use it yet: %s", one->node, one->err.text);
 }
 
-/* 1; 0: the storage is not for this node. */
+/* Accepts the group for one storage. Returns 1, or 0 if the storage is not for this node. */
 static int accept_for(Job *j, const VgCall *call, const char *storage, struct storaged_error *err)
 {
         AUTO(accept_deinit) Accept a = { .call = call, .storage = storage };
@@ -103,11 +103,8 @@ static int accept_for(Job *j, const VgCall *call, const char *storage, struct st
         r = s->is_shared ? sharing_list_nodes(c, s, &a.nodes) : strlist_adds(&a.nodes, c->node);
         if (r < 0 || !a.type)
                 return error_set(err, -ENOMEM, "out of memory");
-        r = find_luns_in_use(j, &a, err);
-        if (r >= 0)
-                r = record(j, &a, err);
-        if (r < 0)
-                return r;
+        TRY(find_luns_in_use(j, &a, err));
+        TRY(record(j, &a, err));
         job_undo(j);
         if (!a.is_disabled)
                 reload(j, &a);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The marks of plugins/common-lvm/writer.c exclude only nodes that see the same cluster directory. With two_node and
- * similar options, each side of a split has a quorum and a writable directory of its own. So a side without a majority
- * needs proof that none of the missing nodes can write.
+ * The writer lock of plugins/common-lvm/writer.c excludes only nodes that see the same cluster directory. With two_node
+ * and similar options, each side of a split has a quorum and a writable directory of its own. So a side without a
+ * majority needs proof that none of the missing nodes can write.
  */
 #include "modules/san/vg-majority.h"
 
@@ -25,7 +25,7 @@ bool vg_majority_excludes(const MissingNode *node, const LoneSide *side)
 
 /* --- the check. It runs on the event loop, so it waits only briefly for a file, and an unread file proves nothing. */
 
-/* 1, 0 or -errno. */
+/* Returns 1 if the node has recorded a clean stop, else 0; or a negative errno. */
 static int has_stop_record(const Core *c, const char *node)
 {
         AUTO(freep) char *path = NULL;

@@ -6,14 +6,14 @@
 /* What a side with a quorum, but without a majority, knows about a node that it can't reach. */
 typedef struct MissingNode {
         bool uses_group;
-        bool is_fenced;       /* a LUN of the group has proved it */
+        bool is_fenced;       /* a LUN of the group has confirmed the fence */
         bool is_declared_off; /* by `pvecm expected` or `ha-manager confirm-off` */
         bool has_stopped;     /* its storaged has recorded a clean stop */
 } MissingNode;
 
-/* What such a side knows about itself. */
+/* What a side with a quorum, but without a majority, knows about itself. */
 typedef struct LoneSide {
-        bool has_own_stop_record; /* the other side may rely on it */
+        bool has_own_stop_record; /* this node has recorded a clean stop, on which the other side may rely */
         bool may_be_outvoted;     /* the missing votes are a majority, in which their nodes can start again unseen */
 } LoneSide;
 
@@ -25,5 +25,5 @@ int vg_majority_check(void *core, const char *group, struct storaged_error *err)
 
 /* Records a clean stop. Call it when no worker gets an answer any more. Blocks. */
 void vg_majority_record_stop(Core *c);
-/* Removes that record once this node is part of a majority again. */
+/* Removes the record of a clean stop once this node is part of a majority again. */
 extern const BackgroundTask vg_majority_background_task;

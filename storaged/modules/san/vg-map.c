@@ -10,7 +10,7 @@
 
 #define MAP_WAIT_S 45u /* Proxmox VE applies multipath.cfg only every ten seconds */
 
-/* A new map can't be read until udev has made its device node. */
+/* Whether every node can read the LUN. A new map can't be read until udev has made its device node. */
 static bool is_readable_everywhere(json_object *matrix, const char *wwid)
 {
         json_object *by_node = json_get(luns_find_in(matrix, wwid), "nodes");
@@ -24,7 +24,10 @@ static bool is_readable_everywhere(json_object *matrix, const char *wwid)
         return true;
 }
 
-/* Running out of time is no failure here: the check that follows names the nodes. */
+/*
+ * Waits until all nodes have the LUN's map. A timeout is no failure here, because the check that follows names the
+ * nodes.
+ */
 static int wait_for_maps(Job *j, const char *wwid, struct storaged_error *err)
 {
         const uint64_t end = now_usec() + MAP_WAIT_S * USEC_PER_SEC;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Gets a multipath map for the LUN of a volume group. Debian's multipath maps only the LUNs that it has been told of.
+/*
+ * Gets a multipath map for the LUN of a volume group. Debian's multipath maps only the LUNs that it has been told of.
  */
 #include "core/job/job.h"
 

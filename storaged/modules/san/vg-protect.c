@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The plugin gives the flag to each new disk of a storage that has a activation_skip_record_kind. The record is written
- * before the first flag is set, and removed after the last one is cleared, so an interrupted command can be repeated.
+ * The plugin gives the activation-skip flag to each new disk of a storage that has an activation-skip record. The
+ * record is written before the first flag is set, and removed after the last one is cleared, so an interrupted command
+ * can be repeated.
  */
 #include "modules/san/vg-protect.h"
 
@@ -21,7 +22,10 @@
 #include "modules/san/vg.h"
 #include "wire/volname.h"
 
-/* Proxmox VE's own code can't activate a disk with the flag, and `unmanage` of 0.4.0 would not clear it. */
+/*
+ * Checks that the flag is safe on Proxmox VE. Its own code can't activate a disk with the flag, and `unmanage` of 0.4.0
+ * would not clear the flag.
+ */
 static int check_pve(Job *j, const char *storage, struct storaged_error *err)
 {
         const char *older;
@@ -67,7 +71,7 @@ static int record_for_new_disks(Job *j, const char *storage, const char *vg, str
         AUTO(freep) char *record = NULL;
 
         TRY(vg_list_storages(job_get_core(j)->config, vg, &storages, err));
-        TRY(check_pve(j, storage, err)); /* Proxmox VE may not have written it to storage.cfg yet */
+        TRY(check_pve(j, storage, err)); /* Proxmox VE may not have written this storage to storage.cfg yet */
         for (size_t i = 0; i < storages.n; i++)
                 TRY(check_pve(j, storages.items[i], err));
         TRY(job_record_read_text(j, &activation_skip_record_kind, storage, &record, err));
@@ -197,7 +201,7 @@ static int list_host_volumes(Job *j, const char *vg, StrList *ret, struct storag
         return 0;
 }
 
-/* `except` NULL: clears all flags. */
+/* Sets the flag on all disks that are not in `except`. If `except` is NULL, clears all flags. */
 static int change_flags(Job *j, const char *vg, const StrList *nodes, const char *except, struct storaged_error *err)
 {
         JobAction a = { VOLUME_GROUP_PLUGIN, except ? "skip-set" : "skip-clear", nodes->items[0],

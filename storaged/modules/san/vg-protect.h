@@ -17,6 +17,9 @@ int job_vg_is_protected(Job *j, const char *vg, struct storaged_error *err);
 /* Appends the storage's disks that lack the flag, except for those that a host was found to use. */
 int job_vg_list_unprotected(Job *j, const char *storage, const char *vg, StrList *ret, struct storaged_error *err);
 
-/* These two change the existing disks, too. The job has the locks of the group's storages. `nodes` use the group. */
+/*
+ * Set or clear the flag for the group's existing and future disks. The job must have the locks of the group's storages.
+ * `nodes` are the nodes that use the group.
+ */
 int job_vg_protect(Job *j, const char *vg, const StrList *nodes, struct storaged_error *err);
 int job_vg_unprotect(Job *j, const char *vg, const StrList *nodes, struct storaged_error *err);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A mark is left over if its worker was killed, had no quorum at the end, or died with its node. It is named
- * GROUP@NODE, so removing one never hits another node's.
+ * A writer lock is left over if its worker was killed, had no quorum at the end, or died with its node. Its file is
+ * named GROUP@NODE, so removing one never hits another node's lock.
  */
 #include "modules/san/vg-writers.h"
 
@@ -25,18 +25,18 @@
 #include "modules/guest/claim/claim-parts.h"
 #include "modules/ha-state/survivor.h"
 
-#define DELAY_USEC (2 * USEC_PER_SEC) /* most marks are gone by then */
+#define DELAY_USEC (2 * USEC_PER_SEC) /* most writer locks are released within this time */
 #define FENCE_PAUSE_USEC (15 * USEC_PER_SEC)
 
 typedef struct Writer {
         char name[NAME_MAX + 1];
         const char *node;
-        StrList storages;    /* on its group */
-        StrList held;        /* its node's volumes, before any failover has taken them */
-        uint64_t lost_usec;  /* the loss of its node to which `held` belongs */
-        uint64_t fence_usec; /* the next attempt is not before */
-        bool is_thin;        /* one of the storages is, so guests will pause */
-        bool was_left;       /* this node's own mark was left over, and has just been removed */
+        StrList storages;    /* the storages on the writer's group */
+        StrList held;        /* the volumes of the writer's node, before any failover has taken them */
+        uint64_t lost_usec;  /* when the node was lost; `held` belongs to that loss */
+        uint64_t fence_usec; /* the earliest time for the next attempt to fence the node */
+        bool is_thin;        /* one of the storages is thin, so its guests will pause */
+        bool was_left;       /* this node's own writer lock was left over, and has just been removed */
         WriterFacts facts;
 } Writer;
 
@@ -54,12 +54,14 @@ bool vg_writer_is_gone(const WriterFacts *f)
         return f->is_fenced || (!f->is_online && (f->is_removed || f->is_off || (f->was_reset && f->is_physical)));
 }
 
-static int list_marks(Core *c, void *names, struct storaged_error *err)
+static int list_writer_locks(Core *c, void *names, struct storaged_error *err)
 {
         return record_list_names(&c->paths, &vg_writer_record_kind, names, err);
 }
 
-/* No worker can begin a change while we have the flock. */
+/*
+ * Removes this node's writer lock, unless a worker is using it. No worker can begin a change while we have the flock.
+ */
 static int remove_own(Core *c, void *data, struct storaged_error *err)
 {
         Writer *m = data;
@@ -112,8 +114,11 @@ static int find_storages(const Config *config, Writer *m, struct storaged_error 
         return 0;
 }
 
-/* The writer may have died while LVM had a device suspended. Activating its storages again resumes that. */
-static int settle_own(Job *j, Writer *m, struct storaged_error *err)
+/*
+ * Cleans up after a dead writer on this node. It may have died while LVM had a device suspended, so its storages are
+ * activated again, which resumes the device.
+ */
+static int recover_own(Job *j, Writer *m, struct storaged_error *err)
 {
         Core *c = job_get_core(j);
 
@@ -150,7 +155,7 @@ static int fence_for_guests(Job *j, Writer *m, struct storaged_error *err)
         return job_fence_if_silent(j, m->node, &m->storages, err);
 }
 
-static int settle_other(Job *j, Writer *m, struct storaged_error *err)
+static int recover_other(Job *j, Writer *m, struct storaged_error *err)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         const Core *c = job_get_core(j);
@@ -176,11 +181,11 @@ static int follow(Job *j, void *data, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         const Core *c = job_get_core(j);
         Writer *m = data;
-        int r = membership_is_quorate(c->members) ? job_in_io_thread(j, list_marks, &names, err) : 0;
+        int r = membership_is_quorate(c->members) ? job_in_io_thread(j, list_writer_locks, &names, err) : 0;
 
         if (r < 0 || !strlist_has(&names, m->name))
                 return r;
-        r = str_eq(m->node, c->node) ? settle_own(j, m, err) : settle_other(j, m, err);
+        r = str_eq(m->node, c->node) ? recover_own(j, m, err) : recover_other(j, m, err);
         if (r < 0)
                 return r;
         return BACKGROUND_E_AGAIN;
@@ -208,13 +213,15 @@ static int run(Job *j, void *data, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         Core *c = job_get_core(j);
-        int r = membership_is_quorate(c->members) ? job_in_io_thread(j, list_marks, &names, err) : 0;
 
         (void) data;
-        for (size_t i = 0; r >= 0 && i < names.n; i++)
+        if (!membership_is_quorate(c->members))
+                return 0;
+        TRY(job_in_io_thread(j, list_writer_locks, &names, err));
+        for (size_t i = 0; i < names.n; i++)
                 if (strchr(names.items[i], '@') && !background_task_has(c, &writer_background_task, names.items[i]))
-                        r = add_writer(c, names.items[i], err);
-        return r < 0 ? r : names.n > 0 ? BACKGROUND_E_AGAIN : 0;
+                        TRY(add_writer(c, names.items[i], err));
+        return names.n > 0 ? BACKGROUND_E_AGAIN : 0;
 }
 
 static void on_event(Core *c, const BackgroundEvent *e)
