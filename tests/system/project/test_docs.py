@@ -10,9 +10,12 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 from harness import REPO, main  # noqa: E402
 
-PAGES = sorted(["README.md", *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
+MODULES = sorted(os.path.dirname(path) for path in glob.glob("*/module.c", root_dir=os.path.join(REPO, "storaged/modules")))
+READMES = {module: f"storaged/modules/{module}/README.md" for module in MODULES}
+ARCHITECTURE = "docs/internals/architecture.md"
+PAGES = sorted(["README.md", *READMES.values(), *glob.glob("docs/**/*.md", root_dir=REPO, recursive=True)])
 TESTS = "system|fault|clusterfs|valgrind|unit|contract|fuzz|lab"
-TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|wire"
+TREES = "storaged|plugins|cli|clusterfs|tests|tools|docs|dist|hooks|udev|api|base|cluster|core|host|modules|wire"
 
 
 def read(path):
@@ -29,6 +32,17 @@ def exists(path):
 def sections(page):
     """As a link names them: `## State, and more` is #state-and-more."""
     return [re.sub(r"[^\w\- ]", "", head.lower()).replace(" ", "-") for head in re.findall(r"^#+ +(.+)$", read(page), re.M)]
+
+
+def needs(module):
+    """The modules that a module's descriptor declares."""
+    declared = re.search(r"MODULE_NEEDS\(([^)]*)\)", read(f"storaged/modules/{module}/module.c"))
+    return re.findall(r'"([\w-]+)"', declared[1]) if declared else []
+
+
+def absent_sources(folder, text):
+    """The C files that the text names, but the folder lacks."""
+    return [name for name in re.findall(r"`([\w/*-]+\.[ch])`", text) if not exists(f"{folder}/{name}")]
 
 
 class Docs(unittest.TestCase):
@@ -56,11 +70,30 @@ class Docs(unittest.TestCase):
         absent = []
         for page in PAGES:
             for path in re.findall(rf"`((?:{TREES})/[\w./*-]+)`", read(page)):
-                if not any(exists(top + re.sub("NAME|ROOM|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
+                if not any(exists(top + re.sub("NAME|AREA|TYPE", "*", path)) for top in ("", "storaged/", "tests/")):
                     absent.append(f"{page}: {path}")
-        for room, files in re.findall(r"^\| `(core/\w+)` \|.*\|(.*)\|$", read("docs/internals/architecture.md"), re.M):
-            absent += [f"{room}: {name}" for name in re.findall(r"`([\w-]+\.[ch])`", files) if not exists(f"storaged/{room}/{name}")]
         self.assertEqual(absent, [])
+
+    def test_architecture_lists_every_part_of_the_core_and_every_module(self):
+        parts = dict(re.findall(r"^\| `(core/\w+)` \|.*\|(.*)\|$", read(ARCHITECTURE), re.M))
+        self.assertCountEqual([f"{part}/" for part in parts], glob.glob("core/*/", root_dir=os.path.join(REPO, "storaged")))
+        for part, files in parts.items():
+            self.assertEqual(absent_sources(f"storaged/{part}", files), [], part)
+        self.assertCountEqual(re.findall(r"^\| \[([\w-]+)\]\(\S+/modules/\1/README.md\)", read(ARCHITECTURE), re.M), MODULES)
+
+    def test_diagram_shows_each_module_above_those_that_it_needs(self):
+        with open(os.path.join(REPO, ARCHITECTURE), encoding="utf-8") as f:
+            box = f.read().partition("┌")[2].partition("└")[0]
+        rows = {module: row for row, line in enumerate(box.splitlines()[1:]) for module in line.strip("│").split()}
+        self.assertCountEqual(list(rows), MODULES)
+        self.assertEqual([(module, need) for module in MODULES for need in needs(module) if rows[need] <= rows[module]], [])
+
+    def test_readme_of_each_module_names_its_files_and_needs(self):
+        self.assertTrue(READMES)
+        for module, page in READMES.items():
+            files, _, uses = read(page).partition("## What it may use")
+            self.assertCountEqual(re.findall(r"^\| `([\w-]+)` \|", uses, re.M), needs(module), page)
+            self.assertEqual(absent_sources(os.path.dirname(page), files), [], page)
 
     def test_every_page_is_in_the_readme(self):
         self.assertEqual([page for page in PAGES if re.fullmatch(r"docs/(internals/)?[^/]+", page) and f"({page}" not in read("README.md")], [])
