@@ -152,16 +152,15 @@ int access_require_content(Core *c, const char *caller, const char *storage, con
 {
         bool is_backup = str_eq(content, "backup") && vmid > 0;
         char guest[16];
-        int r;
 
         if (is_for_all_guests(content))
                 return access_require(c, caller, PRIV_DATASTORE_ALLOCATE_TEMPLATE, "/storage", storage, err);
-        /* The rest includes snippets, which run as root if they are hook scripts. */
+        /* Other content needs Datastore.Allocate. It includes snippets, which run as root if they are hook scripts. */
         if ((!is_disk(content) && !is_backup) || access_may(c, caller, PRIV_DATASTORE_ALLOCATE, "/storage", storage))
                 return access_require(c, caller, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
-        r = access_require(c, caller, PRIV_DATASTORE_ALLOCATE_SPACE, "/storage", storage, err);
+        TRY(access_require(c, caller, PRIV_DATASTORE_ALLOCATE_SPACE, "/storage", storage, err));
         (void) snprintf(guest, sizeof(guest), "%u", vmid);
-        return r < 0 || !is_backup ? r : access_require(c, caller, PRIV_VM_BACKUP, "/vms", guest, err);
+        return is_backup ? access_require(c, caller, PRIV_VM_BACKUP, "/vms", guest, err) : 0;
 }
 
 int access_require_guest(Core *c, const char *caller, const Guest *g, struct storaged_error *err)
@@ -278,7 +277,8 @@ static int edit_users(Job *j, const char *text, size_t len, void *data, StrBuf *
         if (r < 0)
                 return error_set(err, r, "can't read user.cfg: %s",
                                  r == -EBADMSG ? "it contains NUL bytes; repair or restore it" : strerror(-r));
-        (void) cluster_file_refresh(job_get_core(j), &users_file); /* this change must not hide the last one */
+        /* Load the file's previous change first, because this change might hide it. */
+        (void) cluster_file_refresh(job_get_core(j), &users_file);
         TRY(users_format(u, &before));
         TRY(e->edit(j, u, e->data, err));
         if (u->acls.n > ACLS_MAX)

@@ -10,9 +10,12 @@
 
 int access_open(Core *c);
 
-/* user.cfg; borrowed until the caller waits or returns to the event loop. NULL: it could never be read. */
+/*
+ * Returns the content of user.cfg, or NULL if it could never be read. The result is valid until the caller waits or
+ * returns to the event loop.
+ */
 const UserConfig *access_get_users(Core *c);
-/* -EAGAIN if access_get_users() has no answer. */
+/* Fails with -EAGAIN if user.cfg could never be read. */
 int access_check_known(Core *c, struct storaged_error *err);
 /* 0 if the caller exists, is enabled and has not expired. Else -EACCES, or -EAGAIN if user.cfg is not known yet. */
 int access_check_caller(Core *c, const char *caller, struct storaged_error *err);
@@ -22,36 +25,42 @@ int access_check_caller(Core *c, const char *caller, struct storaged_error *err)
  * expired. root@pam always has all.
  */
 Privileges access_get_privileges(Core *c, const char *caller, const char *path, const char *name);
-/* Whether the caller has at least one of `any` there. */
+/* Whether the caller has at least one privilege of `any` on that path. */
 bool access_may(Core *c, const char *caller, Privileges any, const char *path, const char *name);
-/* The same; -EACCES with a message that names the path and the privileges. */
+/* Like access_may(), but fails with -EACCES and a message that names the path and the privileges. */
 int access_require(Core *c, const char *caller, Privileges any, const char *path, const char *name,
                    struct storaged_error *err);
 
-/* Whether NoAccess takes all privileges there, or on any path. */
+/* Whether NoAccess takes all of the caller's privileges on that path. The second function asks about any path. */
 bool access_is_denied(Core *c, const char *caller, const char *path, const char *name);
 bool access_has_denials(Core *c, const char *caller);
-/* The name below /vms for the id of a guest. NULL if a path can't hold it: then the ACLs on /vms itself decide. */
+/*
+ * The name below /vms for the id of a guest. Returns NULL if the id can't be part of a path; then the ACLs on /vms
+ * itself decide.
+ */
 const char *access_name_guest(const char *id);
-/* The same for one particular guest, whose name may have the rights of another (bindings.h). `uuid` may be NULL. */
+/*
+ * Like access_name_guest(), for a guest whose name may carry the rights of another guest (bindings.h). `uuid` may be
+ * NULL.
+ */
 const char *access_identify_guest(Core *c, const char *caller, const char *id, const char *uuid);
-/* The UUID by which rights know the guest; NULL if it goes by its VMID. */
+/* The UUID by which rights identify the guest, or NULL if they identify it by its VMID. */
 const char *access_get_uuid(const Guest *g);
 
-/* Whether the caller may put such content on the storage, in whatever way; else -EACCES. `vmid`: its owner, or 0. */
+/* Fails with -EACCES unless the caller may put such content on the storage. `vmid` is the content's owner, or 0. */
 int access_require_content(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid,
                            struct storaged_error *err);
-/* Whether the caller may have the disks in a guest's configuration changed; else -EACCES. */
+/* Fails with -EACCES unless the caller may change the disks in the guest's configuration. */
 int access_require_guest(Core *c, const char *caller, const Guest *g, struct storaged_error *err);
-/* `content`: "images", "iso", …; `vmid`: the volume's owner, or 0. */
+/* Whether the caller may see a volume. `content` is "images", "iso" and so on; `vmid` is the volume's owner, or 0. */
 bool access_may_see_volume(Core *c, const char *caller, const char *storage, const char *content, uint32_t vmid);
-/* `owner`: the user or token in the task's UPID. */
+/* Whether the caller may see a task. `owner` is the user or token in the task's UPID. */
 bool access_may_see_task(Core *c, const char *caller, const char *node, const char *owner);
 /* Whether the caller has one of `any` on /access/groups, or on a group of that user. */
 bool access_may_manage_user(Core *c, const char *caller, Privileges any, const char *user);
-/* {"Sys.Audit": 1, …}; 0 for those that are not in `ones`. New reference; NULL: out of memory. */
+/* Returns `set` as a new object such as {"Sys.Audit": 1}. Privileges that are not in `ones` get the value 0. */
 json_object *access_privileges_to_json(Privileges set, Privileges ones);
-/* `cap` of a login's answer. New reference; NULL: out of memory. */
+/* Returns a new object for the member `cap` of a login's answer, or NULL if memory is short. */
 json_object *access_get_capabilities(Core *c, const char *caller);
 
 /* Changes a private copy of user.cfg. May wait, and may change other files. */

@@ -24,7 +24,7 @@ static bool differ(Rights a, Rights b)
         return a.all != b.all || a.is_denied != b.is_denied;
 }
 
-/* The name under which the guest has its rights: its old one, until a rename has been followed. Or NULL. */
+/* The name that is bound to the UUID, or NULL. After a rename that is the old name, until bindings_update() has run. */
 static const char *find_bound_name(const UserConfig *u, const char *uuid)
 {
         for (size_t i = 0; uuid[0] && i < u->bindings.n; i++) {
@@ -117,7 +117,10 @@ static bool is_number(const char *id)
         return !id[strspn(id, "0123456789")];
 }
 
-/* The bound guest, if it has another name on this node, and its old name on no node. Or NULL. */
+/*
+ * Finds the bound guest if it was renamed: it has another name on this node, and its old name on no node. Otherwise
+ * returns NULL.
+ */
 static const Guest *find_renamed(const Binding *binding, const KnownGuests *guests)
 {
         const Guest *renamed = NULL;
@@ -133,7 +136,7 @@ static const Guest *find_renamed(const Binding *binding, const KnownGuests *gues
         return is_number(binding->record.id) ? NULL : renamed;
 }
 
-/* Borrowed, or NULL. */
+/* Finds a binding whose name has no rights any more, or whose guest was renamed; or returns NULL. */
 static const Binding *find_outdated(const UserConfig *u, const KnownGuests *guests)
 {
         for (size_t i = 0; i < u->bindings.n; i++) {
@@ -145,12 +148,16 @@ static const Binding *find_outdated(const UserConfig *u, const KnownGuests *gues
         return NULL;
 }
 
-/* What the guest's name has to be bound to: its UUID, or "" if it has a namesake. NULL: nothing has to change. */
+/*
+ * Returns what the guest's name has to be bound to: its UUID, or "" if another guest has the same name. Returns NULL if
+ * nothing has to change.
+ */
 static const char *choose_binding(const UserConfig *u, const Guest *guest, const KnownGuests *guests)
 {
         const Binding *binding = records_find(&u->bindings, guest->id);
 
-        if ((binding && binding->uuid[0]) || !guest_id_is_valid(guest->id) || !users_name_guest(u, guest->id))
+        const bool is_bound = binding && binding->uuid[0];
+        if (is_bound || !guest_id_is_valid(guest->id) || !users_name_guest(u, guest->id))
                 return NULL;
         VEC_EACH (other, guests)
                 if (str_eq(other->id, guest->id) && !str_eq(other->uuid, guest->uuid))
@@ -158,7 +165,7 @@ static const char *choose_binding(const UserConfig *u, const Guest *guest, const
         return guest->uuid;
 }
 
-/* If the new name can't take the rights, they go to the guest's UUID. */
+/* Moves a renamed guest's rights to its new name, or to its UUID if the new name can't take them. */
 static int follow_rename(UserConfig *u, const char *old_name, const Guest *g)
 {
         const bool is_free = guest_id_is_valid(g->id) && !is_number(g->id) && !users_name_guest(u, g->id);

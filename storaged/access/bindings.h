@@ -11,12 +11,13 @@
 typedef struct KnownGuests {
         const Guest *items;
         size_t n;
-        const char *here; /* this node; what is known of the others may lag */
+        const char *here; /* the name of this node; what is known of other nodes' guests may be outdated */
 } KnownGuests;
 
 /*
- * The id below /vms whose ACLs decide what the caller may do with a guest; NULL: those on /vms itself. `name` is NULL
- * if a path can't hold it. `u` needs its index. The result is borrowed from the arguments.
+ * Returns the id below /vms whose ACLs decide what the caller may do with a guest, or NULL if the ACLs on /vms itself
+ * decide. `name` is NULL if the guest's name can't be part of a path. `u` must have been indexed. The result is
+ * borrowed from the arguments.
  */
 const char *bindings_choose_id(const UserConfig *u, const char *caller, const char *name, const char *uuid);
 

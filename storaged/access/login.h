@@ -13,7 +13,7 @@ extern const ClusterFileType login_domains_file, login_shadow_file, login_token_
 
 /* Sets Core.login. storaged-login is expected in the directory of storaged-worker. */
 int login_open(Core *c, const char *worker_path);
-/* After all jobs have ended. */
+/* Frees the state of logins. Call it after all jobs have ended. */
 void login_close(Core *c);
 
 /* Has storaged-login follow the symbolic links of an absolute path. *ret is a string. */
@@ -28,14 +28,14 @@ typedef struct LoginHeaders {
 } LoginHeaders;
 
 /*
- * Stores the user or token, which exists and is enabled. Never waits. -ENOKEY: there are no credentials; -EKEYREJECTED:
- * they are invalid, and `err` has the reason phrase that clients expect.
+ * Checks a request's credentials, and stores the user or token in `ret`. Never waits. Returns -ENOKEY if there are no
+ * credentials. Returns -EKEYREJECTED if they are invalid, with the reason phrase that clients expect in `err`.
  */
 int login_authenticate(Core *c, const LoginHeaders *h, char ret[static LOGIN_ID_SIZE], struct storaged_error *err);
 
 /* --- sessions, which end when their user is deleted or disabled */
 
-/* ClusterFileType.changed of user.cfg. */
+/* Called when user.cfg has changed. Ends the sessions of deleted and disabled users. */
 void login_on_users(Core *c, const void *before, const void *users);
 /* Stores what this node has noticed about users, for the other nodes. If that fails, it is repeated later. */
 void job_login_store_sessions(Job *j);
@@ -44,8 +44,8 @@ void job_login_store_sessions(Job *j);
 
 typedef struct LoginAttempt {
         const char *username, *password, *address;
-        const char *realm, *otp, *challenge; /* or NULL */
-        const char *path, *privileges;       /* or NULL; if set, they are checked and no ticket is issued */
+        const char *realm, *otp, *challenge; /* each may be NULL */
+        const char *path, *privileges;       /* optional; if set, these are checked and no ticket is issued */
 } LoginAttempt;
 
 /* The answer of POST /access/ticket. Every refusal is the same -EKEYREJECTED; only the log has the reason. */
@@ -60,14 +60,16 @@ int login_check_new_password(Core *c, const char *userid, const char *password, 
 int job_login_set_password(Job *j, const char *userid, const char *password, struct storaged_error *err);
 /* Removes the password, the token secrets and the second factors. The lock of user.cfg must not be held. */
 int job_login_forget_user(Job *j, const char *userid, struct storaged_error *err);
-/* Replaces the secret if the token has one. */
+/* Creates a secret for the token, and replaces any old one. */
 int job_login_new_token(Job *j, const char *tokenid, char ret[static LOGIN_SECRET_SIZE], struct storaged_error *err);
 int job_login_forget_token(Job *j, const char *tokenid, struct storaged_error *err);
 
-/* The user that a login with this name means, by the realm's rule on case. NULL: there is none, or several (-EEXIST).
+/*
+ * Finds the user that a login with this name means, by the realm's rule on case. Returns NULL if there is none, or with
+ * -EEXIST in `err` if there are several.
  */
 const User *login_find_user(Core *c, const UserConfig *u, const char *userid, struct storaged_error *err);
-/* Borrowed; NULL if there is no such realm. */
+/* Returns the realm's type, borrowed; or NULL if there is no such realm. */
 const char *login_get_realm_type(Core *c, const char *realm);
 /* Adds "totp-locked" and "tfa-locked-until" if they apply. */
 int login_add_tfa_locks(Core *c, const char *userid, json_object *row);

@@ -3,15 +3,15 @@
 /* The syntax of ids and ACL paths. */
 #include "access/users.h"
 
-/* NAME@REALM, as Proxmox VE accepts it. */
+/* Whether the id is NAME@REALM, as Proxmox VE accepts it. */
 bool user_id_is_valid(const char *id);
-/* For new users: also free of what would make it another subject in a list of user.cfg. */
+/* Whether a new user may have this id: it is valid, and can't be mistaken for other subjects in a list of user.cfg. */
 bool user_id_is_safe(const char *id);
-/* Of a valid user id. Borrowed. */
+/* Returns the realm within a valid user id. */
 const char *user_id_get_realm(const char *id);
-/* Also for the name of a token. */
+/* Whether the text is a valid name for a realm or a token. */
 bool realm_id_is_valid(const char *id);
-/* Also for roles. */
+/* Whether the text is a valid name for a group or a role. */
 bool group_id_is_valid(const char *id);
 bool pool_id_is_valid(const char *id);
 /* Whether a guest's VMID or name can be a part of an ACL path, and a member of a pool. */
@@ -24,7 +24,10 @@ bool token_id_get_user(const char *id, char ret[USER_ID_MAX]);
 /* Whether `id` is `caller` or one of its tokens. */
 bool id_belongs_to(const char *id, const char *caller);
 
-/* With one slash at its start, single ones within and none at its end. False if it is invalid. */
+/*
+ * Normalizes an ACL path: one slash at its start, single slashes within, and none at its end. Returns false if the path
+ * is invalid.
+ */
 bool acl_path_normalize(const char *path, char ret[ACL_PATH_MAX]);
 /* Whether a normalized path can name an object, so that an ACL on it has an effect. */
 bool acl_path_is_known(const char *path);

@@ -39,12 +39,12 @@ typedef uint64_t Privileges;
 #define N_PRIVILEGES 47
 #define PRIV_ALL (PRIV(N_PRIVILEGES) - 1)
 
-/* Either of them makes a storage visible. */
+/* Either of these privileges makes a storage visible. */
 #define PRIV_SEE_STORAGE (PRIV_DATASTORE_AUDIT | PRIV_DATASTORE_ALLOCATE_SPACE)
 
 extern const char *const privilege_names[N_PRIVILEGES + 1]; /* sorted; ends with NULL */
 
-/* 0 if the name is unknown. */
+/* Returns the privilege with that name, or 0 if the name is unknown. */
 Privileges privilege_from_name(const char *name);
 /* All privileges whose names match one of the shell patterns, which are separated by blanks: "VM.* Sys.Audit". */
 Privileges privileges_matching(const char *patterns);

@@ -9,11 +9,14 @@
 #include "base/alloc.h"
 #include "base/try.h"
 
-/* Two more bits while a check runs. A role without privileges still replaces what was inherited. */
+/*
+ * Two extra bits in a set of privileges while a check runs. HAS_ROLE is needed because a role without privileges still
+ * replaces what was inherited.
+ */
 #define HAS_ROLE PRIV(62)
 #define NO_ACCESS PRIV(63)
 
-/* "/a/b" becomes "/a", and that "/". False for "/". */
+/* Turns a path into its parent: "/a/b" into "/a", and "/a" into "/". Returns false for "/". */
 static bool cut_last_part(char *path)
 {
         char *slash = strrchr(path, '/');
@@ -47,10 +50,14 @@ static Grants *find_grants(const UserConfig *u, const char *subject)
         Token *token = records_find(&u->tokens, subject);
         User *user = records_find(&u->users, subject);
 
-        return group ? &group->grants : token ? &token->grants : user ? &user->grants : NULL;
+        if (group)
+                return &group->grants;
+        if (token)
+                return &token->grants;
+        return user ? &user->grants : NULL;
 }
 
-/* ACLs are sorted by path, and so the grants are, too. */
+/* Adds an ACL to its subject's grants. ACLs are sorted by path, and so the grants are, too. */
 static int index_acl(UserConfig *u, const Acl *acl)
 {
         const Role *role = records_find(&u->roles, acl->role);
@@ -134,7 +141,10 @@ static void add_grant(Rights *sum, const Grants *grants, const Place *place, boo
         sum->propagated |= grant->rights.propagated;
 }
 
-/* `member`: whose groups count, or NULL. is_object: the place is the path in question, not one above it. */
+/*
+ * Finds the rights on the nearest path at or above `place` that has any. `member` is the user whose groups count, or
+ * NULL. `is_object` says that `place` is the path in question, not one above it.
+ */
 static Rights walk_up(const Grants *own, const User *member, const Place *place, bool is_object)
 {
         Rights sum = { 0 };

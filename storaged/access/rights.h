@@ -6,15 +6,15 @@
 /* A path that an ACL or a pool names, or one above it. */
 typedef struct Place {
         Record record;
-        size_t rank; /* in the order of paths */
+        size_t rank; /* the position among all paths, when sorted */
         const struct Place *parent;
-        VEC(const struct Place *) pools; /* of which it is a member */
+        VEC(const struct Place *) pools; /* the pools of which this object is a member */
 } Place;
 
 typedef struct Rights {
         Privileges all;
-        Privileges propagated; /* those of them that paths below inherit */
-        bool is_denied;        /* there are none because of NoAccess */
+        Privileges propagated; /* the privileges that paths below inherit */
+        bool is_denied;        /* NoAccess has taken all privileges */
 } Rights;
 
 /* What the ACLs on one path give to one subject. */
@@ -23,9 +23,9 @@ typedef struct Grant {
         Rights rights;
 } Grant;
 
-/* Call this once, after the last change and before rights_get(). */
+/* Builds the index for rights_get(). Call it once, after the last change. */
 int rights_index(UserConfig *u);
-/* Of a user or token on a normalized path, whether it is enabled or not. */
+/* The rights of a user or token on a normalized path, whether the caller is enabled or not. */
 Rights rights_get(const UserConfig *u, const char *caller, const char *path);
 /* Whether a NoAccess on any path applies to the caller. */
 bool rights_have_denial(const UserConfig *u, const char *caller);

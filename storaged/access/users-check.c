@@ -13,7 +13,7 @@
 
 typedef struct Check {
         const UserConfig *u;
-        json_object *user_lines; /* by id */
+        json_object *user_lines; /* the line number of each user, by id */
         IgnoredLines *ignored;
         unsigned line;
 } Check;
@@ -29,7 +29,7 @@ static bool is_role(const UserConfig *u, const char *name)
         return records_find(&u->roles, name);
 }
 
-/* Proxmox VE 8 has one more. */
+/* Whether the name is a known privilege. VM.Monitor exists only in Proxmox VE 8. */
 static bool is_privilege(const UserConfig *u, const char *name)
 {
         (void) u;

@@ -11,9 +11,10 @@ static void add_encoded(StrBuf *to, const char *text)
 {
         for (const char *p = text; p && *p; p++) {
                 unsigned char c = (unsigned char) *p;
-                bool is_outer_blank = c == ' ' && (p == text || !p[1]); /* it would be trimmed */
+                bool is_outer_blank = c == ' ' && (p == text || !p[1]); /* the parser would trim such a blank */
+                bool is_special = c < ' ' || c > '~' || c == ':' || c == '%';
 
-                if (c < ' ' || c > '~' || c == ':' || c == '%' || is_outer_blank)
+                if (is_special || is_outer_blank)
                         strbuf_addf(to, "%%%02X", c);
                 else
                         strbuf_addc(to, *p);

@@ -53,7 +53,7 @@ static const char *decode(char *text)
         return text;
 }
 
-/* As Proxmox VE reads a flag. */
+/* Reads a flag as Proxmox VE does: anything but "" and "0" is true. */
 static bool is_set(const char *field)
 {
         return field[0] && !str_eq(field, "0");
@@ -66,8 +66,10 @@ static bool read_time(const char *field, int64_t *ret)
 
 static int read_record(Record *record, const Line *line, char *comment)
 {
-        if (!record || (comment && comment[0] && record_set_text(&record->comment, decode(comment)) < 0))
+        if (!record)
                 return -ENOMEM;
+        if (comment && comment[0])
+                TRY(record_set_text(&record->comment, decode(comment)));
         return record_set_text(&record->rest, line->rest);
 }
 
@@ -86,7 +88,7 @@ static int note_mistyped(UserConfig *u, const char *id)
         return members_set(&u->mistyped, id, true) < 0 ? -ENOMEM : LINE_E_UNKNOWN;
 }
 
-/* user:ID:ENABLE:EXPIRE:FIRSTNAME:LASTNAME:EMAIL:COMMENT:KEYS: */
+/* Reads a line user:ID:ENABLE:EXPIRE:FIRSTNAME:LASTNAME:EMAIL:COMMENT:KEYS: */
 static int read_user(UserConfig *u, const Line *line)
 {
         char *const *f = line->fields;
@@ -96,16 +98,18 @@ static int read_user(UserConfig *u, const Line *line)
         if (!user_id_is_valid(f[0]) || !read_time(f[2], &expire))
                 return note_mistyped(u, f[0]);
         user = users_ensure_user(u, f[0]);
-        if (!user || record_set_text(&user->firstname, decode(f[3])) < 0 ||
-            record_set_text(&user->lastname, decode(f[4])) < 0 || record_set_text(&user->email, f[5]) < 0 ||
-            record_set_text(&user->keys, f[7]) < 0)
+        if (!user)
                 return -ENOMEM;
+        TRY(record_set_text(&user->firstname, decode(f[3])));
+        TRY(record_set_text(&user->lastname, decode(f[4])));
+        TRY(record_set_text(&user->email, f[5]));
+        TRY(record_set_text(&user->keys, f[7]));
         user->is_enabled = is_set(f[1]);
         user->expire = expire;
         return read_record(&user->record, line, f[6]);
 }
 
-/* token:ID:EXPIRE:PRIVSEP:COMMENT: */
+/* Reads a line token:ID:EXPIRE:PRIVSEP:COMMENT: */
 static int read_token(UserConfig *u, const Line *line)
 {
         char *const *f = line->fields;
@@ -120,7 +124,7 @@ static int read_token(UserConfig *u, const Line *line)
         if (!user && strlist_has(&u->mistyped, user_id))
                 return note_mistyped(u, f[0]);
         if (!user)
-                return 0; /* dropped, or it would work again for a new user of that name */
+                return 0; /* drop the token, or it would work again for a new user of that name */
         token = records_ensure(&u->tokens, f[0], sizeof(*token));
         if (!token)
                 return -ENOMEM;
@@ -130,7 +134,7 @@ static int read_token(UserConfig *u, const Line *line)
         return read_record(&token->record, line, f[3]);
 }
 
-/* group:ID:USERS:COMMENT: */
+/* Reads a line group:ID:USERS:COMMENT: */
 static int read_group(UserConfig *u, const Line *line)
 {
         Group *group;
@@ -143,7 +147,7 @@ static int read_group(UserConfig *u, const Line *line)
         return read_record(&group->record, line, line->fields[2]);
 }
 
-/* pool:ID:COMMENT:GUESTS:STORAGES: */
+/* Reads a line pool:ID:COMMENT:GUESTS:STORAGES: */
 static int read_pool(UserConfig *u, const Line *line)
 {
         char *const *f = line->fields;
@@ -163,7 +167,7 @@ static int read_pool(UserConfig *u, const Line *line)
         return read_record(&pool->record, line, f[1]);
 }
 
-/* role:ID:PRIVILEGES: */
+/* Reads a line role:ID:PRIVILEGES: */
 static int read_role(UserConfig *u, const Line *line)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -186,7 +190,7 @@ static int read_role(UserConfig *u, const Line *line)
         return read_record(&role->record, line, NULL);
 }
 
-/* acl:PROPAGATE:PATH:SUBJECTS:ROLES: */
+/* Reads a line acl:PROPAGATE:PATH:SUBJECTS:ROLES: */
 static int read_acl(UserConfig *u, const Line *line)
 {
         AUTO(strlist_deinit) StrList subjects = STRLIST_INIT, roles = STRLIST_INIT;
@@ -215,7 +219,7 @@ static int read_acl(UserConfig *u, const Line *line)
         return 0;
 }
 
-/* #libvirt-guest:NAME:UUID: is a comment to older releases, which keep it. A damaged UUID matches no guest. */
+/* Reads a line #libvirt-guest:NAME:UUID:, which older releases keep as a comment. A damaged UUID matches no guest. */
 static int read_binding(UserConfig *u, const Line *line)
 {
         const char *uuid = line->fields[1];
@@ -293,7 +297,7 @@ int users_parse(const char *text, size_t len, UserConfig **ret)
 
         TRY(textfile_read(text, len, TEXTFILE_TRIM, &file));
         if (file.nul_line > 0)
-                return -EBADMSG; /* damaged: what is missing may have been a NoAccess */
+                return -EBADMSG; /* the file is damaged, and the lost part may have been a NoAccess */
         is_known = calloc(file.n_lines + 1, sizeof(*is_known));
         r = is_known ? users_new(&u) : -ENOMEM;
         for (unsigned pass = 0; pass < N_PASSES; pass++)

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The objects of user.cfg in memory. Removing one also removes its rights, so that a namesake does not inherit them. */
+/*
+ * The objects of user.cfg in memory. Removing an object also removes its rights, so that a new one of the same name
+ * does not inherit them.
+ */
 #include "access/users.h"
 
 #include "access/names.h"
@@ -212,10 +215,11 @@ Acl *users_ensure_acl(UserConfig *u, const char *path, const char *subject, cons
         Acl *acl;
 
         /* A blank sorts before all that the parts may contain, so ACLs are sorted by path, subject and role. */
-        if (str_printf(&id, "%s %s %s", path, subject, role) < 0)
-                return NULL;
+        id = xasprintf("%s %s %s", path, subject, role);
         acl = records_ensure(&u->acls, id, sizeof(*acl));
-        if (!acl || record_set_text(&acl->path, path) < 0 || record_set_text(&acl->subject, subject) < 0 ||
+        if (!acl)
+                return NULL;
+        if (record_set_text(&acl->path, path) < 0 || record_set_text(&acl->subject, subject) < 0 ||
             record_set_text(&acl->role, role) < 0)
                 return NULL;
         return acl;
@@ -306,7 +310,7 @@ const Token *users_next_token(const UserConfig *u, const User *user, size_t *pos
         return NULL;
 }
 
-/* In one pass, however many go. */
+/* Removes all records for which `is_gone` is true, in one pass. */
 static void records_remove_if(Records *records, bool (*is_gone)(const void *item, const void *data), const void *data,
                               void (*free_item)(void *item))
 {
@@ -342,7 +346,7 @@ static bool acl_is_below(const void *acl, const void *path)
         return rest && (!rest[0] || rest[0] == '/');
 }
 
-/* The ACLs on an object's path and below it. */
+/* Removes the ACLs on an object's path and below it. */
 static void remove_acls_on(UserConfig *u, const char *prefix, const char *id)
 {
         char path[2 * ACL_PATH_MAX];

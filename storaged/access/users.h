@@ -8,10 +8,10 @@
 
 #define ROOT_USER "root@pam"
 #define USER_ID_MAX 257  /* bytes with the NUL: 64 characters of UTF-8 */
-#define ACLS_MAX 200000  /* a line stands for its subjects times its roles */
+#define ACLS_MAX 200000  /* a line counts as its subjects times its roles */
 #define ACL_PATH_MAX 512 /* bytes with the NUL */
 
-/* What all objects begin with. Their texts are owned, decoded, and NULL if empty. */
+/* The first member of every object of user.cfg. An object's texts are owned, decoded, and NULL if empty. */
 typedef struct Record {
         char *id, *comment;
         char *rest; /* fields after the known ones, as they were read */
@@ -20,30 +20,32 @@ typedef struct Record {
 /* Pointers to objects of one kind, sorted by id. */
 typedef VEC(void *) Records;
 
-/* Members marked "index" are filled by rights_index(); changes do not update them. */
+/*
+ * The grants of one subject. Like the other members that rights_index() fills, they are not updated by later changes.
+ */
 typedef VEC(struct Grant) Grants;
 
 typedef struct Group {
         Record record;
         StrList users;
-        Grants grants; /* index */
+        Grants grants; /* filled by rights_index() */
 } Group;
 
 typedef struct User {
-        Record record; /* "ann@pve" */
+        Record record; /* the id is like "ann@pve" */
         bool is_enabled;
         int64_t expire; /* Unix time; 0: never */
         char *firstname, *lastname, *email, *keys;
-        Grants grants;             /* index */
-        VEC(const Group *) groups; /* index */
+        Grants grants;             /* filled by rights_index() */
+        VEC(const Group *) groups; /* filled by rights_index() */
 } User;
 
 typedef struct Token {
-        Record record; /* "ann@pve!ci" */
+        Record record; /* the id is like "ann@pve!ci" */
         const User *user;
         int64_t expire;
         bool is_separated;
-        Grants grants; /* index */
+        Grants grants; /* filled by rights_index() */
 } Token;
 
 typedef struct Pool {
@@ -75,25 +77,28 @@ typedef struct Binding {
 typedef struct UserConfig {
         Records users, tokens, groups, pools, roles, acls, bindings;
         StrList head, tail;    /* lines that were not understood: before the first known line, and after it */
-        VEC(unsigned) ignored; /* their numbers, without comments */
-        StrList mistyped;      /* users and tokens on such lines: their tokens and ACLs are kept for the repair */
-        Records places;        /* index */
+        VEC(unsigned) ignored; /* the numbers of the lines that were not understood, except for comments */
+        StrList mistyped;      /* users and tokens on invalid lines; their tokens and ACLs are kept for the repair */
+        Records places;        /* filled by rights_index() */
 } UserConfig;
 
-/* NULL if there is none. */
+/* Finds the object with that id, or returns NULL. */
 void *records_find(const Records *records, const char *id);
 /* Finds the object, or adds a zeroed one of that size. NULL: out of memory. */
 void *records_ensure(Records *records, const char *id, size_t size);
 /* Replaces a text of an object with a copy of `value`; NULL and "" clear it. */
 int record_set_text(char **field, const char *value);
 
-/* With root@pam and the built-in roles. */
+/* Creates a configuration that has only root@pam and the built-in roles. */
 int users_new(UserConfig **ret);
 UserConfig *users_free(UserConfig *u);
 DEFINE_CLEANUP(UserConfig *, users_free)
-/* users-parse.c: -EBADMSG: the text has NUL bytes; -EFBIG: more than ACLS_MAX. */
+/*
+ * Parses user.cfg (users-parse.c). Returns -EBADMSG if the text has NUL bytes, and -EFBIG if it has more than ACLS_MAX
+ * ACLs.
+ */
 int users_parse(const char *text, size_t len, UserConfig **ret);
-/* users-format.c: in the order in which Proxmox VE writes it. */
+/* Writes user.cfg in the same order as Proxmox VE does (users-format.c). */
 int users_format(const UserConfig *u, StrBuf *to);
 
 /* The user's tokens, in their order; NULL after the last. *position begins as 0. */
@@ -117,8 +122,11 @@ void users_remove_pool(UserConfig *u, const char *id);
 void users_remove_role(UserConfig *u, const char *id);
 void users_remove_storage(UserConfig *u, const char *id);
 void users_remove_binding(UserConfig *u, const char *name);
-/* NULL matches all. */
+/* Removes the matching ACLs. An argument that is NULL matches everything. */
 void users_remove_acls(UserConfig *u, const char *path, const char *subject, const char *role);
-/* Many users or groups at once; `ids` is sorted. The second leaves their ACLs, but not those of their tokens. */
+/*
+ * Remove the ACLs, or the entries, of many users or groups at once; `ids` must be sorted. users_remove_entries() leaves
+ * their own ACLs, but removes the ACLs of their tokens.
+ */
 void users_remove_acls_of(UserConfig *u, const StrList *ids, bool are_groups);
 void users_remove_entries(UserConfig *u, const StrList *ids, bool are_groups);

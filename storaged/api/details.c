@@ -17,11 +17,17 @@
 
 static bool shows_guest(const Request *r, json_object *guest)
 {
-        return guest_is_visible(r, json_get_string(guest, "guest") ?: json_object_get_string(json_get(guest, "vmid")),
-                                guest);
+        const char *id = json_get_string(guest, "guest");
+
+        if (!id)
+                id = json_object_get_string(json_get(guest, "vmid"));
+        return guest_is_visible(r, id, guest);
 }
 
-/* Who may see a volume also learns which guest has it, but not that guest's name. */
+/*
+ * Removes the names of guests that the caller may not see. Whoever may see a volume learns its guest's VMID, but not
+ * the name.
+ */
 static void hide_names(const Request *r, json_object *o)
 {
         rows_keep(r, json_get(o, "affects"), shows_guest);
@@ -65,7 +71,7 @@ static const char *details_of(const Request *r)
         return request_get(r, "details") ?: "";
 }
 
-/* The rows are kept as text, and only a batch at a time is a tree. */
+/* One page of a listing. The rows are kept as text, and only one batch at a time is parsed. */
 typedef struct Page {
         Request *request;
         StrBuf rows, answer;
@@ -94,7 +100,7 @@ static int cut_page(Page *p, const Reply *reply)
         return n < 0 ? -EPROTO : strbuf_error(&p->rows);
 }
 
-/* 1: there may be more. */
+/* Adds the details to the next batch of rows. Returns 1 if there may be more rows. */
 static int add_batch(Job *j, Page *p, JsonScan *s, struct storaged_error *err)
 {
         AUTO_JSON *rows = json_object_new_array(), *row = NULL;

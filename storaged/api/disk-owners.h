@@ -3,12 +3,15 @@
 /* A libvirt guest owns the disks in its definition, whichever VMID their names contain. */
 #include "api/request.h"
 
-/* What the caller's rights on that guest mean for a disk. If several guests have it, the later value counts. */
+/*
+ * What the caller's rights on a libvirt guest mean for its disk. If several guests have the disk, the highest value
+ * counts.
+ */
 enum disk_right {
-        DISK_RIGHT_NONE,    /* only the VMID in its name decides */
-        DISK_RIGHT_GRANTED, /* VM.Config.Disk */
-        DISK_RIGHT_DENIED,  /* NoAccess */
+        DISK_RIGHT_NONE,    /* only the VMID in the disk's name decides */
+        DISK_RIGHT_GRANTED, /* the caller has VM.Config.Disk on the guest */
+        DISK_RIGHT_DENIED,  /* the caller has NoAccess on the guest */
 };
 
-/* `volname` may be NULL. */
+/* The caller's right to a disk through the libvirt guests that have it. `volname` may be NULL. */
 enum disk_right disk_owners_get_right(const Request *r, const char *storage, const char *volname);

@@ -25,7 +25,8 @@
 typedef struct View {
         const Request *request;
         bool sees_disks; /* within a volume that the caller may see, names of disks hide nothing */
-        bool is_step;    /* what a job is waiting for: any word may be the id of a storage, and any number a guest's */
+        /* The text says what a job is waiting for, so any word may be a storage's id, and any number a guest's. */
+        bool is_step;
 } View;
 
 static bool is_one_of(const char *word, const char *const *words)
@@ -45,7 +46,7 @@ const char *hidden_name_guest(Core *c, const char *user, const char *id, const c
 {
         const char *other = access_name_guest(MODULE_CALL(find_guest_alias, NULL, c, id));
 
-        /* What the other id only inherits from /vms must not undo a right on this one. */
+        /* NoAccess on the guest's other id counts, unless it is only inherited from /vms. */
         if (other && access_is_denied(c, user, "/vms", other) && !access_is_denied(c, user, "/vms", NULL))
                 return other;
         return access_identify_guest(c, user, id, uuid);
@@ -75,7 +76,7 @@ static bool is_hidden_volume(const Request *r, const char *storage, const char *
         if (is_hidden_storage(r, storage) || right == DISK_RIGHT_DENIED)
                 return true;
         if (right == DISK_RIGHT_GRANTED && access_is_denied(r->core, r->user, "/vms", NULL))
-                return false; /* the number in its name only inherits that NoAccess */
+                return false; /* the VMID in the disk's name only inherits the NoAccess on /vms */
         volume_classify(r->core, storage, volname, &content, &vmid);
         (void) snprintf(guest, sizeof(guest), "%u", vmid);
         return vmid > 0 && !sees_all_volumes(r, storage) && is_hidden_guest(r, guest);
@@ -83,7 +84,10 @@ static bool is_hidden_volume(const Request *r, const char *storage, const char *
 
 /* --- texts */
 
-/* As vm-100-disk-0, vzdump-qemu-100-…, or pve-vm--100--disk--0 in the device mapper. */
+/*
+ * Whether the word names a hidden guest's disk, as in vm-100-disk-0, vzdump-qemu-100-…, or device-mapper's
+ * pve-vm--100--disk--0.
+ */
 static bool names_hidden_disk(const Request *r, const char *word)
 {
         static const char *const prefixes[] = { "vm-", "base-", "vol-", "qemu-", "lxc-", NULL };
@@ -112,15 +116,16 @@ typedef struct Words {
 /* The id of a storage may be a common word, such as "local" or "backup": it only counts where an id is expected. */
 static bool names_hidden_storage(const Request *r, const Words *w)
 {
-        const char *of_lock = str_skip(w->now, "storage-") ?: str_skip(w->now, "storaged-volume-") ?: str_skip(w->now, "guests-");
+        static const char *const lock_prefixes[] = { "storage-", "storaged-volume-", "guests-", NULL };
 
-        if (is_hidden_storage(r, of_lock))
-                return true;
+        for (const char *const *prefix = lock_prefixes; *prefix; prefix++)
+                if (is_hidden_storage(r, str_skip(w->now, *prefix)))
+                        return true;
         return (w->is_quoted || IS_ONE_OF(w->last, "storage", "storages", "pve") || str_eq(w->earlier, "pvesm")) &&
                is_hidden_storage(r, w->now);
 }
 
-/* "guest 100" and "guest web", but not "the guest runs". */
+/* Whether the words name a hidden guest, as "guest 100" and "guest web" do. "the guest runs" names none. */
 static bool names_hidden_guest(const Request *r, const Words *w)
 {
         char guest[16];
@@ -133,13 +138,17 @@ static bool names_hidden_guest(const Request *r, const Words *w)
                           "stopped");
 }
 
-/* `text` follows the name of an alarm, or "vm:", which may also begin the id of a volume. */
+/*
+ * Whether `text` begins with the name of a hidden HA resource. It follows the name of an alarm or "vm:", which may also
+ * be a storage in a volume id.
+ */
 static bool names_hidden_resource(const Request *r, const char *text)
 {
         char name[STORAGE_ID_MAX];
         size_t n = strspn(text, WORD);
+        const bool is_like_volume = text[n] == '/' || str_skip(text, "vm-") || str_skip(text, "base-");
 
-        if (config_find(r->core->config, "vm") && (text[n] == '/' || str_skip(text, "vm-") || str_skip(text, "base-")))
+        if (config_find(r->core->config, "vm") && is_like_volume)
                 return false;
         while (n > 0 && text[n - 1] == '.')
                 n--;
@@ -152,7 +161,10 @@ static bool is_shown_storage(const Request *r, const char *id)
         return id && config_find(r->core->config, id) && !is_hidden_storage(r, id);
 }
 
-/* How much of `path` is the directory of a storage that is not hidden. Its name may have any words. */
+/*
+ * The length of the part of `path` that is a visible storage's directory. That part hides nothing, whatever words it
+ * has.
+ */
 static size_t measure_shown_dir(const Request *r, const char *path)
 {
         const Config *config = r->core->config;
@@ -173,6 +185,13 @@ static size_t measure_shown_dir(const Request *r, const char *path)
         return is_shown_storage(r, id) ? longest : 0;
 }
 
+static bool names_hidden_storage_or_disk(View v, const Words *w)
+{
+        if (is_shown_storage(v.request, w->now))
+                return false;
+        return names_hidden_storage(v.request, w) || (!v.sees_disks && names_hidden_disk(v.request, w->now));
+}
+
 static bool names_hidden(View v, const char *text)
 {
         const char *shown_end = text;
@@ -189,7 +208,8 @@ static bool names_hidden(View v, const char *text)
                 (void) snprintf(w.last, sizeof(w.last), "%.15s", w.now);
                 (void) snprintf(w.now, sizeof(w.now), "%.*s", (int) len, p);
                 w.is_quoted = p > text && p[-1] == '\'' && p[n] == '\'';
-                if (p > text && p[-1] == '/' && (p - 1 == text || !strchr(WORD, p[-2])))
+                const bool begins_path = p > text && p[-1] == '/' && (p - 1 == text || !strchr(WORD, p[-2]));
+                if (begins_path)
                         shown_end = p - 1 + measure_shown_dir(v.request, p - 1);
                 p += n;
                 if (p <= shown_end)
@@ -199,14 +219,12 @@ static bool names_hidden(View v, const char *text)
                 if (n_volname > 0 && IS_ONE_OF(w.now, "vm", "guest-paused", "guest-data") &&
                     names_hidden_resource(v.request, volname))
                         return true;
-                if (v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len && is_hidden_guest(v.request, w.now))
+                const bool may_be_vmid = v.is_step && !v.sees_disks && strspn(w.now, DIGITS) == len;
+                if (may_be_vmid && is_hidden_guest(v.request, w.now))
                         return true;
                 if (n_volname > 0 && config_find(v.request->core->config, w.now) && sees_all_volumes(v.request, w.now))
                         p = volname + n_volname;
-                else if (names_hidden_guest(v.request, &w) ||
-                         (!is_shown_storage(v.request, w.now) &&
-                          (names_hidden_storage(v.request, &w) ||
-                           (!v.sees_disks && names_hidden_disk(v.request, w.now)))))
+                else if (names_hidden_guest(v.request, &w) || names_hidden_storage_or_disk(v, &w))
                         return true;
         }
         return false;
@@ -240,10 +258,13 @@ static void drop_message(json_object *o, const char *key)
 
         (void) snprintf(name, sizeof(name), "%s_msg", key);
         if (json_get(o, name))
-                (void) json_object_object_add(o, name, NULL); /* the caller is iterating */
+                (void) json_object_object_add(o, name, NULL); /* not deleted, because the caller is iterating */
 }
 
-/* `is_kept`: the object stays in any case, and only loses the members that name something hidden. */
+/*
+ * Prunes an object's members, and returns true if the whole object must go. With `is_kept` the object stays in any
+ * case, and only loses the members that name something hidden.
+ */
 static bool prune_members(View v, json_object *o, bool is_kept)
 {
         json_object_object_foreach (o, key, value) {
@@ -253,11 +274,12 @@ static bool prune_members(View v, json_object *o, bool is_kept)
                         json_object_object_del(o, key);
                         continue;
                 }
-                if (IS_ONE_OF(key, "notes", "comment", "upid") || str_ends_with(key, "_msg") ||
-                    (is_kept && IS_ONE_OF(key, "volid", "volume", "vmid", "id", "object")) || !prune(v, key, value))
+                const bool is_exempt = IS_ONE_OF(key, "notes", "comment", "upid") || str_ends_with(key, "_msg") ||
+                                       (is_kept && IS_ONE_OF(key, "volid", "volume", "vmid", "id", "object"));
+                if (is_exempt || !prune(v, key, value))
                         continue;
-                if (is_text && (str_eq(key, "t") || strchr(json_object_get_string(value), ' ')) &&
-                    !IS_ONE_OF(key, "object", "id", "path")) {
+                const bool is_sentence = is_text && (str_eq(key, "t") || strchr(json_object_get_string(value), ' '));
+                if (is_sentence && !IS_ONE_OF(key, "object", "id", "path")) {
                         drop_message(o, key);
                         if (json_add_string(o, key, HIDDEN_TEXT) < 0)
                                 return true;
@@ -279,7 +301,7 @@ static void drop_null_messages(json_object *o)
 
 static bool prune_object(View v, json_object *o)
 {
-        const char *volid = json_get_string(o, "volid") ?: json_get_string(o, "volume"), *volname = NULL;
+        const char *volid = row_get_volid(o), *volname = NULL;
         char storage[STORAGE_ID_MAX];
         bool is_kept = false;
         Upid upid;
@@ -308,7 +330,7 @@ static bool prune_object(View v, json_object *o)
         if (str_skip(json_get_string(o, "code") ?: "", "GUEST_") && json_get_string(o, "object") &&
             is_hidden_guest(v.request, json_get_string(o, "object")))
                 return true;
-        /* What uses a LUN has the names of its volumes. */
+        /* The holders and mounts of a LUN would reveal the volumes of a hidden storage. */
         if (prune_array(v, "storages", json_get(o, "storages"))) {
                 json_object_object_del(o, "holders");
                 json_object_object_del(o, "mounts");
@@ -319,7 +341,7 @@ static bool prune_object(View v, json_object *o)
         return false;
 }
 
-/* `key`: of the value, or of its array. */
+/* Prunes a value, and returns true if the whole value is hidden. `key` is the name of the value, or of its array. */
 static bool prune(View v, const char *key, json_object *o)
 {
         const char *text;
@@ -330,7 +352,7 @@ static bool prune(View v, const char *key, json_object *o)
                 (void) prune_array(v, key, o);
                 return false;
         }
-        if (str_eq(key, "vmid") && str_eq(json_object_get_string(o), "0")) /* it has none */
+        if (str_eq(key, "vmid") && str_eq(json_object_get_string(o), "0")) /* a VMID of 0 means no guest */
                 return false;
         if (o && IS_ONE_OF(key, "vmid", "guest", "guests", "shared_with"))
                 return is_hidden_guest(v.request, json_object_get_string(o));
@@ -363,7 +385,7 @@ static int filter_array(View v, Slice name, JsonScan *s, StrBuf *to)
         return r;
 }
 
-/* The small members are judged together, and each large one alone. */
+/* Filters a large object. Its small members are pruned together, and each large member alone. */
 static int filter_object(View v, JsonScan *s, StrBuf *to)
 {
         AUTO(strbuf_deinit) StrBuf small = STRBUF_INIT;
@@ -387,18 +409,18 @@ static int filter_object(View v, JsonScan *s, StrBuf *to)
                         truncate_text(to, start);
         }
         jsonw_object_end(&small);
-        r = r ?: strbuf_error(&small) ?: json_parse(small.data, small.len, &o);
-        if (r < 0 || prune_object(v, o)) {
-                if (r != 0)
-                        return r;
+        if (r < 0)
+                return r;
+        TRY(strbuf_error(&small));
+        TRY(json_parse(small.data, small.len, &o));
+        if (prune_object(v, o))
                 return HIDDEN_E_ALL;
-        }
         jsonw_members(to, o);
         jsonw_object_end(to);
         return 0;
 }
 
-/* `name`: of the member, with its quotes. */
+/* Appends a JSON value without what is hidden. `name` is the member's name, with its quotes. */
 static int filter(View v, Slice name, Slice json, StrBuf *to)
 {
         char key[PARAM_NAME_MAX + 1];
@@ -439,7 +461,10 @@ bool hidden_applies(const Request *r)
 {
         const char *path = r->route ? r->route->path : "";
 
-        /* ACLs name what they hide, the API's description has only examples, and a check repeats its text. */
+        /*
+         * Exempt routes: ACLs must name what they hide, the API's description has only examples, and a configuration
+         * check only repeats the caller's text.
+         */
         return r->route && r->user && !r->is_internal && !str_skip(path, "/access") &&
                !IS_ONE_OF(path, "/schema", "/openapi.json", "/messages", "/nodes/{node}/config/check") &&
                access_has_denials(r->core, r->user);
@@ -454,7 +479,8 @@ int hidden_filter(const Request *r, Slice json, StrBuf *to)
                 jsonw_repaired(&repaired, json);
                 json = (Slice) { repaired.data, repaired.len };
         }
-        n = strbuf_error(&repaired) ?: filter(view_of(r), (Slice) { "\"\"", 2 }, json, to);
+        TRY(strbuf_error(&repaired));
+        n = filter(view_of(r), (Slice) { "\"\"", 2 }, json, to);
         TRY(strbuf_error(to));
         return n;
 }

@@ -13,9 +13,11 @@ enum { HIDDEN_E_ALL = 1 };
 
 /* False if nothing can be hidden from the caller on this route. Then the rest need not be called. */
 bool hidden_applies(const Request *r);
-/* Appends the JSON text without what is hidden. HIDDEN_E_ALL, and nothing appended: all of it is about that. */
+/* Appends the JSON text without what is hidden. If all of it is hidden, appends nothing and returns HIDDEN_E_ALL. */
 int hidden_filter(const Request *r, Slice json, StrBuf *to);
-/* The same in a tree that nobody else uses. True: all of it is about something hidden. */
+/*
+ * Removes what is hidden from a tree that nobody else uses. Returns true if the whole tree is about something hidden.
+ */
 bool hidden_prune(const Request *r, json_object *o);
 /* Whether a sentence or a name mentions something hidden. */
 bool hidden_is_in_text(const Request *r, const char *text);

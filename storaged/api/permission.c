@@ -9,8 +9,10 @@
 #include "access/names.h"
 #include "api/hidden.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define FAILED "Permission check failed"
@@ -55,7 +57,10 @@ static int check_path(const Request *r, struct storaged_error *err)
         }
 }
 
-/* A route that a privilege elsewhere opens may still name a storage, or its volume group. */
+/*
+ * Refuses a request that names a storage with NoAccess, or its volume group, even if a privilege on another path opens
+ * the route.
+ */
 static int check_named_storage(const Request *r, struct storaged_error *err)
 {
         const char *id = request_get(r, "storage"), *vg = request_get(r, "vgname");
@@ -75,19 +80,20 @@ static int check_named_storage(const Request *r, struct storaged_error *err)
 static int check_all(const Request *r, struct storaged_error *err)
 {
         const Permission *p = &r->route->permission;
-        int n = check_path(r, err); /* again: a body can take long, and rights may be gone by now */
 
-        if (n < 0 || str_eq(r->user, ROOT_USER))
-                return n;
+        /* The path is checked again, because a body can take long, and rights may be gone by now. */
+        TRY(check_path(r, err));
+        if (str_eq(r->user, ROOT_USER))
+                return 0;
         for (const ParamSpec *s = r->route->params; s && s->name; s++)
                 if ((s->flags & PARAM_ROOT) && request_get(r, s->name))
                         return error_set_param(err, -EACCES, s->name, FAILED ": only " ROOT_USER " may set '%s'",
                                                s->name);
-        n = check_named_storage(r, err);
-        return n >= 0 && p->check ? p->check(r, err) : n;
+        TRY(check_named_storage(r, err));
+        return p->check ? p->check(r, err) : 0;
 }
 
-/* Without the query, which may contain secrets. */
+/* Logs a request and its refusal, if any. The query is left out, because it may contain secrets. */
 static void log_decision(const Request *r, const char *refusal)
 {
         char path[512];
@@ -109,8 +115,9 @@ int permission_check(const Request *r, struct storaged_error *err)
 {
         bool is_remote = r->user && (r->is_https || !str_eq(r->user, ROOT_USER));
         int n = check_all(r, err);
+        bool is_permitted_change = n >= 0 && !str_eq(r->route->method, "GET");
 
-        if (is_remote && (n == -EACCES || (n >= 0 && !str_eq(r->route->method, "GET"))))
+        if (is_remote && (n == -EACCES || is_permitted_change))
                 log_decision(r, n < 0 ? err->text : NULL);
         return n;
 }
@@ -123,7 +130,9 @@ int permission_verify(const Permission *p, const char *route_path)
                 return -EINVAL;
         if (p->kind != PERMISSION_PRIVILEGE)
                 return 0;
-        if (!p->path || p->path[0] != '/' || !p->any || (p->any & ~PRIV_ALL))
+        if (!p->path || p->path[0] != '/')
+                return -EINVAL;
+        if (!p->any || (p->any & ~PRIV_ALL))
                 return -EINVAL;
         if (!brace)
                 return acl_path_is_known(p->path) ? 0 : -EINVAL;
@@ -150,7 +159,7 @@ static void describe(const Permission *p, StrBuf *to)
         }
         strbuf_addf(to, "%s: ", p->path);
         if (p->any == PRIV_SEE_STORAGE)
-                strbuf_adds(to, "Datastore.Audit or Datastore.AllocateSpace"); /* the weaker one first */
+                strbuf_adds(to, "Datastore.Audit or Datastore.AllocateSpace"); /* the weaker privilege comes first */
         else
                 privileges_format(p->any, " or ", to);
         if (p->text)
@@ -159,19 +168,19 @@ static void describe(const Permission *p, StrBuf *to)
 
 int permission_to_json(const Permission *p, bool allows_tokens, json_object *to)
 {
-        AUTO_JSON *access = json_object_new_object(), *any = json_object_new_array();
+        AUTO_JSON *any = json_array();
         AUTO(strbuf_deinit) StrBuf text = STRBUF_INIT;
 
         describe(p, &text);
         if (!allows_tokens)
                 strbuf_adds(&text, "; not with an API token");
         for (unsigned i = 0; i < N_PRIVILEGES; i++)
-                if ((p->any & PRIV(i)) && json_push(any, json_object_new_string(privilege_names[i])) < 0)
-                        return -ENOMEM;
-        if (strbuf_error(&text) < 0 || json_add_string(to, "permission", text.data) < 0 ||
-            json_add_string(access, "kind", kinds[p->kind].name) < 0 || json_add_string(access, "path", p->path) < 0 ||
-            json_add_new(access, "any", TAKE(any)) < 0 || json_add_bool01(access, "conditional", p->check) < 0 ||
-            json_add_bool01(access, "tokens", allows_tokens) < 0)
-                return -ENOMEM;
-        return json_add(to, "access", TAKE(access));
+                if (p->any & PRIV(i))
+                        json_array_append(any, json_string(privilege_names[i]));
+        TRY(strbuf_error(&text));
+        TRY(json_add_string(to, "permission", text.data));
+        return json_add(to, "access",
+                        JSON_OBJECT(J_STRING("kind", kinds[p->kind].name), J_STRING("path", p->path),
+                                    J_VALUE("any", TAKE(any)), J_BOOL01("conditional", p->check != NULL),
+                                    J_BOOL01("tokens", allows_tokens)));
 }

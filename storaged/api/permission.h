@@ -21,17 +21,17 @@ typedef enum PermissionKind {
 typedef struct Permission {
         PermissionKind kind;
         const char *path; /* an ACL path; its last part may be a parameter of the route's path: "/storage/{storage}" */
-        Privileges any;   /* one of them is enough */
+        Privileges any;   /* one of these privileges is enough */
         /* A further condition on the checked parameters: 0, or an error. Not called for root@pam. */
         int (*check)(const Request *r, struct storaged_error *err);
-        const char *text; /* that condition in words */
+        const char *text; /* describes `check` in words */
 } Permission;
 
 /* No login is needed: Request.user may be NULL. */
 #define PERMIT_PUBLIC { .kind = PERMISSION_PUBLIC }
 /* Anybody who is logged in. */
 #define PERMIT_USER { .kind = PERMISSION_USER }
-/* The same, but the handler leaves out what the caller may not see. */
+/* Anybody who is logged in; the handler leaves out what the caller may not see. */
 #define PERMIT_FILTERED { .kind = PERMISSION_FILTERED }
 #define PERMIT(path_, any_) { .kind = PERMISSION_PRIVILEGE, .path = (path_), .any = (any_) }
 #define PERMIT_AND(path_, any_, check_, text_) \
@@ -42,9 +42,9 @@ typedef struct Permission {
 /* Steps that nodes ask of each other. They act as root@pam. */
 #define PERMIT_NODES { .kind = PERMISSION_NODES }
 
-/* What can be decided from the path alone: before the body is read, and before the request is forwarded. */
+/* Checks what the path alone decides. Runs before the body is read, and before the request is forwarded. */
 int permission_check_path(const Request *r, struct storaged_error *err);
-/* Everything, once the parameters are checked. */
+/* Checks the whole permission. Runs once the parameters have been validated. */
 int permission_check(const Request *r, struct storaged_error *err);
 /* -EINVAL if the permission is missing or does not fit the route's path. */
 int permission_verify(const Permission *p, const char *route_path);

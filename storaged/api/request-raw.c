@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Answers that are not JSON in the API's envelope: documents, files and streams. */
 #include "api/request.h"
+#include "base/alloc.h"
 
 #include <errno.h>
 #include <sys/epoll.h>
@@ -9,17 +10,16 @@
 typedef struct FdStream {
         Request *request;
         int fd;
-        sd_event_source *io; /* created when there is nothing to read: files can't be polled */
+        sd_event_source *io; /* created only when a read would block, because regular files can't be polled */
 } FdStream;
 
 int request_add_header(Request *r, const char *name, const char *value)
 {
         if (str_has_control(name) || str_has_control(value))
                 return -EINVAL;
-        if (strlist_adds(&r->headers, name) >= 0 && strlist_adds(&r->headers, value) >= 0)
-                return 0;
-        strlist_deinit(&r->headers); /* never a name without its value */
-        return -ENOMEM;
+        strlist_append(&r->headers, name);
+        strlist_append(&r->headers, value);
+        return 0;
 }
 
 void request_reply_raw(Request *r, int status, const char *content_type, const void *data, size_t len)
@@ -53,7 +53,7 @@ bool request_is_unchanged(Request *r, const char *etag)
 {
         const char *known = request_header(r, "If-None-Match");
 
-        (void) request_add_header(r, "ETag", etag); /* without these the client just asks again */
+        (void) request_add_header(r, "ETag", etag); /* without these headers, the client just asks again */
         (void) request_add_header(r, "Cache-Control", "no-cache");
         if (!known || !strstr(known, etag))
                 return false;
@@ -112,7 +112,9 @@ static ssize_t fd_read(void *userdata, char *buf, size_t size)
                 r = sd_event_add_io(s->request->core->event, &s->io, s->fd, EPOLLIN, on_readable, s->request);
         if (r >= 0)
                 r = sd_event_source_set_enabled(s->io, SD_EVENT_ONESHOT);
-        return r < 0 ? r : -EAGAIN;
+        if (r < 0)
+                return r;
+        return -EAGAIN;
 }
 
 static void fd_end(void *userdata)

@@ -15,7 +15,7 @@
 /* Skips slashes and "." parts; returns the length of the part that follows. */
 static size_t next_part(const char **path)
 {
-        while ((*path)[0] == '/' || ((*path)[0] == '.' && (!(*path)[1] || (*path)[1] == '/')))
+        while (**path == '/' || str_eq(*path, ".") || str_skip(*path, "./"))
                 (*path)++;
         return strcspn(*path, "/");
 }
@@ -45,7 +45,9 @@ static bool is_system_directory(const Paths *own, const char *path)
         for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
                 if (overlap(path, reserved[i]))
                         return true;
-        /* Services keep their keys and scripts there; two of them keep images. "/var/lib" itself contains the others.
+        /*
+         * Services keep their keys and scripts in /var/lib. Only /var/lib/vz and /var/lib/libvirt are allowed; /var/lib
+         * itself overlaps both.
          */
         if (overlap(path, "/var/lib") && overlap(path, "/var/lib/vz") == overlap(path, "/var/lib/libvirt"))
                 return true;
@@ -77,7 +79,7 @@ static int permit_path(const Request *r, const char *key, const char *path, stru
 
 int storage_permit_paths(const Request *r, struct storaged_error *err)
 {
-        /* These make more of an existing storage's directory accessible. */
+        /* These parameters make more of an existing storage's directory accessible. */
         bool widens = request_get(r, "content-dirs") || request_get(r, "content");
         int n = 0;
 
@@ -114,7 +116,7 @@ static int permit_targets(Job *j, const Request *r, const char *key, struct stor
                 AUTO(freep) char *below = NULL;
 
                 if (!equals || str_skip(equals, "=../"))
-                        continue; /* core refuses these as invalid */
+                        continue; /* the core refuses such entries as invalid */
                 n = str_printf(&below, "%s/%s", path, equals + 1);
                 if (n >= 0)
                         n = permit_target(j, r, "content-dirs", below, err);

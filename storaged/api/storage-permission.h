@@ -8,7 +8,7 @@ int storage_permit_paths(const Request *r, struct storaged_error *err);
         PERMIT_AND("/storage", PRIV_DATASTORE_ALLOCATE, storage_permit_paths, \
                    "only root@pam may use a system directory")
 
-/* The same check for where the paths lead on this node. Calls `then` with the request. */
+/* Like storage_permit_paths(), but follows this node's symbolic links. Calls `then` with the request. */
 void storage_permit_links(Request *r, reply_fn then);
 
 /* The definition for GET /storage. New reference; NULL: out of memory. */

@@ -31,10 +31,12 @@ static bool is_visible_on(const Request *r, const char *storage, const char *vol
                 return false;
         volume_classify(r->core, storage, volname, &content, &vmid);
         (void) snprintf(number, sizeof(number), "%u", vmid);
-        /* NoAccess on the number in its name still counts, unless that is only inherited. */
-        if (right == DISK_RIGHT_GRANTED && access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", storage) &&
-            (!access_is_denied(r->core, r->user, "/vms", number) || access_is_denied(r->core, r->user, "/vms", NULL)))
-                return true;
+        if (right == DISK_RIGHT_GRANTED && access_may(r->core, r->user, PRIV_DATASTORE_AUDIT, "/storage", storage)) {
+                /* NoAccess on the VMID in the disk's name still counts, unless it is only inherited. */
+                if (!access_is_denied(r->core, r->user, "/vms", number) ||
+                    access_is_denied(r->core, r->user, "/vms", NULL))
+                        return true;
+        }
         return access_may_see_volume(r->core, r->user, storage, content_to_string(content), vmid);
 }
 
@@ -78,9 +80,16 @@ static bool shows_storage(const Request *r, json_object *row)
         return access_may(r->core, r->user, PRIV_SEE_STORAGE, "/storage", json_get_string(row, "storage"));
 }
 
+const char *row_get_volid(json_object *row)
+{
+        const char *volid = json_get_string(row, "volid");
+
+        return volid ? volid : json_get_string(row, "volume");
+}
+
 static bool shows_volume(const Request *r, json_object *row)
 {
-        return volid_is_visible(r, json_get_string(row, "volid") ?: json_get_string(row, "volume"));
+        return volid_is_visible(r, row_get_volid(row));
 }
 
 static bool sees_all_volumes(const Request *r)
@@ -112,7 +121,10 @@ static bool shows_problem(const Request *r, json_object *row)
         return !json_get(row, "storage") || shows_storage(r, row);
 }
 
-/* Everybody is affected by these, and learns of them from refusals anyway. */
+/*
+ * Whether a user who is no auditor sees the problem. The listed problems affect everybody, who would learn of them from
+ * refusals anyway.
+ */
 static bool shows_common_problem(const Request *r, json_object *row)
 {
         static const char *const codes[] = { "NO_QUORUM",        "NODE_OFFLINE", "NODE_FENCED", "NODE_STILL_FENCED",
@@ -124,7 +136,7 @@ static bool shows_common_problem(const Request *r, json_object *row)
         return json_get(row, "storage") && shows_storage(r, row);
 }
 
-/* The same problem, without the guest or the other storage that its summary names. */
+/* Returns a copy of the problem without the guest or the other storage that its summary names. */
 static json_object *hide_names(json_object *row)
 {
         const char *storage = json_get_string(row, "storage"), *member = json_get_string(row, "member");

@@ -7,20 +7,23 @@
 #include "access/access.h"
 #include "api/disk-owners.h"
 #include "api/visible.h"
+#include "base/try.h"
 
-/* A refusal names the least that would be enough. vmid 0: no privilege on a guest is. */
+/*
+ * Requires privileges on the storage and on the volume's guest. A refusal names the least that would be enough. A
+ * volume with the VMID 0 needs Datastore.Allocate.
+ */
 static int require_owner(const Request *r, Privileges on_storage, uint32_t vmid, Privileges on_guest,
                          struct storaged_error *err)
 {
         const char *storage = request_get(r, "storage");
         char guest[16];
-        int n;
 
         if (vmid == 0 || access_may(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage))
                 return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", storage, err);
         (void) snprintf(guest, sizeof(guest), "%u", vmid);
-        n = access_require(r->core, r->user, on_storage, "/storage", storage, err);
-        return n < 0 ? n : access_require(r->core, r->user, on_guest, "/vms", guest, err);
+        TRY(access_require(r->core, r->user, on_storage, "/storage", storage, err));
+        return access_require(r->core, r->user, on_guest, "/vms", guest, err);
 }
 
 static int require_backups(const Request *r, uint32_t vmid, struct storaged_error *err)

@@ -12,12 +12,13 @@
 #include "base/log.h"
 #include "base/try.h"
 #include "cluster/membership.h"
+#include "wire/json-literal.h"
 
 typedef struct Outcome {
         char user[LOGIN_ID_SIZE];
         json_object *challenge; /* set if the second factor is still missing */
         bool is_renewal;
-        int64_t since; /* login_get_valid_since() */
+        int64_t since; /* the time from which the user's tickets are valid */
 } Outcome;
 
 static void outcome_deinit(Outcome *o)
@@ -57,7 +58,7 @@ const User *login_find_user(Core *c, const UserConfig *u, const char *userid, st
 
 static int check_user(Core *c, char *user, struct storaged_error *err)
 {
-        struct storaged_error storage_aliases = STORAGED_ERROR_INIT;
+        struct storaged_error ambiguity = STORAGED_ERROR_INIT;
         json_object *realm;
         const char *obstacle;
         const User *found;
@@ -67,16 +68,19 @@ static int check_user(Core *c, char *user, struct storaged_error *err)
         realm = realm_find(c, user_id_get_realm(user), err);
         if (!realm || access_check_known(c, err) < 0)
                 return err->code == -ENOENT ? -EKEYREJECTED : err->code;
-        found = login_find_user(c, access_get_users(c), user, &storage_aliases);
-        if (storage_aliases.code < 0)
-                return error_set(err, -EKEYREJECTED, "%s", storage_aliases.text);
+        found = login_find_user(c, access_get_users(c), user, &ambiguity);
+        if (ambiguity.code < 0)
+                return error_set(err, -EKEYREJECTED, "%s", ambiguity.text);
         if (found)
-                (void) strcpy(user, found->record.id); /* its spelling in user.cfg, which differs only in case */
+                (void) strcpy(user, found->record.id); /* use the spelling in user.cfg, which differs only in case */
         obstacle = rights_get_obstacle(access_get_users(c), user, time(NULL));
         return obstacle ? error_set(err, -EKEYREJECTED, "the user %s", obstacle) : 0;
 }
 
-/* -EBADMSG: the password is not a ticket. An expired one must not reach the realm, which may lock the account. */
+/*
+ * Accepts a valid ticket in place of a password. Returns -EBADMSG if the text is no ticket. An expired ticket must not
+ * reach the realm as a password, because the realm may lock the account.
+ */
 static int renew(Core *c, const char *ticket, Outcome *o, struct storaged_error *err)
 {
         KeyRing ring = login_get_keys(c);
@@ -153,26 +157,45 @@ static int add_ticket(Core *c, const Outcome *o, json_object *answer)
 
 static json_object *make_answer(Core *c, const Outcome *o, bool has_ticket)
 {
-        AUTO_JSON *answer = json_object_new_object();
-        int r = json_add_string(answer, "username", o->user);
+        AUTO_JSON *answer = JSON_OBJECT(J_STRING("username", o->user));
 
-        if (r >= 0 && has_ticket)
-                r = add_ticket(c, o, answer);
-        if (r >= 0)
-                r = o->challenge ? json_add_int(answer, "NeedTFA", 1)
-                                 : json_add_new(answer, "cap", access_get_capabilities(c, o->user));
-        if (r >= 0 && !o->challenge && membership_is_cluster(c->members) &&
-            access_may(c, o->user, PRIV_SYS_AUDIT, "/", NULL))
-                r = json_add_string(answer, "clustername", membership_get_name(c->members));
-        return r < 0 ? NULL : TAKE(answer);
+        if (has_ticket && add_ticket(c, o, answer) < 0)
+                return NULL;
+        if (o->challenge) {
+                JSON_SET(answer, J_INT("NeedTFA", 1));
+                return TAKE(answer);
+        }
+        if (json_add_new(answer, "cap", access_get_capabilities(c, o->user)) < 0)
+                return NULL;
+        if (membership_is_cluster(c->members) && access_may(c, o->user, PRIV_SYS_AUDIT, "/", NULL))
+                JSON_SET(answer, J_STRING("clustername", membership_get_name(c->members)));
+        return TAKE(answer);
 }
 
-/* The user may have been replaced while the proof was checked. Nothing may wait between this and the signature. */
+/*
+ * Checks that the user was not replaced while the credentials were verified. Nothing may wait between this check and
+ * the signing of the ticket.
+ */
 static int check_same_user(Core *c, Outcome *o, struct storaged_error *err)
 {
         cluster_files_expire(c);
         TRY(check_user(c, o->user, err));
         return login_check_session(c, o->user, o->since, err);
+}
+
+/* Runs all checks of a login, and prepares the signing of its ticket. */
+static int verify_attempt(Job *j, const LoginAttempt *a, Outcome *o, struct storaged_error *err)
+{
+        Core *c = job_get_core(j);
+
+        TRY(check_user(c, o->user, err));
+        TRY(login_get_valid_since(c, o->user, &o->since, err));
+        TRY(prove(j, a, o, err));
+        if (a->path)
+                TRY(check_privileges(c, a, o, err));
+        job_login_prepare_key(j);
+        job_login_store_sessions(j);
+        return check_same_user(c, o, err);
 }
 
 int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_error *err)
@@ -185,18 +208,7 @@ int job_login(Job *j, const LoginAttempt *a, json_object **ret, struct storaged_
 
         (void) snprintf(o.user, sizeof(o.user), "%s%s%s", a->username, adds_realm ? "@" : "",
                         adds_realm ? a->realm : "");
-        r = check_user(c, o.user, err);
-        if (r >= 0)
-                r = login_get_valid_since(c, o.user, &o.since, err);
-        if (r >= 0)
-                r = prove(j, a, &o, err);
-        if (r >= 0 && a->path)
-                r = check_privileges(c, a, &o, err);
-        if (r >= 0) {
-                job_login_prepare_key(j);
-                job_login_store_sessions(j);
-                r = check_same_user(c, &o, err);
-        }
+        r = verify_attempt(j, a, &o, err);
         if (r < 0)
                 return refuse(r, a->address, o.user, err);
         *ret = make_answer(c, &o, !a->path);

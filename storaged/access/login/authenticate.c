@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Checks the ticket or API token of a request. The daemon keeps no sessions, so users who are logged in cost no memory.
+/*
+ * Checks the ticket or API token of a request. The daemon keeps no sessions, so users who are logged in cost no memory.
  */
 #include <time.h>
 
@@ -23,7 +24,10 @@ static int check_ticket(Core *c, const LoginHeaders *h, Slice ticket, char *user
                 ticket = (Slice) { decoded, strlen(decoded) };
                 r = signed_check_ticket(&ring, ticket, now, user, LOGIN_ID_SIZE);
         }
-        /* npm's proxmox-api logs in again only after this phrase. Not logged: fail2ban would ban an old browser tab. */
+        /*
+         * The client proxmox-api logs in again only after exactly this message. The failure is not logged, because
+         * fail2ban would ban an old browser tab.
+         */
         if (r < 0 || access_check_caller(c, user, err) < 0 ||
             login_check_session(c, user, signed_get_time(SIGNED_TICKET, ticket), err) < 0)
                 return error_set(err, -EKEYREJECTED, "permission denied - invalid PVE ticket");
@@ -43,7 +47,7 @@ static int check_secret(Core *c, Slice token, char *id, struct storaged_error *e
         if (secret)
                 *secret++ = '\0';
         if (!secret || token.len >= LOGIN_ID_SIZE || !token_id_get_name(id)) {
-                id[0] = '\0'; /* it may contain the secret, which must not be logged */
+                id[0] = '\0'; /* the text may contain the secret, which must not be logged */
                 return error_set(err, -EKEYREJECTED, "the token is not of the form USER@REALM!NAME=SECRET");
         }
         if (!secrets)

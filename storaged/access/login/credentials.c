@@ -3,7 +3,10 @@
 
 #include "base/str.h"
 
-/* In "NAME=VALUE; NAME=VALUE". A blank may stand for the equals sign, as in other authorization schemes. */
+/*
+ * Finds a value in a header of the form "NAME=VALUE; NAME=VALUE". A blank may stand for the equals sign, as in other
+ * authorization schemes.
+ */
 static bool find_value(const char *header, const char *name, Slice *ret)
 {
         for (const char *p = header; p; p = strchr(p, ';')) {

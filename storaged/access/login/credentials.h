@@ -9,5 +9,8 @@ typedef enum CredentialsKind {
         CREDENTIALS_TOKEN, /* USER@REALM!NAME=SECRET */
 } CredentialsKind;
 
-/* Either header may be NULL. *ret points into one of them, and may be percent-encoded. */
+/*
+ * Finds the credentials in the two headers, either of which may be NULL. *ret points into a header, and may be
+ * percent-encoded.
+ */
 CredentialsKind credentials_find(const char *cookie, const char *authorization, Slice *ret);

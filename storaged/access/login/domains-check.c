@@ -8,9 +8,11 @@
 #include <ctype.h>
 
 #include "access/names.h"
+#include "base/alloc.h"
 #include "base/parse.h"
 #include "base/try.h"
 #include "wire/config/section.h"
+#include "wire/json-literal.h"
 
 #define BLANKS " \t"
 #define WORD_SIZE 32
@@ -75,7 +77,7 @@ static bool has_word(const char *list, const char *wanted)
         return false;
 }
 
-/* NULL, or what to use instead. */
+/* Returns NULL if the value is valid for the key, and else a description of the valid values. */
 static const char *check_value(const char *key, const char *value)
 {
         uint64_t port;
@@ -137,7 +139,7 @@ static int check_section(const Check *c, const Section *s)
         return 0;
 }
 
-/* The same, but for one letter that is missing, added, replaced, or swapped with the next. */
+/* Whether two words differ at most by one letter that is missing, added, replaced, or swapped with the next. */
 static bool is_similar(const char *a, const char *b)
 {
         while (*a && *a == *b)
@@ -167,7 +169,7 @@ static bool lacks_protection(json_object *realm, const char *line)
         return false;
 }
 
-/* A line belongs to the last realm above it, also after an empty line. */
+/* Finds the realms with a mistyped protection. A line belongs to the last realm above it, also after an empty line. */
 static int find_unprotected(const Check *c)
 {
         const Section *s = c->file.sections, *end = s ? s + c->file.n_sections : NULL;
@@ -175,10 +177,8 @@ static int find_unprotected(const Check *c)
 
         for (unsigned n = 1; n <= c->text.n_lines; n++) {
                 const TextLine *line = &c->text.lines[n - 1];
-                AUTO(freep) char *copy = strndup(line->s, line->len);
+                AUTO(freep) char *copy = xstrndup(line->s, line->len);
 
-                if (!copy)
-                        return -ENOMEM;
                 if (s < end && s->line == n && is_realm(s++)) {
                         realm = s[-1].id;
                 } else if (realm && !json_get(c->unprotected, realm) &&
@@ -194,26 +194,22 @@ static int find_unprotected(const Check *c)
 
 int domains_check(const char *text, json_object *realms, IgnoredLines *ignored, json_object **ret_unprotected)
 {
-        AUTO(check_deinit) Check c = { .realms = realms, .unprotected = json_object_new_object(), .ignored = ignored };
+        AUTO(check_deinit) Check c = { .realms = realms, .unprotected = json_empty_object(), .ignored = ignored };
         AUTO(textfile_deinit) TextFile exact = TEXTFILE_INIT;
-        int r = c.unprotected ? textfile_read(text, strlen(text), TEXTFILE_TRIM, &c.text) : -ENOMEM;
 
-        if (r >= 0)
-                r = textfile_read(text, strlen(text), 0, &exact); /* as domains_parse() reads it */
-        if (r >= 0)
-                r = section_file_parse(&exact, &c.file);
-        for (size_t i = 0; r >= 0 && i < c.file.n_warnings; i++) {
+        TRY(textfile_read(text, strlen(text), TEXTFILE_TRIM, &c.text));
+        TRY(textfile_read(text, strlen(text), 0, &exact)); /* untrimmed, as domains_parse() reads the file */
+        TRY(section_file_parse(&exact, &c.file));
+        for (size_t i = 0; i < c.file.n_warnings; i++) {
                 const SectionWarning *w = &c.file.warnings[i];
                 bool is_secret = strcasestr(w->text, "key") || strcasestr(w->text, "password");
 
-                r = ignored_add(ignored, w->line, "%s",
-                                is_secret ? "expected 'type: name' after an empty line, or an indented key" : w->text);
+                TRY(ignored_add(ignored, w->line, "%s",
+                                is_secret ? "expected 'type: name' after an empty line, or an indented key" : w->text));
         }
-        for (size_t i = 0; r >= 0 && i < c.file.n_sections; i++)
-                r = check_section(&c, &c.file.sections[i]);
-        if (r >= 0)
-                r = find_unprotected(&c);
-        if (r >= 0)
-                *ret_unprotected = TAKE(c.unprotected);
-        return r;
+        for (size_t i = 0; i < c.file.n_sections; i++)
+                TRY(check_section(&c, &c.file.sections[i]));
+        TRY(find_unprotected(&c));
+        *ret_unprotected = TAKE(c.unprotected);
+        return 0;
 }

@@ -20,7 +20,8 @@ static int add_section(json_object *realms, const Section *s)
                 AUTO(freep) char *decoded = NULL;
 
                 if (str_eq(p->key, "comment"))
-                        (void) http_decode(p->value, strlen(p->value), false, &decoded); /* or show it as it is */
+                        /* an invalid encoding is shown as it is */
+                        (void) http_decode(p->value, strlen(p->value), false, &decoded);
                 if (!json_get(realm, p->key))
                         JSON_SET(realm, J_STRING(p->key, decoded ?: p->value));
         }
@@ -71,6 +72,13 @@ int domains_decode(const char *bytes, size_t len, char **ret)
         return *ret ? 0 : -ENOMEM;
 }
 
+static bool needs_encoding(const char *key, unsigned char c)
+{
+        const bool is_special_in_comment = c > '~' || c == ':' || c == '%';
+
+        return c < ' ' || (str_eq(key, "comment") && is_special_in_comment);
+}
+
 static void set_pairs(SectionEdit *e, const Section *s, json_object *changes, StrBuf *ret)
 {
         json_object_object_foreach (changes, key, value) {
@@ -79,7 +87,7 @@ static void set_pairs(SectionEdit *e, const Section *s, json_object *changes, St
                         continue;
                 strbuf_addf(ret, "\t%s ", key);
                 for (const unsigned char *p = (const unsigned char *) json_object_get_string(value); *p; p++)
-                        if (*p < ' ' || (str_eq(key, "comment") && (*p > '~' || *p == ':' || *p == '%')))
+                        if (needs_encoding(key, *p))
                                 strbuf_addf(ret, "%%%02X", *p);
                         else
                                 strbuf_addc(ret, (char) *p);

@@ -4,9 +4,14 @@
 #include "base/ignored.h"
 #include "wire/json.h"
 
-/* The file's bytes as the text that the other functions take. -EBADMSG: it has a NUL character. */
+/*
+ * Decodes the file's bytes to the text that the other functions take. Returns -EBADMSG if the file has a NUL character.
+ */
 int domains_decode(const char *bytes, size_t len, char **ret);
-/* {REALM: {"type": …, KEY: VALUE}}, with all values as strings. The realms pam and pve are always there. */
+/*
+ * Parses the file into {REALM: {"type": …, KEY: VALUE}}, with all values as strings. The realms pam and pve are always
+ * there.
+ */
 int domains_parse(const char *text, json_object **ret);
 /*
  * domains-check.c: finds the lines that have no effect. `realms` is the result of domains_parse(). *ret_unprotected is
@@ -18,7 +23,7 @@ int domains_set(const char *text, const char *realm, const char *type, json_obje
 int domains_remove(const char *text, const char *realm, StrBuf *ret);
 
 bool domain_is_type(json_object *realm, const char *type);
-/* LDAP or Active Directory. */
+/* Whether the realm is an LDAP or Active Directory server. */
 bool domain_is_directory(json_object *realm);
 bool domain_get_flag(json_object *realm, const char *key, bool dflt);
 static inline bool domain_ignores_case(json_object *realm)

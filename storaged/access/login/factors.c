@@ -37,7 +37,7 @@ bool factors_is_old_format(const char *text)
         return first_character(text) && first_character(text) != '{';
 }
 
-/* USERID:TYPE:DATA */
+/* Parses the format of Proxmox VE 6, whose lines are USERID:TYPE:DATA. */
 static int parse_old_format(const char *text, json_object *users)
 {
         AUTO(strlist_deinit) StrList lines = STRLIST_INIT;
@@ -97,33 +97,35 @@ bool factors_are_required(json_object *factors)
         return false;
 }
 
-/* "entry" is the URI until its first use, then {"totp": URI, "last-count": period}. NULL if it is disabled. */
+/*
+ * Returns the URI of a TOTP key, or NULL if the key is disabled. "entry" is the URI until its first use, and then
+ * {"totp": URI, "last-count": period}.
+ */
 static const char *get_uri(json_object *entry)
 {
         if (!is_enabled(entry))
                 return NULL;
-        return json_get_string(entry, "entry") ?: json_get_string(json_get(entry, "entry"), "totp");
+        if (json_get_string(entry, "entry"))
+                return json_get_string(entry, "entry");
+        return json_get_string(json_get(entry, "entry"), "totp");
 }
 
 int factors_get_challenge(json_object *factors, json_object **ret)
 {
-        AUTO_JSON *challenge = json_object_new_object();
-        AUTO_JSON *unused = json_object_new_array();
+        AUTO_JSON *challenge = json_empty_object();
+        AUTO_JSON *unused = json_array();
         const json_object *totps = json_get(factors, "totp"),
                           *keys = json_get(json_get(factors, "recovery"), "entries");
-        int r = challenge && unused ? 0 : -ENOMEM;
         Totp totp;
 
-        for (size_t i = 0; r >= 0 && i < count(totps); i++)
+        for (size_t i = 0; i < count(totps); i++)
                 if (totp_parse(get_uri(json_object_array_get_idx(totps, i)), &totp) >= 0)
-                        r = json_add_new(challenge, "totp", json_object_new_boolean(true));
-        for (size_t i = 0; r >= 0 && i < count(keys); i++)
+                        TRY(json_add_new(challenge, "totp", json_object_new_boolean(true)));
+        for (size_t i = 0; i < count(keys); i++)
                 if (json_object_array_get_idx(keys, i))
-                        r = json_push(unused, json_object_new_uint64(i));
-        if (r >= 0 && count(unused) > 0)
-                r = json_add(challenge, "recovery", TAKE(unused));
-        if (r < 0)
-                return r;
+                        json_array_append(unused, json_object_new_uint64(i));
+        if (count(unused) > 0)
+                JSON_SET(challenge, J_VALUE("recovery", TAKE(unused)));
         if (json_object_object_length(challenge) == 0)
                 return -ENOKEY;
         *ret = TAKE(challenge);
@@ -134,16 +136,14 @@ static int mark_used(json_object *entry, json_object *used, int64_t period)
 {
         json_object *old = json_get(entry, "entry");
         AUTO_JSON *state = is_object(old) ? json_object_get(old) : json_object_new_object();
-        int r;
 
         if (period <= json_get_int(state, "last-count", -1) || period <= json_get_int(used, get_uri(entry), -1))
                 return -EALREADY;
-        r = json_add_int(used, get_uri(entry), period);
-        if (r >= 0 && state != old)
-                r = json_add_string(state, "totp", get_uri(entry));
-        if (r >= 0)
-                r = json_add_int(state, "last-count", period);
-        return r < 0 ? r : json_add(entry, "entry", TAKE(state));
+        TRY(json_add_int(used, get_uri(entry), period));
+        if (state != old)
+                TRY(json_add_string(state, "totp", get_uri(entry)));
+        TRY(json_add_int(state, "last-count", period));
+        return json_add(entry, "entry", TAKE(state));
 }
 
 int factors_use_totp(json_object *factors, json_object *used, const char *code, int64_t now)
@@ -215,7 +215,7 @@ json_object *factors_list(json_object *factors)
         return TAKE(rows);
 }
 
-/* The type of the entry, or NULL. */
+/* Finds the factor with that id. Returns its type and stores its index, or returns NULL. */
 static const char *locate(json_object *factors, const char *id, size_t *ret_index)
 {
         if (!factors)

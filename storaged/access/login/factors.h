@@ -11,9 +11,14 @@
 #define FACTORS_TOTP_LOCKED "totp-locked"
 #define FACTORS_LOCKED_UNTIL "tfa-locked-until"
 
-/* -EBADMSG: it is damaged. Users in a file with the lines of Proxmox VE 6 get a factor that can't be checked. */
+/*
+ * Parses tfa.cfg; returns -EBADMSG if it is damaged. In a file with the old format of Proxmox VE 6, each user gets a
+ * factor that can't be checked.
+ */
 int factors_parse(const char *text, json_object **ret);
-/* Such a file must not be replaced by what factors_parse() made of it. */
+/*
+ * Whether the file has the format of Proxmox VE 6. Such a file must not be replaced by what factors_parse() made of it.
+ */
 bool factors_is_old_format(const char *text);
 
 /* Whether the user has an enabled factor of any type, even an unknown one. */
@@ -22,18 +27,21 @@ bool factors_are_required(json_object *factors);
 int factors_get_challenge(json_object *factors, json_object **ret);
 
 /*
- * These mark the code as used. -EKEYREJECTED: it is wrong; -EALREADY: it was used before. `used` has the last period
- * of each TOTP key as this node knows it, in case tfa.cfg can't be written.
+ * Check a code or recovery key, and record it as used. They return -EKEYREJECTED if it is wrong, and -EALREADY if it
+ * was used before. `used` has the last period of each TOTP key as this node knows it, in case tfa.cfg can't be written.
  */
 int factors_use_totp(json_object *factors, json_object *used, const char *code, int64_t now);
 int factors_use_recovery(json_object *factors, const char *key);
 
-/* [{"type", "id", "created", "enable", "description"}], without secrets. NULL if out of memory. */
+/*
+ * Lists the factors without their secrets: [{"type", "id", "created", "enable", "description"}]. Returns NULL if memory
+ * is short.
+ */
 json_object *factors_list(json_object *factors);
-/* Borrowed; NULL if there is no such entry. The recovery keys are not an entry. */
+/* Finds a factor by its id, or returns NULL. The result is borrowed. The recovery keys can't be found this way. */
 json_object *factors_find(json_object *factors, const char *id);
-/* False if there is no such factor. */
+/* Removes a factor. Returns false if there is no such factor. */
 bool factors_remove(json_object *factors, const char *id);
 int factors_add_totp(json_object *factors, const char *id, const char *uri, const char *description, int64_t now);
-/* *ret_keys: an array of the keys, of which only hashes are stored. */
+/* Creates recovery keys, and returns them as an array in *ret_keys. Only their hashes are stored. */
 int factors_add_recovery(json_object *factors, int64_t now, json_object **ret_keys);

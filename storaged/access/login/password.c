@@ -53,7 +53,7 @@ Slice login_find_hash(const SecretIndex *shadow, const char *userid)
         return secret_index_find(shadow, name);
 }
 
-/* Without the realm. The caller frees it. */
+/* Returns the user's name without the realm. The caller frees it. */
 static char *name_of(const char *userid)
 {
         return strndup(userid, (size_t) (user_id_get_realm(userid) - 1 - userid));
@@ -119,7 +119,7 @@ int job_check_password(Job *j, const char *userid, const char *password, const c
 typedef struct Change {
         SecretFormat format;
         const char *name, *secret;
-        bool is_all_tokens; /* of the user `name` */
+        bool is_all_tokens; /* remove all tokens of the user `name` */
 } Change;
 
 static int edit_secret(Job *j, const char *text, size_t len, void *data, StrBuf *to, struct storaged_error *err)
@@ -172,24 +172,22 @@ int job_login_set_password(Job *j, const char *userid, const char *password, str
         VerifierCall call = { .op = is_ours ? "hash-make" : "pam-change", .realm = realm, .is_hash = is_ours };
         AUTO_JSON *args = NULL;
         AUTO_JSON *hash = NULL;
-        int r = login_check_new_password(c, userid, password, err);
 
-        if (r >= 0)
-                r = make_args(c, userid, password, &args, err);
+        TRY(login_check_new_password(c, userid, password, err));
+        TRY(make_args(c, userid, password, &args, err));
         call.args = args;
-        if (r >= 0)
-                r = job_verify(j, c->login->verifiers, &call, &hash, err);
-        return r >= 0 && is_ours ? store_hash(j, userid, json_object_get_string(hash), err) : r;
+        TRY(job_verify(j, c->login->verifiers, &call, &hash, err));
+        return is_ours ? store_hash(j, userid, json_object_get_string(hash), err) : 0;
 }
 
 int job_login_forget_user(Job *j, const char *userid, struct storaged_error *err)
 {
         Change tokens = { SECRET_TOKEN, userid, .is_all_tokens = true };
-        int r = job_edit_file(j, &login_token_file, edit_secret, &tokens, err);
 
-        if (r >= 0 && str_eq(user_id_get_realm(userid), "pve"))
-                r = store_hash(j, userid, NULL, err);
-        return r < 0 ? r : job_tfa_forget(j, userid, err);
+        TRY(job_edit_file(j, &login_token_file, edit_secret, &tokens, err));
+        if (str_eq(user_id_get_realm(userid), "pve"))
+                TRY(store_hash(j, userid, NULL, err));
+        return job_tfa_forget(j, userid, err);
 }
 
 int job_login_new_token(Job *j, const char *tokenid, char ret[static LOGIN_SECRET_SIZE], struct storaged_error *err)

@@ -52,7 +52,10 @@ static bool is_foreign_group(const Job *j, const Sync *s, const char *id)
         return false;
 }
 
-/* The spelling that user.cfg has, or will have, for a name. The first one counts. Borrowed; NULL: out of memory. */
+/*
+ * Returns the spelling that user.cfg has, or will have, for a name; the first spelling that was seen counts. The result
+ * is borrowed, or NULL if memory is short.
+ */
 static const char *spell(const Sync *s, const char *name)
 {
         AUTO(freep) char *key = NULL;
@@ -67,7 +70,10 @@ static const char *spell(const Sync *s, const char *name)
         return json_get_string(s->spellings, key);
 }
 
-/* If the directory has a name in another case than user.cfg, it is that user: a second one would lock both out. */
+/*
+ * Renames the directory's users to their spelling in user.cfg. A second user whose name differs only in case would lock
+ * both out.
+ */
 static int adopt_spellings(const UserConfig *u, Sync *s)
 {
         AUTO_JSON *users = json_object_new_object();
@@ -100,7 +106,10 @@ static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_g
                 const char *id = ((const Record *) records->items[i])->id, *kind = is_group ? "group" : "user";
                 AUTO(freep) char *name = name_in_realm(id, is_group ? '-' : '@', s->realm);
 
-                if (!name || json_get(found, is_group ? name : spell(s, name) ?: name) || (is_group && is_foreign_group(j, s, id)))
+                if (!name)
+                        continue;
+                const char *spelling = is_group ? name : spell(s, name);
+                if (json_get(found, spelling ?: name) || (is_group && is_foreign_group(j, s, id)))
                         continue;
                 strlist_append(&vanished, id);
                 job_log(j, "%s '%s' has vanished: %s it, %s its ACLs", kind, id,
@@ -113,12 +122,20 @@ static int remove_vanished(const Job *j, UserConfig *u, const Sync *s, bool is_g
         return 0;
 }
 
+/* Whether user.cfg can store the value in a field. A plain field has no encoding for a colon. */
+static bool is_storable(const char *value, bool is_plain)
+{
+        if (is_plain && strchr(value, ':'))
+                return false;
+        return strlen(value) <= 2048 && !str_has_control(value);
+}
+
 static int set_fields(User *user, json_object *fields, const Sync *s)
 {
         const struct {
                 const char *name;
                 char **text;
-                bool is_plain; /* user.cfg has no encoding for it */
+                bool is_plain; /* user.cfg stores this field without encoding */
         } texts[] = {
                 { "firstname", &user->firstname },    { "lastname", &user->lastname },
                 { "comment", &user->record.comment }, { "email", &user->email, true },
@@ -130,8 +147,7 @@ static int set_fields(User *user, json_object *fields, const Sync *s)
                 const char *value = json_get_string(fields, texts[i].name);
                 bool is_tfa_mark = texts[i].text == &user->keys && str_eq(user->keys, "x");
 
-                if (value &&
-                    (strlen(value) > 2048 || str_has_control(value) || (texts[i].is_plain && strchr(value, ':'))))
+                if (value && !is_storable(value, texts[i].is_plain))
                         continue;
                 if (value || (s->removes_properties && !is_tfa_mark))
                         r = record_set_text(texts[i].text, value);
@@ -223,7 +239,9 @@ static int edit(Job *j, UserConfig *u, void *data, struct storaged_error *err)
 
         if (domain_ignores_case(realm_find(job_get_core(j), s->realm, NULL)) && adopt_spellings(u, s) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
-        if ((s->has_users && sync_all(j, u, s, false) < 0) || (s->has_groups && sync_all(j, u, s, true) < 0))
+        if (s->has_users && sync_all(j, u, s, false) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (s->has_groups && sync_all(j, u, s, true) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return 0;
 }
@@ -265,7 +283,9 @@ static int run(Job *j, void *data, json_object **ret, struct storaged_error *err
 static const char *get_option(json_object *options, json_object *realm, const char *name,
                               char buf[static DOMAIN_PART_SIZE])
 {
-        return json_get_string(options, name) ?: domain_get_part(realm, "sync-defaults-options", name, buf);
+        const char *given = json_get_string(options, name);
+
+        return given ? given : domain_get_part(realm, "sync-defaults-options", name, buf);
 }
 
 static bool get_flag(json_object *options, json_object *realm, const char *name, bool value)

@@ -10,6 +10,7 @@
 #include "base/alloc.h"
 #include "base/digest.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 
 typedef struct Realms {
         json_object *all, *unprotected;
@@ -99,12 +100,8 @@ const char *login_get_realm_type(Core *c, const char *realm)
 
 json_object *realm_make_args(const Core *c, const char *name, json_object *realm)
 {
-        AUTO_JSON *args = json_object_new_object();
-
-        if (json_add(args, "config", json_object_get(realm)) < 0 || json_add_string(args, "realm", name) < 0 ||
-            json_add_string(args, "root", c->paths.root) < 0 || json_add_string(args, "priv", c->paths.priv) < 0)
-                return NULL;
-        return TAKE(args);
+        return JSON_OBJECT(J_VALUE("config", json_object_get(realm)), J_STRING("realm", name),
+                           J_STRING("root", c->paths.root), J_STRING("priv", c->paths.priv));
 }
 
 /* --- changes */
@@ -157,21 +154,23 @@ static int check_forms(json_object *options, struct storaged_error *err)
         return 0;
 }
 
-/* `realm` is the result of the change. */
+/* Checks that the changed options fit the realm's type. `realm` is the result of the change. */
 static int check_options(json_object *realm, const RealmChange *change, struct storaged_error *err)
 {
-        static const char *const of_ldap[] = { "server1", "base_dn", "user_attr", NULL }, *const of_ad[] = { "server1",
-                                                                                                             "domain",
-                                                                                                             NULL };
+        static const char *const of_ldap[] = { "server1", "base_dn", "user_attr", NULL };
+        static const char *const of_ad[] = { "server1", "domain", NULL };
         const char *type = json_get_string(realm, "type");
         bool is_directory = domain_is_directory(realm), is_ad = str_eq(type, "ad");
 
         json_object_object_foreach (change->options, key, value) {
                 bool is_common = str_eq(key, "comment") || str_eq(key, "default") || str_eq(key, "tfa");
+                bool fits_directory = is_directory && (is_ad || !str_eq(key, "domain"));
 
-                if (value && !is_common && (!is_directory || (str_eq(key, "domain") && !is_ad)))
+                if (value && !is_common && !fits_directory)
                         return error_set_param(err, -EINVAL, key, "a realm of type '%s' has no such option", type);
-                /* It would be read back as a plain space. Comments are percent-encoded. */
+                /*
+                 * A no-break space would be read back as a plain space, except in a comment, which is percent-encoded.
+                 */
                 if (value && !str_eq(key, "comment") && strstr(json_object_get_string(value), "\u00a0"))
                         return error_set_param(err, -EINVAL, key,
                                                "invalid value '%s': replace its no-break space with a plain one",
@@ -195,11 +194,15 @@ static int store_password(Core *c, void *data, struct storaged_error *err)
         directory = xasprintf("%s/realm", c->paths.priv);
         path = xasprintf("%s/%s.pw", directory, change->name);
         old_path = xasprintf("%s/ldap/%s.pw", c->paths.priv, change->name);
-        if (change->password && change->password[0])
-                r = fs_mkdir_p(directory, 0700)
-                            ?: fs_write_atomic(path, change->password, strlen(change->password), 0600);
-        else
-                r = fs_unlink(path) ?: fs_unlink(old_path);
+        if (change->password && change->password[0]) {
+                r = fs_mkdir_p(directory, 0700);
+                if (r == 0)
+                        r = fs_write_atomic(path, change->password, strlen(change->password), 0600);
+        } else {
+                r = fs_unlink(path);
+                if (r == 0)
+                        r = fs_unlink(old_path);
+        }
         return r < 0 ? error_set(err, r, "can't change %s: %s", path, fs_strerror(r)) : 0;
 }
 
@@ -208,12 +211,15 @@ static int probe(Job *j, json_object *realm, const RealmChange *change, struct s
         const Core *c = job_get_core(j);
         AUTO_JSON *args = realm_make_args(c, change->name, realm);
 
-        if (!args || json_add_string(args, "bind-password", change->password ?: change->type ? "" : NULL) < 0)
-                return -ENOMEM;
+        if (change->password || change->type) /* a new realm has no stored password */
+                JSON_SET(args, J_STRING("bind-password", change->password ?: ""));
         return job_verify(j, c->login->verifiers, &(VerifierCall) { "ldap-probe", args, change->name }, NULL, err);
 }
 
-/* *ret_text is the caller's, also after an error. */
+/*
+ * Decodes domains.cfg, and checks the digest and the name of the realm. The caller frees *ret_text, also after an
+ * error.
+ */
 static int check_target(const char *bytes, size_t len, const RealmChange *change, char **ret_text,
                         struct storaged_error *err)
 {
@@ -249,7 +255,8 @@ static int check_password_stays(const char *old_text, json_object *realm, const 
                                             "secure",  "verify",  "capath", NULL };
         AUTO_JSON *all = NULL;
 
-        if (change->may_reuse_password || change->password || change->type || !json_get(realm, "bind_dn"))
+        const bool uses_stored_password = !change->password && !change->type && json_get(realm, "bind_dn");
+        if (change->may_reuse_password || !uses_stored_password)
                 return 0;
         if (domains_parse(old_text, &all) < 0)
                 return -ENOMEM;
@@ -269,23 +276,19 @@ static int edit_realm(Job *j, const char *bytes, size_t len, void *data, StrBuf 
         const RealmChange *change = data;
         AUTO_JSON *all = NULL;
         AUTO(freep) char *text = NULL;
-        int r = check_target(bytes, len, change, &text, err);
 
-        /* Only pam and pve exist without a section, and their names are their types. */
-        if (r >= 0)
-                r = domains_set(text, change->name, change->type ?: change->name, change->options, to);
-        if (r >= 0)
-                r = domains_parse(to->data, &all);
-        if (r >= 0)
-                r = check_options(json_get(all, change->name), change, err);
-        if (r >= 0)
-                r = check_password_stays(text, json_get(all, change->name), change, err);
-        if (r >= 0 && change->checks_connection)
-                r = probe(j, json_get(all, change->name), change, err);
+        TRY(check_target(bytes, len, change, &text, err));
+        /* Only the realms pam and pve exist without a section, and their names are their types. */
+        TRY(domains_set(text, change->name, change->type ?: change->name, change->options, to));
+        TRY(domains_parse(to->data, &all));
+        TRY(check_options(json_get(all, change->name), change, err));
+        TRY(check_password_stays(text, json_get(all, change->name), change, err));
+        if (change->checks_connection)
+                TRY(probe(j, json_get(all, change->name), change, err));
         /* A new realm must not inherit the password of a former one. */
-        if (r >= 0 && (change->password || change->type))
-                r = job_in_io_thread(j, store_password, data, err);
-        return r;
+        if (change->password || change->type)
+                return job_in_io_thread(j, store_password, data, err);
+        return 0;
 }
 
 int job_realm_change(Job *j, const RealmChange *change, struct storaged_error *err)

@@ -3,25 +3,29 @@
 /* Realms: looking them up and changing them (realm.c), and copying a directory's users into user.cfg (realm-sync.c). */
 #include "core/job/job.h"
 
-/* These are borrowed from domains.cfg as domains_parse() gives it. NULL with `err`. */
+/*
+ * Return all realms, or one, in the form of domains_parse(). The results are borrowed. On failure they return NULL and
+ * set `err`.
+ */
 json_object *realm_get_all(Core *c, struct storaged_error *err);
 json_object *realm_find(Core *c, const char *name, struct storaged_error *err);
-/* Fails if the realm would work without a protection that was mistyped. Call it before a password is checked or sent.
+/*
+ * Fails if the realm would work without a protection that was mistyped. Call it before a password is checked or sent.
  */
 int realm_check_protected(Core *c, const char *name, struct storaged_error *err);
-/* Of the file, once a realm was found in it. */
+/* The digest of domains.cfg. Valid once a realm was found in that file. */
 const char *realm_get_digest(Core *c);
-/* The arguments that every call of storaged-login has. NULL if out of memory. */
+/* Returns a new object with the arguments that every call of storaged-login has. */
 json_object *realm_make_args(const Core *c, const char *name, json_object *realm);
 
 typedef struct RealmChange {
         const char *name;
-        const char *type;     /* of a new realm; NULL: it exists */
+        const char *type;     /* the type of a new realm; NULL for an existing one */
         json_object *options; /* {KEY: a string, or null to remove it} */
-        const char *password; /* of bind_dn; "" removes it, NULL keeps it */
-        const char *digest;   /* or NULL */
+        const char *password; /* the password of bind_dn; "" removes it, NULL keeps it */
+        const char *digest;   /* the digest that domains.cfg must have, or NULL */
         bool checks_connection;
-        bool may_reuse_password; /* the stored one may go to another server, or over another kind of connection */
+        bool may_reuse_password; /* the stored password may go to another server, or over another kind of connection */
 } RealmChange;
 
 int job_realm_change(Job *j, const RealmChange *change, struct storaged_error *err);

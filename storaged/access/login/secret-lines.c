@@ -39,7 +39,7 @@ Slice secret_lines_find(SecretFormat format, const char *text, const char *name)
         return found;
 }
 
-/* The length of the name; 0: secret_lines_find() never takes this line. */
+/* Returns the length of the line's name, or 0 if the line is malformed. */
 static size_t measure_name(SecretFormat format, const char *line)
 {
         size_t n = strcspn(line, format == SECRET_SHADOW ? BLANKS "\n:" : BLANKS "\n");

@@ -14,12 +14,12 @@ typedef enum SecretFormat {
 
 /* The secret of the last valid line with this name, as in Proxmox VE; its length is 0 if there is none. */
 Slice secret_lines_find(SecretFormat format, const char *text, const char *name);
-/* `secret` NULL removes the name. */
+/* Writes the text with a new secret for the name. If `secret` is NULL, the name is removed. */
 int secret_lines_set(SecretFormat format, const char *text, const char *name, const char *secret, StrBuf *ret);
 /* Removes all tokens of a user from token.cfg. */
 int secret_lines_remove_tokens(const char *text, const char *userid, StrBuf *ret);
 
-/* For many lookups in one text. */
+/* An index of the lines by name, for many lookups in one text. */
 typedef struct SecretIndex {
         SecretFormat format;
         StrMap by_name;
@@ -29,7 +29,7 @@ typedef struct SecretIndex {
 int secret_index_new(SecretFormat format, const char *text, SecretIndex **ret);
 SecretIndex *secret_index_free(SecretIndex *index);
 DEFINE_CLEANUP(SecretIndex *, secret_index_free)
-/* As secret_lines_find(). */
+/* Like secret_lines_find(), but uses the index. */
 Slice secret_index_find(const SecretIndex *index, const char *name);
 /* Finds the lines that are malformed, or replaced by a later one. */
 int secret_lines_check(SecretFormat format, const char *text, IgnoredLines *ignored);

@@ -6,7 +6,10 @@
 #include "access/login/signed.h"
 #include "base/parse.h"
 
-/* Tickets have whole seconds. New ones are dated `since` at the earliest, so those of this second can be told apart. */
+/*
+ * Invalidates all tickets up to and including this second. New tickets are dated `since` at the earliest, so they stay
+ * valid.
+ */
 static void end_sessions(Sessions *s, int64_t now)
 {
         s->since = (s->since > now ? s->since : now) + 1;
@@ -14,7 +17,7 @@ static void end_sessions(Sessions *s, int64_t now)
 
 bool sessions_see_user(Sessions *s, bool is_open, int64_t now)
 {
-        /* Written with a wrong clock: no ticket could be issued until then. */
+        /* A time in the future was written with a wrong clock, and no ticket could be issued until then. */
         bool is_ahead = s->since > now + SIGNED_SKEW_S;
 
         if (s->is_open == is_open && !is_ahead)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Ends the sessions of a user who was deleted or disabled, so that its tickets are worth nothing to a namesake. Proxmox
- * VE would drop a field of ours from user.cfg, and its changes and an editor's must count, too. So a file of our own
- * says how each user with a ticket was last seen, and each node compares that with user.cfg and shadow.cfg. What a node
- * notices is in force there at once, and is stored as soon as possible.
+ * Ends the sessions of a user who was deleted or disabled, so that its tickets are worth nothing to a new user of the
+ * same name. Proxmox VE would drop a field of ours from user.cfg, and changes by Proxmox VE or an editor must count,
+ * too. So a file of our own says how each user with a ticket was last seen, and each node compares that with user.cfg
+ * and shadow.cfg. What a node notices is in force there at once, and is stored as soon as possible.
  */
 #include <time.h>
 
@@ -18,7 +18,10 @@
 
 #define RETRY_USEC (10 * USEC_PER_SEC)
 
-/* If the stored `since` is neither of the two, another node has noticed the same change, and its word counts. */
+/*
+ * A change that this node has noticed but not stored yet. If the stored `since` is neither `base` nor `writing`,
+ * another node has stored the same change, and that version counts.
+ */
 typedef struct Unstored {
         Sessions sessions;
         int64_t base, writing;
@@ -86,7 +89,7 @@ static int merge(Records *unstored, Records *table)
         return 0;
 }
 
-/* Keeps what was noticed while the file was being written. */
+/* Drops the changes that are now stored, and keeps those that were noticed while the file was being written. */
 static void forget_stored(Records *unstored, const Records *table)
 {
         size_t n = 0;
@@ -103,26 +106,32 @@ static void forget_stored(Records *unstored, const Records *table)
         unstored->n = n;
 }
 
-static int store(Job *j, struct storaged_error *err)
+/* Merges this node's changes into the file. The caller holds the file's lock. */
+static int store_locked(Job *j, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(session_table_deinit) Records table = { 0 };
         AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
         Records *unstored = &job_get_core(j)->login->unstored;
         AUTO(freep) char *text = NULL;
+
+        TRY(job_read_file(j, &login_sessions_file, &text, NULL, err));
+        if (session_table_parse(text, &table) < 0 || merge(unstored, &table) < 0 ||
+            session_table_format(&table, time(NULL), &next) < 0)
+                return error_set(err, -ENOMEM, "out of memory");
+        if (!str_eq(text, next.data))
+                TRY(job_write_file(j, &login_sessions_file, lock, next.data, err));
+        (void) cluster_file_refresh(job_get_core(j), &login_sessions_file); /* another node may have written */
+        forget_stored(unstored, &table);
+        return 0;
+}
+
+static int store(Job *j, struct storaged_error *err)
+{
         ClusterLock *lock = NULL;
         int r = job_lock(j, login_sessions_file.lock, false, LOGIN_LOCK_WAIT_USEC, &lock, err);
 
         if (r >= 0)
-                r = job_read_file(j, &login_sessions_file, &text, NULL, err);
-        if (r >= 0 && (session_table_parse(text, &table) < 0 || merge(unstored, &table) < 0 ||
-                       session_table_format(&table, time(NULL), &next) < 0))
-                r = error_set(err, -ENOMEM, "out of memory");
-        if (r >= 0 && !str_eq(text, next.data))
-                r = job_write_file(j, &login_sessions_file, lock, next.data, err);
-        if (r >= 0) {
-                (void) cluster_file_refresh(job_get_core(j), &login_sessions_file); /* another node may have written */
-                forget_stored(unstored, &table);
-        }
+                r = store_locked(j, lock, err);
         (void) cluster_lock_release(lock);
         if (r < 0 && r != -ECANCELED)
                 log_warning("can't store which tickets are valid: %s", err->text);
@@ -148,7 +157,7 @@ static int store_all(Job *j, void *data, struct storaged_error *err)
 static const BackgroundTask sessions_background_task = { "store", "sessions", .run = store_all,
                                                          .retry_first_usec = RETRY_USEC, .retry_max_usec = RETRY_USEC };
 
-/* --- noticing */
+/* --- noticing changes of users */
 
 static int note(Core *c, const Records *table, const char *user, const Sessions *s)
 {
@@ -179,7 +188,10 @@ static bool is_open(const UserConfig *users, const char *user)
         return found && found->is_enabled;
 }
 
-/* `users` and `shadow`: NULL for one that may be out of date. A user without a line gets one. */
+/*
+ * Compares a user with its line in the table, and notes any change. A user without a line gets one. Pass NULL for
+ * `users` or `shadow` if that file may be out of date.
+ */
 static int see(Core *c, const Records *table, const char *user, const UserConfig *users, const SecretIndex *shadow)
 {
         const Sessions *known = find(c, table, user);
@@ -207,7 +219,7 @@ static void see_all(Core *c, const UserConfig *before, const UserConfig *users, 
         for (size_t i = 0; r >= 0 && i < c->login->unstored.n; i++)
                 if (is_current(c->login->unstored.items[i], table))
                         r = see(c, table, ((const Record *) c->login->unstored.items[i])->id, users, shadow);
-        /* A node of 0.2.0 issues tickets without a line. */
+        /* A user may have a ticket without a line in the table, if release 0.2.0 has issued it. */
         for (size_t i = 0; r >= 0 && before && i < before->users.n; i++) {
                 const User *user = before->users.items[i];
 

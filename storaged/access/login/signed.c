@@ -122,7 +122,7 @@ static size_t get_tail_length(SignedKind kind)
 
 int64_t signed_get_time(SignedKind kind, Slice text)
 {
-        return strtoll(text.data + text.len - get_tail_length(kind), NULL, 16); /* the separator ends it */
+        return strtoll(text.data + text.len - get_tail_length(kind), NULL, 16); /* the number ends at the separator */
 }
 
 int signed_check(const KeyRing *ring, SignedKind kind, const char *user, Slice text, int64_t now)
@@ -137,8 +137,10 @@ int signed_check(const KeyRing *ring, SignedKind kind, const char *user, Slice t
         memcpy(time, text.data + text.len - tail, TIME_LEN);
         if (strspn(time, "0123456789ABCDEF") != TIME_LEN)
                 return -EBADMSG;
-        if (!is_signed_by(&ring->current, kind, user, text) && !is_signed_by(&ring->local, kind, user, text) &&
-            !(has_previous && is_signed_by(&ring->previous, kind, user, text)))
+        const bool has_valid_key = is_signed_by(&ring->current, kind, user, text) ||
+                                   is_signed_by(&ring->local, kind, user, text) ||
+                                   (has_previous && is_signed_by(&ring->previous, kind, user, text));
+        if (!has_valid_key)
                 return -EKEYREJECTED;
         age = now - strtoll(time, NULL, 16);
         if (age < -SIGNED_SKEW_S || age > (kind == SIGNED_CHALLENGE ? SIGNED_CHALLENGE_LIFE_S : SIGNED_LIFE_S))

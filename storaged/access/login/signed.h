@@ -24,8 +24,8 @@ typedef struct SigningKey {
 } SigningKey;
 
 typedef struct KeyRing {
-        SigningKey current, previous; /* of the cluster */
-        SigningKey local;             /* of this process; signs while the cluster has no key */
+        SigningKey current, previous; /* the cluster's keys */
+        SigningKey local;             /* this process's key, which signs while the cluster has none */
 } KeyRing;
 
 typedef enum SignedKind {
@@ -37,14 +37,17 @@ typedef enum SignedKind {
 /* Replaces the cluster's keys by those of the key file. */
 void keyring_parse(KeyRing *ring, const char *text);
 bool keyring_is_due(const KeyRing *ring, int64_t now);
-/* The key file with a new key, followed by the current one. */
+/* Writes a new key file: a new key, followed by the current one. */
 int keyring_rotate(const KeyRing *ring, int64_t now, StrBuf *ret);
 
-/* `factors` is JSON, for a challenge only. The caller frees the result; NULL if out of memory. */
+/* Makes a signed text, which the caller frees; or returns NULL. `factors` is JSON, and only for a challenge. */
 char *signed_make(const KeyRing *ring, SignedKind kind, const char *user, const char *factors, int64_t now);
-/* 0; -EBADMSG: it has another form; -EKEYREJECTED: it was not signed for this kind and user; -EKEYEXPIRED. */
+/*
+ * Checks a signed text. Returns -EBADMSG if it has another form, -EKEYREJECTED if it was not signed for this kind and
+ * user, and -EKEYEXPIRED if it has expired.
+ */
 int signed_check(const KeyRing *ring, SignedKind kind, const char *user, Slice text, int64_t now);
-/* The same for a ticket of any user, whose name is stored in ret_user. */
+/* Like signed_check(), for a ticket of any user. Stores the user's name in ret_user. */
 int signed_check_ticket(const KeyRing *ring, Slice text, int64_t now, char *ret_user, size_t size);
-/* When a text was issued, that has passed its check. */
+/* Returns when a signed text was issued. The text must have passed its check. */
 int64_t signed_get_time(SignedKind kind, Slice text);

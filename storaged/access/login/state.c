@@ -139,7 +139,7 @@ void login_log_failure(int code, const char *address, const char *user, const ch
         bool is_rejected = code == -EKEYREJECTED || code == -EKEYEXPIRED || code == -ENOKEY || code == -EALREADY;
         char name[128], why[512];
 
-        /* A stranger chooses the name: it must not look like more fields, or like another line. */
+        /* An unauthenticated caller chooses the name, so it must not look like more fields, or like another line. */
         (void) str_show(user, strlen(user), name, sizeof(name));
         for (char *p = name; (p = strpbrk(p, " =")); p++)
                 *p = '?';

@@ -10,7 +10,7 @@
 #include "access/login/totp.h"
 #include "base/try.h"
 
-#define FACTORS_MAX 32 /* of one user, who must not be able to fill the file */
+#define FACTORS_MAX 32 /* for each user, so that nobody can fill the file */
 
 static int edit_locked(Job *j, const ClusterLock *lock, const char *userid, tfa_edit_fn edit, const void *data,
                        struct storaged_error *err)
@@ -66,7 +66,9 @@ static int mark_user(Job *j, UserConfig *u, void *userid, struct storaged_error 
 
         if (!users)
                 return err->code;
-        if (!user || (user->keys && !str_eq(user->keys, "x") && !str_skip(user->keys, "x!")))
+        if (!user)
+                return 0;
+        if (user->keys && !str_eq(user->keys, "x") && !str_skip(user->keys, "x!"))
                 return 0;
         return record_set_text(&user->keys, json_get(users, userid) ? "x" : NULL);
 }
@@ -76,7 +78,7 @@ static int edit_and_mark(Job *j, const char *userid, tfa_edit_fn edit, const voi
         struct storaged_error ignored = STORAGED_ERROR_INIT;
         int r = job_tfa_edit(j, userid, LOCK_WAIT_BRIEF_USEC, edit, data, err);
 
-        /* The change is in force even without the mark, and new recovery keys must reach their user. */
+        /* Ignore a failure in user.cfg: the factor is in force anyway, and new recovery keys must reach their user. */
         if (r >= 0)
                 (void) job_edit_users(j, mark_user, (void *) userid, &ignored);
         return r;

@@ -18,12 +18,15 @@
 #include "base/log.h"
 #include "base/try.h"
 
-/* The limits of Proxmox VE. */
+/* The limits for wrong second factors, which are the same as in Proxmox VE. */
 #define TOTP_FAILURES_MAX 8
 #define FAILURES_MAX 100
 #define LOCK_S 3600
 
-/* A damaged file has no "users". The last content must not stay in force: it may lack somebody's new factor. */
+/*
+ * Parses tfa.cfg. A damaged file yields an object without "users", which refuses all logins. The previous content must
+ * not stay in force, because it may lack somebody's new factor.
+ */
 static int parse_file(const char *text, size_t len, void **ret)
 {
         json_object *file = NULL;
@@ -134,7 +137,10 @@ static json_object *get_attempts(const Core *c, const char *userid)
         return json_object_get(json_get(c->login->attempts, userid));
 }
 
-/* Starts again at the limit, so that an unlock on another node also counts here. */
+/*
+ * Counts a failure, and returns true at the limit. The counter then starts again, so that an unlock on another node
+ * also works here.
+ */
 static bool count_up(json_object *attempts, const char *counter, int limit)
 {
         int64_t n = (json_get_int(attempts, counter, 0) + 1) % limit;
@@ -212,7 +218,8 @@ int job_tfa_verify(Job *j, const char *userid, const char *text, struct storaged
                 return r;
         }
         r = job_tfa_edit(j, userid, LOGIN_LOCK_WAIT_USEC, use_stored, &response, err);
-        if (r < 0 && (response.key || r == -EALREADY || r == -ECANCELED))
+        const bool may_stay_unstored = !response.key && r != -EALREADY && r != -ECANCELED;
+        if (r < 0 && !may_stay_unstored)
                 return r;
         *err = (struct storaged_error) STORAGED_ERROR_INIT;
         tfa_reset_attempts(c, userid);

@@ -3,28 +3,31 @@
 /* Second factors: checking them at a login (tfa.c), and changing them (tfa-edit.c). */
 #include "core/job/job.h"
 
-/* {USERID: factors} of tfa.cfg (factors.h); borrowed. NULL with `err`: the file can't be read. */
+/* Returns {USERID: factors} of tfa.cfg (factors.h), borrowed. Returns NULL and sets `err` if the file can't be read. */
 json_object *tfa_get_users(Core *c, struct storaged_error *err);
-/* Leaves *ret alone if the password is enough. Fails if the user needs a factor and has none that can be checked. */
+/*
+ * Gets the challenge for the user's second factor, and leaves *ret alone if the password is enough. Fails if the user
+ * needs a factor and has none that can be checked.
+ */
 int tfa_get_challenge(Core *c, const char *userid, json_object **ret, struct storaged_error *err);
-/* `text`: "totp:CODE", CODE or "recovery:KEY". */
+/* Checks a second factor. `text` is "totp:CODE", CODE or "recovery:KEY". */
 int job_tfa_verify(Job *j, const char *userid, const char *text, struct storaged_error *err);
 /* Forgets the failures that this node has counted. */
 void tfa_reset_attempts(const Core *c, const char *userid);
 
 typedef struct TfaChange {
-        const char *id;          /* of the factor to update or remove; NULL removes all */
-        const char *uri, *code;  /* of a new TOTP key; NULL adds recovery keys */
-        const char *description; /* or NULL */
+        const char *id;          /* the factor to update or remove; NULL removes all */
+        const char *uri, *code;  /* a new TOTP key and its current code; NULL adds recovery keys */
+        const char *description; /* may be NULL */
         int enable;              /* negative: unchanged */
 } TfaChange;
 
-/* *ret: {"id", "recovery": [KEY]}. */
+/* Adds a second factor. *ret gets {"id", "recovery": [KEY]}. */
 int job_tfa_add(Job *j, const char *userid, const TfaChange *change, json_object **ret, struct storaged_error *err);
 int job_tfa_update(Job *j, const char *userid, const TfaChange *change, struct storaged_error *err);
 int job_tfa_remove(Job *j, const char *userid, const TfaChange *change, struct storaged_error *err);
 int job_tfa_unlock(Job *j, const char *userid, struct storaged_error *err);
-/* For a user who is removed. */
+/* Removes all factors of a user who is being deleted. */
 int job_tfa_forget(Job *j, const char *userid, struct storaged_error *err);
 
 /* Changes one user's object in tfa.cfg, which is empty if there is none, under the file's lock. */

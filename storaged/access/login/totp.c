@@ -49,9 +49,11 @@ static int parse_parameter(const char *name, const char *value, Totp *totp)
                 return parse_number(value, 1, 86400, &totp->period);
         if (!str_eq(name, "algorithm"))
                 return str_eq(name, "issuer") ? 0 : -EINVAL;
-        totp->algorithm = str_eq(value, "SHA256")   ? OATH_TOTP_HMAC_SHA256
-                          : str_eq(value, "SHA512") ? OATH_TOTP_HMAC_SHA512
-                                                    : 0;
+        totp->algorithm = 0;
+        if (str_eq(value, "SHA256"))
+                totp->algorithm = OATH_TOTP_HMAC_SHA256;
+        else if (str_eq(value, "SHA512"))
+                totp->algorithm = OATH_TOTP_HMAC_SHA512;
         return totp->algorithm != 0 || str_eq(value, "SHA1") ? 0 : -EINVAL;
 }
 

@@ -11,7 +11,10 @@ typedef struct Totp {
         int algorithm; /* flags for liboath */
 } Totp;
 
-/* "otpauth://totp/LABEL?secret=BASE32&…". -EINVAL also for what would make tfa.cfg unreadable for Proxmox VE. */
+/*
+ * Parses "otpauth://totp/LABEL?secret=BASE32&…". Also returns -EINVAL for a URI that would make tfa.cfg unreadable for
+ * Proxmox VE.
+ */
 int totp_parse(const char *uri, Totp *ret);
 /* The URI for a key in user.cfg, where keys were kept before tfa.cfg. -EINVAL: it is not a TOTP key. */
 int totp_convert_key(const char *key, const char *digits, const char *period, char **ret);

@@ -11,10 +11,10 @@
 #include "base/clock.h"
 #include "core/job/helper.h"
 
-#define HASHING_MAX 2u /* processes that only compute */
-#define ASKING_MAX 8u  /* of a realm that waits for a server */
+#define HASHING_MAX 2u /* processes that compute password hashes */
+#define ASKING_MAX 8u  /* processes for each realm that asks a server */
 #define WAITING_MAX (JOBS_MAX / 8)
-#define SUSPECT_AFTER 8u /* attempts of an address */
+#define SUSPECT_AFTER 8u /* an address with more failed attempts gets only one process */
 #define TIMEOUT_S 15u
 #define IDLE_USEC (10 * USEC_PER_SEC)
 #define HALF_LIFE_USEC (60 * USEC_PER_SEC)
@@ -25,14 +25,15 @@ typedef struct Turn {
         const VerifierCall *call;
         unsigned *by_address, *by_user;
         uint64_t since_usec;
-        JobCall *waiter; /* NULL unless it is waiting in the queue */
+        JobCall *waiter; /* set while the call is waiting in the queue */
         bool is_running;
 } Turn;
 
 struct Verifiers {
         Helper helper;
-        TAILQ_HEAD(, Turn) turns;                         /* the oldest first */
-        unsigned by_address[COUNTERS], by_user[COUNTERS]; /* by hash, so that strangers can't make them grow */
+        TAILQ_HEAD(, Turn) turns; /* the oldest first */
+        /* Counts of attempts. They are indexed by a hash, so that callers can't make the tables grow. */
+        unsigned by_address[COUNTERS], by_user[COUNTERS];
         uint64_t halved_usec;
 };
 
@@ -94,13 +95,16 @@ static void count_attempt(Verifiers *v, Turn *t)
         (*t->by_user)++;
 }
 
-/* Lower comes first. */
+/* The call's priority in the queue. A lower rank comes first. */
 static uint64_t rank(const Turn *t)
 {
         return (uint64_t) *t->by_address << 32 | *t->by_user;
 }
 
-/* Guessed passwords occupy one processor at most, and leave a process free for everybody else. */
+/*
+ * How many processes may be busy for this call to start. Guessed passwords occupy one processor at most, and leave a
+ * process free for everybody else.
+ */
 static unsigned running_max(const Turn *t)
 {
         if (!t->call->is_hash)
@@ -114,7 +118,7 @@ static void turn_away(Turn *t)
                       t->call->realm);
 }
 
-/* Called whenever one turn has come or gone. */
+/* Starts the next waiting call, or drops one from a full queue. Called whenever a call has arrived or ended. */
 static void advance(Verifiers *v, const VerifierCall *changed)
 {
         unsigned n_running = 0, n_waiting = 0;

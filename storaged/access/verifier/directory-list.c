@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Lists the users and groups of a directory, for a sync. An incomplete answer is an error: a sync may remove the rest.
+/*
+ * Lists the users and groups of a directory, for a sync. An incomplete answer is an error, because a sync may remove
+ * what is missing.
  */
 #include <ctype.h>
 #include <inttypes.h>
@@ -23,7 +25,7 @@ static const char *const fields[] = { "enable", "expire", "firstname", "lastname
 typedef struct Listing {
         Directory directory;
         json_object *users, *groups;
-        json_object *names; /* of the users, by normalized DN */
+        json_object *names; /* the users' names, by normalized DN */
 } Listing;
 
 typedef struct Search {
@@ -40,7 +42,7 @@ static void listing_deinit(Listing *l)
         json_putp(&l->names);
 }
 
-/* The caller frees it. NULL if it is not text. */
+/* Copies a value, which the caller frees. Returns NULL if the value is not UTF-8. */
 static char *copy_text(const struct berval *value)
 {
         return value && value->bv_val && json_is_utf8(value->bv_val, value->bv_len)
@@ -56,7 +58,7 @@ static char *first_value(LDAP *ldap, LDAPMessage *entry, const char *attribute)
         return values ? copy_text(values[0]) : NULL;
 }
 
-/* Free it with ldap_memfree(). NULL if it is not a DN. */
+/* Normalizes a DN to lower case; free the result with ldap_memfree(). Returns NULL if the text is no DN. */
 static char *normalize(const char *dn)
 {
         char *text = NULL;
@@ -129,14 +131,18 @@ static char *find_range(LDAP *ldap, LDAPMessage *entry, const char *attribute)
         return name;
 }
 
-/* 1 and *next if more values follow, 0 after the last; -EPROTO if the part does not begin at *next. */
+/*
+ * Parses the range in an attribute's name. Returns 1 and advances *next if more values follow, 0 after the last, and
+ * -EPROTO if the range does not begin at *next.
+ */
 static int read_range(const char *name, uint64_t *next)
 {
         char first[11], last[11];
         uint64_t from, to;
 
-        if (!name || sscanf(strchr(name, '=') + 1, "%10[0-9]-%10[0-9*]", first, last) != 2 ||
-            parse_u64(first, &from) < 0 || from != *next)
+        if (!name || sscanf(strchr(name, '=') + 1, "%10[0-9]-%10[0-9*]", first, last) != 2)
+                return -EPROTO;
+        if (parse_u64(first, &from) < 0 || from != *next)
                 return -EPROTO;
         if (str_eq(last, "*"))
                 return 0;
@@ -179,13 +185,18 @@ static int add_group(Listing *l, const Search *s, LDAPMessage *entry, struct sto
 {
         LDAP *ldap = l->directory.ldap;
         AUTO(ldap_memfreep) char *dn = ldap_get_dn(ldap, entry);
-        AUTO(freep) char *name = first_value(ldap, entry, s->attributes[2]) ?: name_from_dn(dn);
+        AUTO(freep) char *name = first_value(ldap, entry, s->attributes[2]);
         AUTO_JSON *members = json_object_new_array();
         int r;
 
         if (!name)
+                name = name_from_dn(dn);
+        if (!name)
                 return 0;
-        /* The members of one would get the ACLs of the other. A sync skips invalid names anyway. */
+        /*
+         * Of two groups with one name, the members of each would get the ACLs of the other. A sync skips invalid names
+         * anyway.
+         */
         if (json_get(l->groups, name) && group_id_is_valid(name))
                 return error_set(err, -EEXIST,
                                  "%s has several groups named '%s': choose one with group_dn or group_filter",
@@ -260,9 +271,9 @@ static int list_users(Listing *l, const char *base, struct storaged_error *err)
 
         for (size_t i = 0; i < N_FIELDS; i++)
                 attributes[i] = domain_get_part(config, "sync_attributes", fields[i], mapped[i]) ?: fields[i];
-        attributes[N_FIELDS] = json_get_string(config, "user_attr")
-                                       ?: domain_is_type(config, "ad") ? "sAMAccountName"
-                                                                       : "uid";
+        attributes[N_FIELDS] = json_get_string(config, "user_attr");
+        if (!attributes[N_FIELDS])
+                attributes[N_FIELDS] = domain_is_type(config, "ad") ? "sAMAccountName" : "uid";
         return search(l, &s, err);
 }
 

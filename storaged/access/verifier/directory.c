@@ -47,11 +47,11 @@ static int set_up_tls(const Directory *d)
         } options[] = {
                 { LDAP_OPT_X_TLS_REQUIRE_CERT, &require },
                 { LDAP_OPT_X_TLS_PROTOCOL_MIN, &minimum },
-                { LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? priorities : NULL }, /* it ignores the minimum */
+                { LDAP_OPT_X_TLS_CIPHER_SUITE, is_gnutls ? priorities : NULL }, /* GnuTLS ignores the minimum */
                 { is_folder ? LDAP_OPT_X_TLS_CACERTDIR : LDAP_OPT_X_TLS_CACERTFILE, is_verified ? authorities : NULL },
                 { LDAP_OPT_X_TLS_CERTFILE, json_get_string(d->config, "cert") },
                 { LDAP_OPT_X_TLS_KEYFILE, json_get_string(d->config, "certkey") },
-                { LDAP_OPT_X_TLS_NEWCTX, &is_server }, /* applies the others */
+                { LDAP_OPT_X_TLS_NEWCTX, &is_server }, /* puts the options above into effect */
         };
 
         for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
@@ -78,7 +78,9 @@ static void on_alarm(int signo)
         (void) shutdown(handshake_fd, SHUT_RDWR);
 }
 
-/* With a timeout of its own, libldap 2.5 spins forever if the server is silent. Its asynchronous mode differs in 2.6.
+/*
+ * Runs the TLS handshake under an alarm. With its own timeout, libldap 2.5 spins forever if the server is silent, and
+ * its asynchronous mode differs in 2.6.
  */
 static int shake_hands(const Directory *d, int timeout_s)
 {
@@ -96,25 +98,24 @@ static int shake_hands(const Directory *d, int timeout_s)
 
 static int connect_to(Directory *d, const char *server, int timeout_s, struct storaged_error *err)
 {
-        const char *mode = json_get_string(d->config, "mode")
-                                   ?: domain_get_flag(d->config, "secure", false) ? "ldaps"
-                                                                                  : "ldap";
+        const char *default_mode = domain_get_flag(d->config, "secure", false) ? "ldaps" : "ldap";
+        const char *mode = json_get_string(d->config, "mode") ?: default_mode;
         bool is_ldaps = str_eq(mode, "ldaps"), is_plain = str_eq(mode, "ldap");
         const struct timeval timeout = { .tv_sec = timeout_s };
+        const char *default_port = is_ldaps ? "636" : "389";
         int version = LDAP_VERSION3, status;
 
         directory_deinit(d);
         (void) snprintf(d->url, sizeof(d->url), strchr(server, ':') ? "ldap://[%s]:%s" : "ldap://%s:%s", server,
-                        json_get_string(d->config, "port")
-                                ?: is_ldaps ? "636"
-                                            : "389");
+                        json_get_string(d->config, "port") ?: default_port);
         status = ldap_initialize(&d->ldap, d->url);
         if (status != LDAP_SUCCESS)
                 return directory_fail(d, status, "use this address", err);
-        if (ldap_set_option(d->ldap, LDAP_OPT_PROTOCOL_VERSION, &version) != 0 ||
-            ldap_set_option(d->ldap, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) != 0 ||
-            ldap_set_option(d->ldap, LDAP_OPT_NETWORK_TIMEOUT, &timeout) != 0 ||
-            ldap_set_option(d->ldap, LDAP_OPT_TIMEOUT, &timeout) != 0 || (!is_plain && set_up_tls(d) < 0))
+        const bool has_options = ldap_set_option(d->ldap, LDAP_OPT_PROTOCOL_VERSION, &version) == 0 &&
+                                 ldap_set_option(d->ldap, LDAP_OPT_REFERRALS, LDAP_OPT_OFF) == 0 &&
+                                 ldap_set_option(d->ldap, LDAP_OPT_NETWORK_TIMEOUT, &timeout) == 0 &&
+                                 ldap_set_option(d->ldap, LDAP_OPT_TIMEOUT, &timeout) == 0;
+        if (!has_options || (!is_plain && set_up_tls(d) < 0))
                 return error_set(err, -EIO, "%s: can't set up the connection: check capath, cert and certkey", d->url);
         status = ldap_connect(d->ldap);
         if (status == LDAP_SUCCESS && !is_plain && !is_ldaps)
@@ -134,8 +135,8 @@ static int open_as(Directory *d, const char *name, const char *password, struct 
 
         if (!servers[0] || !servers[0][0])
                 return error_set(err, r, "the realm has no server1");
-        (void) setenv("LDAPNOINIT", "1",
-                      1); /* ldap.conf differs between nodes, and would add to the trusted authorities */
+        /* Ignore ldap.conf, which differs between nodes and would add to the trusted authorities. */
+        (void) setenv("LDAPNOINIT", "1", 1);
         for (const char **server = servers; *server && **server; server++) {
                 int status = LDAP_SUCCESS;
 
@@ -177,12 +178,14 @@ int directory_open(Directory *d, json_object *args, struct storaged_error *err)
         int r;
 
         d->config = json_get(args, "config");
+        if (!password)
+                password = stored = read_password(args, "realm");
         if (!password) /* older versions of Proxmox VE use priv/ldap */
-                password = stored = read_password(args, "realm") ?: read_password(args, "ldap");
+                password = stored = read_password(args, "ldap");
         if (!password || (name && !password[0]))
                 return error_set(err, -EINVAL, "the realm has a bind_dn, but no password: set one with --password");
         r = open_as(d, name, password, err);
-        return r == -EKEYREJECTED ? -EIO : r; /* it is not the caller's password that is wrong */
+        return r == -EKEYREJECTED ? -EIO : r; /* the realm's password is wrong, not the caller's */
 }
 
 int op_ldap_probe(json_object *args, json_object **ret, struct storaged_error *err)

@@ -7,7 +7,7 @@
 
 typedef struct Directory {
         LDAP *ldap;
-        json_object *config; /* borrowed */
+        json_object *config; /* the realm's options; borrowed */
         char url[320];
 } Directory;
 

@@ -11,7 +11,7 @@
 static const struct {
         const char *name;
         verifier_op *run;
-        bool is_privileged; /* nobody knows what the administrator's PAM modules need, or who owns a path */
+        bool is_privileged; /* keeps root's privileges, which PAM modules and foreign paths may need */
 } ops[] = {
         { "hash-check", op_hash_check },     { "hash-make", op_hash_make },
         { "pam-check", op_pam_check, true }, { "pam-change", op_pam_change, true },

@@ -90,7 +90,9 @@ int op_pam_check(json_object *args, json_object **ret, struct storaged_error *er
         pve_rules = xasprintf("%s/etc/pam.d/" PVE_SERVICE, op_get(args, "root"));
         if (access(pve_rules, F_OK) < 0)
                 return transact(args, SERVICE, authenticate, err);
-        /* Our port must not be a way around these rules. The password is checked only once: it may be a one-time code.
+        /*
+         * Our port must not be a way around Proxmox VE's PAM rules. The password is checked only once, because it may
+         * be a one-time code.
          */
         TRY(transact(args, PVE_SERVICE, authenticate, err));
         return transact(args, SERVICE, check_account, err);

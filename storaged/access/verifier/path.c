@@ -5,14 +5,20 @@
 #include "access/verifier/ops.h"
 #include "base/alloc.h"
 
+static bool is_missing(const char *path)
+{
+        struct stat st;
+
+        return lstat(path, &st) < 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
 int op_path_resolve(json_object *args, json_object **ret, struct storaged_error *err)
 {
         const char *path = op_get(args, "path");
         AUTO(freep) char *existing = xstrdup(path), *real = NULL, *whole = NULL;
-        struct stat st;
         char *slash;
 
-        while (lstat(existing, &st) < 0 && (errno == ENOENT || errno == ENOTDIR) && (slash = strrchr(existing, '/')))
+        while (is_missing(existing) && (slash = strrchr(existing, '/')))
                 *slash = '\0';
         real = realpath(existing[0] ? existing : "/", NULL);
         if (!real)

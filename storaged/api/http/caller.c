@@ -12,6 +12,7 @@
 #include "api/http/throttle.h"
 #include "base/clock.h"
 #include "base/strmap.h"
+#include "base/try.h"
 #include "core/nodes/links.h"
 #include "wire/network.h"
 
@@ -22,7 +23,10 @@ typedef struct Name {
         char text[];
 } Name;
 
-/* Work that a request has started outlives it and borrows the name. */
+/*
+ * The names of all callers so far. They are never freed, because work that a request has started outlives it and
+ * borrows the name.
+ */
 static StrMap names;
 
 int request_set_user(Request *r, const char *name)
@@ -69,9 +73,9 @@ static int authenticate(Request *r, struct storaged_error *err)
                 .needs_csrf = needs_csrf(r),
         };
         char id[LOGIN_ID_SIZE];
-        int n = login_authenticate(r->core, &headers, id, err);
 
-        return n < 0 ? n : request_set_user(r, id);
+        TRY(login_authenticate(r->core, &headers, id, err));
+        return request_set_user(r, id);
 }
 
 bool caller_is_still_valid(Request *r)
@@ -82,8 +86,9 @@ bool caller_is_still_valid(Request *r)
 }
 
 /*
- * Many callers may share an address. So only a guess counts for it: a client that repeats an outdated token slows down
- * only itself, and a token that has worked is always checked.
+ * Authenticates a request, and throttles invalid API tokens. Many callers may share an address, so only a new guess
+ * counts against the address: a client that repeats an outdated token slows down only itself, and a token that has
+ * worked is always checked.
  */
 static int authenticate_slowly(Request *r, struct storaged_error *err)
 {
@@ -151,8 +156,9 @@ static void admit_https(Request *r)
 static void admit_node(Request *r)
 {
         const char *name = request_header(r, LINKS_USER_HEADER);
+        const bool names_user = name && strchr(name, '@') && strlen(name) <= USER_MAX && !str_has_control(name);
 
-        if (!r->from_node[0] || !name || !strchr(name, '@') || strlen(name) > USER_MAX || str_has_control(name))
+        if (!r->from_node[0] || !names_user)
                 request_fail_status(r, 403, NULL,
                                     "Permission check failed: only nodes of the cluster with a valid certificate may "
                                     "send requests here, on behalf of a user");

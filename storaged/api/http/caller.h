@@ -3,7 +3,13 @@
 /* Who sends a request, and whether it may come this way. */
 #include "api/request.h"
 
-/* Sets r->user. r->route is NULL if there is no such route. False: the request was refused. */
+/*
+ * Identifies the caller and sets r->user. Returns false if the request was refused. r->route is NULL for an unknown
+ * route.
+ */
 bool caller_admit(Request *r);
-/* For an answer that lasts: false once its ticket has expired, or its token or user was revoked. */
+/*
+ * Checks the caller again during a long answer. Returns false once the ticket has expired, or the token or user was
+ * revoked.
+ */
 bool caller_is_still_valid(Request *r);

@@ -5,9 +5,9 @@
 
 #include "core/nodes/links.h"
 
-/* For new handshakes; those in progress keep the old one. -EBADMSG, -ENOMEM: nothing has changed. */
+/* Sets the node port's certificate for new handshakes. After -EBADMSG or -ENOMEM, nothing has changed. */
 int certificates_set_node(const LinkCerts *certs);
-/* The same for the HTTPS port; `pem` holds the chain and its key. */
+/* Sets the HTTPS port's certificate for new handshakes. `pem` has the chain and its key. */
 int certificates_set_https(const char *pem);
 /* For libmicrohttpd: MHD_OPTION_HTTPS_CERT_CALLBACK. */
 gnutls_certificate_retrieve_function2 certificates_on_node_handshake, certificates_on_https_handshake;

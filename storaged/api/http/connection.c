@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A Connection is a connection, its peer, and the exchange that is in progress. Invariant: a link lives as long as the
- * library's connection, an exchange never longer than its link.
+ * A Connection is a connection of libmicrohttpd, its peer, and the exchange that is in progress. It lives as long as
+ * the library's connection, and an exchange never lives longer than its Connection.
  *
- * Strangers must not keep anyone out. So when there are too many, the oldest is closed rather than the newest refused,
- * and none stays for long. The library's timeout can't ensure that, because every byte restarts it.
+ * Anonymous connections must not keep anyone out. So when there are too many, the oldest is closed rather than the
+ * newest refused, and none stays for long. The library's timeout can't ensure that, because every byte restarts it.
  */
 #include "api/http/connection.h"
 
@@ -46,7 +46,7 @@ void connection_close(Connection *l)
 static void connection_drop(Connection *l)
 {
         l->is_dismissed = true;
-        peer_drop(l->peer); /* on_peer() follows, or the library notices it */
+        peer_drop(l->peer); /* then on_peer() is called, or libmicrohttpd notices the closed socket */
         connection_close(l);
 }
 
@@ -61,7 +61,7 @@ static void on_peer(void *userdata)
 
 /* --- below TLS */
 
-/* Someone has typed http:// instead of https://. */
+/* Redirects a client that has used http:// instead of https://. Returns false if the client speaks TLS. */
 static bool connection_redirect(Connection *l)
 {
         AUTO(freep) char *answer = NULL;
@@ -82,7 +82,10 @@ static const Throttle *connection_get_throttle(const Connection *l)
         return l->set->limits && !l->is_proxy ? l->set->limits->handshakes : NULL;
 }
 
-/* A handshake costs the event loop a millisecond. It counts until somebody logs in on the connection. */
+/*
+ * Throttles TLS handshakes, each of which costs the event loop a millisecond. A handshake counts until somebody logs in
+ * on its connection.
+ */
 static bool connection_may_shake_hands(const Connection *l)
 {
         const Throttle *t = connection_get_throttle(l);
@@ -117,7 +120,10 @@ static int on_pull_timeout(gnutls_transport_ptr_t userdata, unsigned ms)
         return 1; /* never wait: on_pull() reports it if there is nothing */
 }
 
-/* The library sends head and body as two TCP segments. One costs half as much. */
+/*
+ * Sends TLS records, and joins an answer's head and body in one TCP segment. libmicrohttpd would send two, which costs
+ * twice as much.
+ */
 static ssize_t on_push(gnutls_transport_ptr_t userdata, const giovec_t *iov, int n)
 {
         const struct msghdr message = { .msg_iov = (struct iovec *) iov, .msg_iovlen = (size_t) n };
@@ -143,14 +149,17 @@ static void park_starved(ConnectionSet *set)
         Connection *l;
 
         set->has_starved = false;
-        LIST_FOREACH (l, &set->links, entry)
-                if (l->is_starved && !l->has_asked && !l->is_parked && !l->is_dismissed && peer_await_input(l->peer)) {
+        LIST_FOREACH (l, &set->links, entry) {
+                const bool needs_parking = l->is_starved && !l->has_asked && !l->is_parked && !l->is_dismissed;
+
+                if (needs_parking && peer_await_input(l->peer)) {
                         l->is_parked = true;
                         MHD_suspend_connection(l->connection);
                 }
+        }
 }
 
-/* --- strangers */
+/* --- anonymous connections */
 
 static void connection_set_address(Connection *l, const struct sockaddr *address)
 {
@@ -170,16 +179,18 @@ static void connection_set_address(Connection *l, const struct sockaddr *address
         (void) memset(bytes + 8, 0, 8);
 }
 
-/* Closes the oldest stranger beyond `max`, of one origin or of all. */
-static void limit_strangers(const ConnectionSet *set, const struct in6_addr *origin, unsigned max)
+/* Closes the oldest anonymous connections beyond `max`. Counts those of one origin, or all if `origin` is NULL. */
+static void limit_anonymous(const ConnectionSet *set, const struct in6_addr *origin, unsigned max)
 {
         unsigned n = 0;
         Connection *l;
 
-        LIST_FOREACH (l, &set->links, entry)
-                if (!l->is_known && !l->is_dismissed && (!origin || IN6_ARE_ADDR_EQUAL(origin, &l->origin)) &&
-                    ++n > max)
+        LIST_FOREACH (l, &set->links, entry) {
+                if (l->is_known || l->is_dismissed)
+                        continue;
+                if ((!origin || IN6_ARE_ADDR_EQUAL(origin, &l->origin)) && ++n > max)
                         connection_drop(l);
+        }
 }
 
 void connection_note_caller(Connection *l)
@@ -217,8 +228,8 @@ Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection
                         l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
                 l->is_proxy = networks_have(set->proxies, l->address);
                 if (!l->is_proxy)
-                        limit_strangers(set, &l->origin, set->limits->strangers_per_address);
-                limit_strangers(set, NULL, set->limits->strangers);
+                        limit_anonymous(set, &l->origin, set->limits->strangers_per_address);
+                limit_anonymous(set, NULL, set->limits->anonymous);
         }
         return TAKE(l);
 }
@@ -233,13 +244,13 @@ void connection_free(Connection *l)
 
 /* --- peers that have stopped sending */
 
-/* True until the answer begins. */
+/* Whether the connection is still receiving a request, which is true until the answer begins. */
 static bool connection_is_reading(const Connection *l)
 {
         return !l->exchange || l->exchange->state == EXCHANGE_NEW || l->exchange->state == EXCHANGE_READING;
 }
 
-/* For a peer that has stopped sending in the middle of a request. */
+/* Closes the connection of a peer that has stopped sending, with an error if that was in the middle of a request. */
 static void connection_dismiss(Connection *l)
 {
         static const char head[] = TRUNCATED_HEAD, body[] = TRUNCATED_BODY;
@@ -252,7 +263,10 @@ static void connection_dismiss(Connection *l)
         (void) MHD_set_connection_option(l->connection, MHD_CONNECTION_OPTION_TIMEOUT, 1u);
 }
 
-/* The library does not watch a suspended stream. On the Unix socket a client may have closed only its own direction. */
+/*
+ * Whether nobody reads the connection's stream any more; libmicrohttpd does not watch a suspended stream. On the Unix
+ * socket only endless streams count, because a client may have closed just its own direction.
+ */
 static bool connection_has_lost_reader(const Connection *l)
 {
         const Request *r = l->exchange ? l->exchange->request : NULL;
@@ -266,12 +280,13 @@ static void dismiss_ended(ConnectionSet *set)
 
         set->has_ended = false;
         LIST_FOREACH (l, &set->links, entry) {
+                const bool is_blocked = l->exchange && l->exchange->is_blocked;
+
                 if (l->is_dismissed || !peer_has_ended(l->peer))
                         continue;
                 if (connection_has_lost_reader(l))
                         connection_drop(l);
-                else if (connection_is_reading(l) && !(l->exchange && l->exchange->is_blocked) &&
-                         peer_is_exhausted(l->peer))
+                else if (connection_is_reading(l) && !is_blocked && peer_is_exhausted(l->peer))
                         connection_dismiss(l);
                 else
                         set->has_ended = true;
@@ -284,9 +299,10 @@ static uint64_t connection_get_deadline(const Connection *l)
 {
         const Exchange *x = l->exchange;
         const Route *route = x && x->request ? x->request->route : NULL;
+        const bool waits_for_us = x && (x->state == EXCHANGE_SUSPENDED || x->is_blocked);
 
-        if (l->is_dismissed || (x && (x->state == EXCHANGE_SUSPENDED || x->is_blocked)))
-                return UINT64_MAX; /* it waits for us */
+        if (l->is_dismissed || waits_for_us)
+                return UINT64_MAX;
         if (!l->is_known)
                 return (connection_is_reading(l) ? l->opened_usec : x->progress_usec) + l->set->limits->stranger_usec;
         if (!x)
@@ -298,7 +314,10 @@ static uint64_t connection_get_deadline(const Connection *l)
         return x->progress_usec + PIECE_USEC;
 }
 
-/* Each gets a short extension: if this daemon itself was stopped, input may have arrived without being read. */
+/*
+ * Closes the connections that have missed their deadlines. Each gets a short extension first: if this daemon itself was
+ * stopped, input may have arrived without being read.
+ */
 static uint64_t drop_late(const ConnectionSet *set, uint64_t now)
 {
         uint64_t next = UINT64_MAX;

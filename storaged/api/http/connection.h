@@ -9,18 +9,18 @@
 #include "api/http/throttle.h"
 #include "core/nodes/links.h"
 
-/* A stranger is a connection on which no user or node has been authenticated yet. */
+/* The limits for anonymous connections, on which no user or node has been authenticated yet. */
 typedef struct ConnectionLimits {
-        unsigned strangers, strangers_per_address;
-        uint64_t stranger_usec;     /* how long a connection may be one */
-        const Throttle *handshakes; /* of strangers, by origin; or NULL */
+        unsigned anonymous, strangers_per_address;
+        uint64_t stranger_usec;     /* how long a connection may stay anonymous */
+        const Throttle *handshakes; /* limits the handshakes of anonymous connections by origin; or NULL */
 } ConnectionLimits;
 
 typedef struct ConnectionSet {
         Core *core;
-        const ConnectionLimits *limits; /* NULL: the Unix socket, which has no TLS and no strangers */
-        const StrList *proxies;         /* they speak for many callers, so no limit for one origin applies */
-        void (*wake)(void *userdata);   /* the library has to run */
+        const ConnectionLimits *limits; /* NULL for the Unix socket, which has no TLS and no anonymous callers */
+        const StrList *proxies;         /* trusted proxies, to which the limits for one origin don't apply */
+        void (*wake)(void *userdata);   /* asks the server to run libmicrohttpd */
         void *userdata;
         LIST_HEAD(, Connection) links; /* the newest first */
         uint64_t check_usec;           /* when to look at the deadlines again */
@@ -31,13 +31,13 @@ typedef struct ConnectionSet {
 typedef struct Connection {
         ConnectionSet *set;
         struct MHD_Connection *connection;
-        int fd; /* the library's */
+        int fd; /* the socket, which libmicrohttpd owns */
         Peer *peer;
         Exchange *exchange;
         char address[REQUEST_ADDRESS_SIZE];
         struct in6_addr origin; /* what counts as one address: an IPv4 address or an IPv6 /64 */
         uint64_t opened_usec;
-        uint64_t begun_usec; /* of the last request; before the first, of the connection */
+        uint64_t begun_usec; /* when the last request began; before the first, when the connection did */
         uint64_t idle_usec;  /* when the last request ended */
         bool has_sent, has_asked, is_known, is_proxy;
         bool is_starved, is_parked;
@@ -46,12 +46,15 @@ typedef struct Connection {
         LIST_ENTRY(Connection) entry;
 } Connection;
 
-/* NULL if it can't be watched: the connection is then shut down. */
+/* Starts watching a new connection. If that fails, shuts the connection down and returns NULL. */
 Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection);
 void connection_free(Connection *l);
-/* Call this after each step of its exchange. */
+/* Notes whether the caller has been authenticated. Call it after each step of the connection's exchange. */
 void connection_note_caller(Connection *l);
-/* The server ends: leaves nothing suspended, and answers its request with 503. */
+/* Resumes the connection, and answers its request with 503. Called when the server ends. */
 void connection_close(Connection *l);
-/* Call this after each run of the library. Returns when to call it again at the latest, or UINT64_MAX. */
+/*
+ * Enforces the deadlines. Call it after each run of libmicrohttpd. Returns when to call it again at the latest, or
+ * UINT64_MAX.
+ */
 uint64_t connection_set_tend(ConnectionSet *set);

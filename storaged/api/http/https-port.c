@@ -61,7 +61,10 @@ static int open_port(Listener *l, const char *address, unsigned port, struct sto
         return listener_open_tcp(l, *address ? address : "0.0.0.0", port, err); /* the kernel may have no IPv6 */
 }
 
-/* With a shell's limit of 1024, connections could use up the descriptors that the storages need. */
+/*
+ * Raises the limit on open files. With a shell's limit of 1024, connections could use up the descriptors that the
+ * storages need.
+ */
 static void raise_file_limit(void)
 {
         struct rlimit limit;
@@ -95,7 +98,7 @@ int https_port_listen(Listener *l, const Paths *paths, const HttpsPortOptions *o
         int r;
 
         path = xasprintf("%s/https", paths->run);
-        (void) unlink(path); /* of a daemon that was killed */
+        (void) unlink(path); /* a daemon that was killed has left this file */
         if (o->mode == HTTPS_PORT_DEFAULT && paths->root[0])
                 log_info("with --root there is no web interface, unless you give --https-listen");
         if (o->mode == HTTPS_PORT_OFF || (o->mode == HTTPS_PORT_DEFAULT && paths->root[0]))

@@ -8,13 +8,13 @@
 
 typedef struct HttpsPortOptions {
         enum { HTTPS_PORT_DEFAULT, HTTPS_PORT_OFF, HTTPS_PORT_GIVEN } mode;
-        char address[INET6_ADDRSTRLEN]; /* "": all */
-        unsigned port;                  /* 0: any free one */
+        char address[INET6_ADDRSTRLEN]; /* "" means all addresses */
+        unsigned port;                  /* 0 means any free port */
         const char *web_dir;
         const char *trusted_proxies; /* addresses and networks, separated by commas; or NULL */
 } HttpsPortOptions;
 
-/* "off", "PORT", "IPV4:PORT" or "[IPV6]:PORT"; else -EINVAL. */
+/* Parses "off", "PORT", "IPV4:PORT" or "[IPV6]:PORT". Returns -EINVAL for anything else. */
 int https_port_parse(HttpsPortOptions *o, const char *text);
 /* Reads o->trusted_proxies. */
 int https_port_get_proxies(const HttpsPortOptions *o, StrList *ret, struct storaged_error *err);

@@ -7,11 +7,13 @@
 
 #include <errno.h>
 
+#include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define PHRASE_MAX 512u
 
-/* go-proxmox takes any other status than these five for success. */
+/* Maps an error status to 400, 401, 403, 500 or 501. The client go-proxmox takes any other status for success. */
 static int status_for_clients(const Request *r, int status)
 {
         switch (status) {
@@ -34,14 +36,14 @@ static int status_for_clients(const Request *r, int status)
 
 static int complete_body(const Request *r, json_object *body, const char *message)
 {
-        int code = (int) json_get_int(body, "status", r->status), n = json_add_int(body, "code", code);
+        int code = (int) json_get_int(body, "status", r->status);
 
-        if (n >= 0 && json_get(body, "status"))
-                n = json_add_int(body, "status", status_for_clients(r, code));
-        if (n < 0 || json_get(body, "errors"))
-                return n;
-        n = json_add_new(body, "errors", json_object_new_object());
-        return n < 0 ? n : json_add_string(json_get(body, "errors"), "request", message);
+        TRY(json_add_int(body, "code", code));
+        if (json_get(body, "status"))
+                JSON_SET(body, J_INT("status", status_for_clients(r, code)));
+        if (!json_get(body, "errors"))
+                JSON_SET(body, J_VALUE("errors", JSON_OBJECT(J_STRING("request", message))));
+        return 0;
 }
 
 /* The message may quote the request, so only printable ASCII gets into the status line. */
@@ -57,7 +59,9 @@ int refusal_translate(Request *r, StrBuf *ret)
         const char *message, *text;
         char *copy;
 
-        if (r->is_raw || !r->body || (r->status < 400 && !str_skip(r->body, "{\"success\":0")))
+        if (r->is_raw || !r->body)
+                return 0;
+        if (r->status < 400 && !str_skip(r->body, "{\"success\":0"))
                 return 0;
         message = json_parse(r->body, r->body_len, &body) >= 0 ? json_get_string(body, "message") : NULL;
         if (!message)

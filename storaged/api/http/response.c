@@ -15,8 +15,8 @@
 #include "base/digest.h"
 
 #define GZIP_MIN 1024u
-#define GZIP_MAX (8u << 20)   /* more would hold up the event loop */
-#define GZIP_WINDOW (16 + 13) /* the gzip format, 8 KiB: rows repeat within that */
+#define GZIP_MAX (8u << 20)   /* compressing a larger body would hold up the event loop */
+#define GZIP_WINDOW (16 + 13) /* the gzip format with a window of 8 KiB, within which rows repeat */
 #define GZIP_MEMORY_LEVEL 6
 #define BLOCK_SIZE 16384u       /* one TLS record */
 #define CHUNKED_BLOCK_SIZE 256u /* only used for HTTP/1.0: chunks are built in the connection's own memory */
@@ -29,15 +29,19 @@ static bool has_header(const Request *r, const char *name)
         return false;
 }
 
-/* Only for GET: other answers may hold a secret beside text from the request, which their size would give away. */
+/*
+ * Compresses the answer with gzip, but only for GET. Other answers may have a secret beside text from the request,
+ * which their compressed size would give away.
+ */
 static bool compress_body(Request *r)
 {
         z_stream z = { .next_in = (Bytef *) r->body, .avail_in = (uInt) r->body_len, .avail_out = (uInt) r->body_len };
         AUTO(freep) char *packed = NULL;
         int n;
 
-        if (r->body_len <= GZIP_MIN || r->body_len > GZIP_MAX || !str_eq(r->method, "GET") ||
-            !http_accepts_encoding(request_header(r, MHD_HTTP_HEADER_ACCEPT_ENCODING), "gzip") ||
+        if (r->body_len <= GZIP_MIN || r->body_len > GZIP_MAX || !str_eq(r->method, "GET"))
+                return false;
+        if (!http_accepts_encoding(request_header(r, MHD_HTTP_HEADER_ACCEPT_ENCODING), "gzip") ||
             has_header(r, MHD_HTTP_HEADER_CONTENT_ENCODING))
                 return false;
         packed = malloc(r->body_len);
@@ -48,24 +52,29 @@ static bool compress_body(Request *r)
         n = deflate(&z, Z_FINISH);
         (void) deflateEnd(&z);
         if (n != Z_STREAM_END)
-                return false; /* it does not get smaller */
+                return false; /* the body would not get smaller */
         free(r->body);
         r->body = TAKE(packed);
         r->body_len = z.total_out;
         return true;
 }
 
-/* The tag is weak because it stands for the compressed body, too. */
+/*
+ * Adds an ETag, and returns whether the client has this answer already. The tag is weak because it stands for the
+ * compressed body, too.
+ */
 static bool is_unchanged(Request *r)
 {
         char digest[DIGEST_SHA1_HEX], etag[DIGEST_SHA1_HEX + 4];
+        const bool has_etag = r->route && (r->route->flags & ROUTE_ETAG);
         const char *known;
 
-        if (!r->is_https || r->status != 200 || !r->route || !(r->route->flags & ROUTE_ETAG))
+        if (!r->is_https || r->status != 200 || !has_etag)
                 return false;
         digest_sha1_hex(r->body, r->body_len, digest);
         (void) snprintf(etag, sizeof(etag), "W/\"%s\"", digest);
-        (void) request_add_header(r, MHD_HTTP_HEADER_ETAG, etag); /* without these the client just asks again */
+        /* If these headers can't be added, the client just asks again. */
+        (void) request_add_header(r, MHD_HTTP_HEADER_ETAG, etag);
         (void) request_add_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "private, no-cache");
         known = request_header(r, MHD_HTTP_HEADER_IF_NONE_MATCH);
         return known && strstr(known, digest);
@@ -85,10 +94,12 @@ static ssize_t on_read(void *userdata, uint64_t offset, char *buf, size_t size)
                 exchange_block(x);
                 return 0;
         }
-        return n > 0 ? n : n == 0 ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
+        if (n > 0)
+                return n;
+        return n == 0 ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
 }
 
-/* Takes `body`, which may be NULL. */
+/* Makes a response that takes ownership of `body`, which may be NULL. */
 static struct MHD_Response *from_buffer(char *body, size_t len)
 {
         struct MHD_Response *response = MHD_create_response_from_buffer(body ? len : 0, body, MHD_RESPMEM_MUST_FREE);
@@ -143,7 +154,10 @@ static bool refuse(Exchange *x, Request *r)
         if (refusal_translate(r, &text) < 0 || text.len == 0)
                 return false;
         info = MHD_get_connection_info(x->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-        /* It is one record. That fits into the socket, unless the client does not read its earlier answers. */
+        /*
+         * The refusal is one TLS record, which fits into the socket unless the client does not read its earlier
+         * answers.
+         */
         if (info)
                 (void) gnutls_record_send(info->tls_session, text.data, text.len);
         x->refused_usec = now_usec();
@@ -178,7 +192,10 @@ void response_refuse_local(Exchange *x)
                 x->refused_usec = now_usec();
 }
 
-/* The request itself may still be answered by core, so a stand-in carries this error. */
+/*
+ * Answers with 503 because the daemon stops. A temporary Request carries the error, because the core may still answer
+ * the real one.
+ */
 static enum MHD_Result queue_closing(Exchange *x)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

@@ -14,7 +14,7 @@ typedef struct ThrottleSlot {
 
 typedef struct Throttle {
         unsigned burst, per_second;
-        ThrottleSlot *slots; /* THROTTLE_SLOTS of them */
+        ThrottleSlot *slots; /* an array of THROTTLE_SLOTS slots */
 } Throttle;
 
 uint64_t throttle_key(const void *data, size_t len);
@@ -22,5 +22,5 @@ uint64_t throttle_key(const void *data, size_t len);
 bool throttle_has(const Throttle *t, uint64_t key);
 bool throttle_is_spent(const Throttle *t, uint64_t key, uint64_t now);
 void throttle_count(const Throttle *t, uint64_t key, uint64_t now);
-/* Takes back one that was counted. */
+/* Takes back one event that was counted for the key. */
 void throttle_forgive(const Throttle *t, uint64_t key);

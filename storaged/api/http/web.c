@@ -88,7 +88,10 @@ static void send_file(Request *r, const char *path, const WebFile *f)
         char etag[64];
         int n = 0;
 
-        /* Not the modification time: reproducible packages may give two versions the same one. */
+        /*
+         * The ETag uses the change time, because reproducible packages may give two versions the same modification
+         * time.
+         */
         (void) snprintf(etag, sizeof(etag), "\"%llx.%lx-%llx\"", (unsigned long long) f->st.st_ctim.tv_sec,
                         (unsigned long) f->st.st_ctim.tv_nsec, (unsigned long long) f->st.st_size);
         if (str_skip(path, "/assets/"))

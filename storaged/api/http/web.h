@@ -3,7 +3,7 @@
 /* The files of the web interface. */
 #include "api/request.h"
 
-/* False for the targets of the API. */
+/* Whether the target belongs to the web interface rather than to the API. */
 bool web_has_target(const char *target);
 /* Answers the request with a file below `dir`. */
 void web_serve(Request *r, const char *dir);

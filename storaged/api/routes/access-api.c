@@ -2,6 +2,7 @@
 /* What the routes for users, tokens, groups, roles, ACLs and pools have in common. */
 #include "api/routes/access-api.h"
 
+#include "base/alloc.h"
 #include "core/job/job.h"
 #include "wire/json.h"
 
@@ -32,12 +33,8 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
 
 void request_change_users(Request *r, users_change_fn fn)
 {
-        Pending *p = malloc(sizeof(*p));
+        Pending *p = xcalloc(1, sizeof(*p));
 
-        if (!p) {
-                request_fail(r, -ENOMEM, NULL);
-                return;
-        }
         *p = (Pending) { .change.request = r, .fn = fn };
         job_begin(r->core,
                   &(JobSpec) { .name = "change", .id = "user.cfg", .run = run_change, .data = p, .free_data = free },
@@ -108,7 +105,7 @@ int request_require_user(const Request *r, Privileges any, struct storaged_error
 
         if (!access_may_manage_user(r->core, r->user, any, user))
                 return access_require(r->core, r->user, any, "/access/groups", NULL, err);
-        /* A token of root@pam can have all privileges. */
+        /* Changing root@pam needs more, because a token of root@pam can have all privileges. */
         if (str_eq(user, ROOT_USER) && !str_eq(r->route->method, "GET"))
                 return access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY, "/", NULL, err);
         return 0;

@@ -11,18 +11,23 @@ typedef struct UsersChange {
         json_object *result; /* the answer; owned */
 } UsersChange;
 
-/* -ENOMEM needs no message. */
+/* Changes the private copy of user.cfg. May return -ENOMEM without setting `err`. */
 typedef int (*users_change_fn)(UsersChange *c, struct storaged_error *err);
 
 /* Changes user.cfg in a job, and answers the request. */
 void request_change_users(Request *r, users_change_fn fn);
-/* user.cfg; NULL if it is not known, and then the request has failed. */
+/* Returns the content of user.cfg. If that is not known, fails the request and returns NULL. */
 const UserConfig *request_get_users(Request *r);
 
-/* The object that a parameter names; `kind` is "user", "group", …. NULL: -ENOENT in `err`. */
+/*
+ * Finds the object that a parameter names; `kind` is "user", "group" and so on. Returns NULL with -ENOENT in `err` if
+ * there is none.
+ */
 void *record_lookup(const Records *records, const char *kind, const char *param, const char *id,
                     struct storaged_error *err);
-/* The same for the request's parameter; NULL: the request has failed. */
+/*
+ * Like record_lookup(), for a parameter of the request. If there is no such object, fails the request and returns NULL.
+ */
 const void *request_find_record(Request *r, const Records *records, const char *kind, const char *param);
 /* Sets the text if the parameter was given. */
 int request_copy_text(const Request *r, const char *param, char **field);

@@ -4,6 +4,7 @@
 #include "access/rights.h"
 #include "api/routes/access-api.h"
 #include "base/alloc.h"
+#include "base/try.h"
 #include "core/module.h"
 #include "wire/json.h"
 
@@ -15,11 +16,23 @@ static int get_path(const Request *r, char ret[ACL_PATH_MAX], struct storaged_er
                                request_get(r, "path"));
 }
 
-/* Whoever may allocate an object may also share it. */
+/* The privileges that allow changing the ACLs on a path. Whoever may allocate an object may also share it. */
 static Privileges needed_to_share(const char *path)
 {
-        return PRIV_PERMISSIONS_MODIFY | (str_skip(path, "/storage/") ? PRIV_DATASTORE_ALLOCATE : 0) |
-               (str_skip(path, "/vms/") ? PRIV_VM_ALLOCATE : 0) | (str_skip(path, "/pool/") ? PRIV_POOL_ALLOCATE : 0);
+        if (str_skip(path, "/storage/"))
+                return PRIV_PERMISSIONS_MODIFY | PRIV_DATASTORE_ALLOCATE;
+        if (str_skip(path, "/vms/"))
+                return PRIV_PERMISSIONS_MODIFY | PRIV_VM_ALLOCATE;
+        if (str_skip(path, "/pool/"))
+                return PRIV_PERMISSIONS_MODIFY | PRIV_POOL_ALLOCATE;
+        return PRIV_PERMISSIONS_MODIFY;
+}
+
+static const char *get_subject_type(const char *subject)
+{
+        if (subject[0] == '@')
+                return "group";
+        return token_id_get_name(subject) ? "token" : "user";
 }
 
 static void list_acls(Request *r)
@@ -39,7 +52,7 @@ static void list_acls(Request *r)
                         continue;
                 jsonw_object_begin(&b);
                 jsonw_add_string(&b, "path", acl->path);
-                jsonw_add_string(&b, "type", group ? "group" : token_id_get_name(acl->subject) ? "token" : "user");
+                jsonw_add_string(&b, "type", get_subject_type(acl->subject));
                 jsonw_add_string(&b, "ugid", group ? group : acl->subject);
                 jsonw_add_string(&b, "roleid", acl->role);
                 jsonw_add_uint(&b, "propagate", acl->propagates);
@@ -139,30 +152,26 @@ static int change(UsersChange *c, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList subjects = STRLIST_INIT, roles = STRLIST_INIT;
         char path[ACL_PATH_MAX];
-        int n = get_path(c->request, path, err);
 
-        if (n >= 0 && !is_removal(c->request) && !acl_path_is_known(path))
+        TRY(get_path(c->request, path, err));
+        if (!is_removal(c->request) && !acl_path_is_known(path))
                 return error_set_param(err, -EINVAL, "path",
                                        "invalid ACL path '%s': use /, or a path such as /storage/ID, /nodes/NAME, "
                                        "/vms/ID, /pool/NAME or /access",
                                        path);
-        if (n >= 0)
-                n = collect_subjects(c, "users", "user", &c->users->users, &subjects, err);
-        if (n >= 0)
-                n = collect_subjects(c, "groups", "group", &c->users->groups, &subjects, err);
-        if (n >= 0)
-                n = collect_subjects(c, "tokens", "token", &c->users->tokens, &subjects, err);
-        if (n >= 0)
-                n = request_get_words(c->request, "roles", &roles);
-        if (n >= 0 && subjects.n == 0)
+        TRY(collect_subjects(c, "users", "user", &c->users->users, &subjects, err));
+        TRY(collect_subjects(c, "groups", "group", &c->users->groups, &subjects, err));
+        TRY(collect_subjects(c, "tokens", "token", &c->users->tokens, &subjects, err));
+        TRY(request_get_words(c->request, "roles", &roles));
+        if (subjects.n == 0)
                 return error_set_param(err, -EINVAL, "users", "give at least one of users, groups and tokens");
-        if (n >= 0 && roles.n == 0)
+        if (roles.n == 0)
                 return error_set_param(err, -EINVAL, "roles", "give at least one role");
-        if (n >= 0 && !is_removal(c->request) && str_skip(path, "/vms/"))
-                n = MODULE_CALL(bind_rights, 0, c->job, c->users, c->request->user, str_skip(path, "/vms/"), err);
-        for (size_t i = 0; n >= 0 && i < roles.n; i++)
-                n = set_role(c, path, &subjects, roles.items[i], err);
-        return n;
+        if (!is_removal(c->request) && str_skip(path, "/vms/"))
+                TRY(MODULE_CALL(bind_rights, 0, c->job, c->users, c->request->user, str_skip(path, "/vms/"), err));
+        for (size_t i = 0; i < roles.n; i++)
+                TRY(set_role(c, path, &subjects, roles.items[i], err));
+        return 0;
 }
 
 static void change_acl(Request *r)

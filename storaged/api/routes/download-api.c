@@ -13,13 +13,15 @@
 
 #include "api/routes/volume-api.h"
 #include "base/alloc.h"
+#include "base/try.h"
 #include "core/nodes/everywhere.h"
 #include "core/nodes/links.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define BYTES_TYPE "application/octet-stream"
 
-/* Freed when the export has ended and the client has its answer. */
+/* The state of one download. It is freed when the export has ended and the client has its answer. */
 typedef struct Download {
         Core *core;
         Request *request; /* NULL once answered */
@@ -60,7 +62,7 @@ static void begin_answer(Download *d)
         request_reply_fd(r, BYTES_TYPE, TAKE_FD(d->fd), le64toh(size));
 }
 
-static void download_settle(Download *d)
+static void download_finish_if_done(Download *d)
 {
         if (d->is_exported && d->request && !d->io)
                 request_fail_status(download_take_request(d), 500, NULL, "the export of '%s' sent no data",
@@ -78,10 +80,10 @@ static int on_readable(sd_event_source *source, int fd, uint32_t events, void *u
         if (n > 0)
                 d->n_read += (size_t) n;
         else if (n == 0 || errno != EAGAIN)
-                d->io = sd_event_source_disable_unref(d->io); /* the export knows why */
+                d->io = sd_event_source_disable_unref(d->io); /* the export will report the error */
         if (d->n_read == sizeof(d->size))
                 begin_answer(d);
-        download_settle(d);
+        download_finish_if_done(d);
         return 0;
 }
 
@@ -93,7 +95,7 @@ static void on_exported(void *userdata, const Reply *reply, const struct storage
         d->is_exported = true;
         if (err && d->request)
                 request_fail(download_take_request(d), -EIO, err);
-        download_settle(d);
+        download_finish_if_done(d);
 }
 
 static void on_exported_there(void *userdata, int status, const char *body, size_t len,
@@ -106,11 +108,10 @@ static void on_exported_there(void *userdata, int status, const char *body, size
         on_exported(d, NULL, err);
 }
 
-/* The data goes to `to`, or else to *fd, which may be taken. */
+/* Exports the volume on this node. The data goes to the stream `to`, or else to *fd, whose ownership may be taken. */
 static void export_here(Request *r, const char *volname, const char *to, int *fd, reply_fn fn, void *userdata)
 {
-        struct storaged_error err = STORAGED_ERROR_INIT;
-        AUTO_JSON *args = json_object_new_object();
+        AUTO_JSON *args = JSON_OBJECT(J_STRING("format", "raw+size"), J_STRING("to", to));
         VolumeCall call = { .op = VOLUME_EXPORT,
                             .storage = request_get(r, "storage"),
                             .volname = volname,
@@ -119,15 +120,10 @@ static void export_here(Request *r, const char *volname, const char *to, int *fd
                             .is_sync = true,
                             .stream_fd = fd };
 
-        if (json_add_string(args, "format", "raw+size") >= 0 && json_add_string(args, "to", to) >= 0) {
-                volume_call(r->core, &call, fn, userdata);
-                return;
-        }
-        (void) error_set(&err, -ENOMEM, "out of memory");
-        fn(userdata, NULL, &err);
+        volume_call(r->core, &call, fn, userdata);
 }
 
-/* Takes *fd once it is offered. */
+/* Asks the volume's node to export into *fd. Takes ownership of *fd once it has been offered as a stream. */
 static int export_there(Download *d, int *fd, struct storaged_error *err)
 {
         const Request *r = d->request;
@@ -149,21 +145,20 @@ static int export_there(Download *d, int *fd, struct storaged_error *err)
         return links_pass_on(d->core->links, &call, on_exported_there, d, err);
 }
 
-/* A guest's disk is sent as the guest sees it, whatever its format on the storage. */
+/*
+ * Chooses the file name of a download. A guest's disk ends in .raw, because it is sent as the guest sees it, whatever
+ * its format on the storage.
+ */
 static int name_file(const Request *r, const char *volname, char **ret, struct storaged_error *err)
 {
         AUTO(freep) char *volid = NULL;
         AUTO(freep) char *name = NULL;
         AUTO_JSON *info = NULL;
         char *dot;
-        int n = str_printf(&volid, "%s:%s", request_get(r, "storage"), volname);
 
-        if (n >= 0)
-                n = volume_info(r->core, volid, &info, err);
-        if (n >= 0)
-                n = http_normalize_filename(volname, &name);
-        if (n < 0)
-                return n;
+        volid = xasprintf("%s:%s", request_get(r, "storage"), volname);
+        TRY(volume_info(r->core, volid, &info, err));
+        TRY(http_normalize_filename(volname, &name));
         if (!str_eq(json_get_string(info, "vtype"), "images"))
                 return str_printf(ret, "%s", name);
         dot = strrchr(name, '.');
@@ -175,11 +170,9 @@ static int name_file(const Request *r, const char *volname, char **ret, struct s
 static int send_to_client(Request *r, const char *volname, struct storaged_error *err)
 {
         AUTO(closep) int other_end = -EBADF;
-        Download *d = malloc(sizeof(*d));
+        Download *d = xcalloc(1, sizeof(*d));
         int n;
 
-        if (!d)
-                return -ENOMEM;
         *d = (Download) { .core = r->core, .request = r, .fd = -EBADF };
         n = name_file(r, volname, &d->filename, err);
         if (n >= 0)

@@ -15,12 +15,12 @@ static int on_pause_over(sd_event_source *timer, uint64_t usec, void *request)
 {
         (void) usec;
         (void) sd_event_source_set_destroy_callback(timer, NULL);
-        (void) sd_event_source_set_floating(timer, false); /* frees it */
+        (void) sd_event_source_set_floating(timer, false); /* this frees the timer */
         request_fail_status(request, 401, NULL, "authentication failure");
         return 0;
 }
 
-/* The event loop ends during the pause, and the connection is gone. */
+/* Releases a refused request if the event loop ends during its pause. The connection is gone by then. */
 static void drop_request(void *request)
 {
         (void) request_unref(request);
@@ -30,9 +30,10 @@ static void drop_request(void *request)
 static void on_done(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
         Request *r = userdata;
+        const bool is_refusal = err && err->code == -EKEYREJECTED;
         sd_event_source *timer = NULL;
 
-        if (!err || err->code != -EKEYREJECTED || !r->is_https ||
+        if (!is_refusal || !r->is_https ||
             sd_event_add_time(r->core->event, &timer, CLOCK_MONOTONIC, r->begun_usec + REFUSAL_USEC, 0, on_pause_over,
                               r) < 0) {
                 request_on_reply(r, reply, err);
@@ -46,7 +47,12 @@ static void on_done(void *userdata, const Reply *reply, const struct storaged_er
 void login_api_run(Request *r, const char *name,
                    int (*run)(Job *j, void *data, json_object **ret, struct storaged_error *err))
 {
-        const char *id = request_get(r, "userid") ?: request_get(r, "username") ?: request_get(r, "realm");
+        const char *id = request_get(r, "userid");
+
+        if (!id)
+                id = request_get(r, "username");
+        if (!id)
+                id = request_get(r, "realm");
 
         r->begun_usec = now_usec(); /* a client must not use up the pause by sending its body late */
         job_begin(r->core, &(JobSpec) { .name = name, .id = id, .run = run, .data = r }, on_done, r);

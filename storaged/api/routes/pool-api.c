@@ -6,6 +6,7 @@
 #include "access/names.h"
 #include "api/routes/access-api.h"
 #include "base/parse.h"
+#include "base/try.h"
 #include "core/config/config.h"
 #include "core/config/guest-files.h"
 #include "core/job/job.h"
@@ -55,7 +56,7 @@ static void write_storage(StrBuf *b, const Core *c, const StorageConfig *s)
 typedef struct Members {
         StrBuf *text;
         const StrList *guests;
-        const char *type; /* NULL: all */
+        const char *type; /* only members of this type; NULL means all */
 } Members;
 
 /* Only a guest with a configuration in the cluster directory has a type and a node. */
@@ -104,7 +105,7 @@ static int write_pool(Job *j, const Request *r, const Pool *pool, StrBuf *b, str
                 if (s && (!members.type || str_eq(members.type, "storage")))
                         write_storage(b, r->core, s);
         }
-        for (size_t i = 0; i < pool->guests.n; i++) /* the pool may be gone after the wait */
+        for (size_t i = 0; i < pool->guests.n; i++) /* copied, because the pool may be gone after the wait */
                 if (strlist_adds(&guests, pool->guests.items[i]) < 0)
                         b->error = -ENOMEM;
         n = guests.n > 0 ? job_in_io_thread(j, write_guests, &members, err) : 0;
@@ -193,7 +194,10 @@ static int check_new_storage(const UsersChange *c, const char *id, struct storag
         return 0;
 }
 
-/* A guest is in one pool at most. It needs no configuration: guests of libvirt have none in the cluster directory. */
+/*
+ * Takes a guest out of its present pool, because a guest is in one pool at most. The guest needs no configuration, as
+ * guests of libvirt have none in the cluster directory.
+ */
 static int release_guest(const UsersChange *c, const char *id, struct storaged_error *err)
 {
         const Request *r = c->request;
@@ -229,23 +233,22 @@ static int set_members(const UsersChange *c, const MemberKind *kind, StrList *me
         AUTO(strlist_deinit) StrList ids = STRLIST_INIT;
         const Request *r = c->request;
         bool joins = !params_get_bool(&r->params, "delete", false);
-        int n = request_get_words(r, kind->param, &ids);
 
-        for (size_t i = 0; n >= 0 && i < ids.n; i++) {
+        TRY(request_get_words(r, kind->param, &ids));
+        for (size_t i = 0; i < ids.n; i++) {
                 const char *id = ids.items[i];
 
-                n = access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY | kind->allocate, kind->path, id, err);
-                if (n >= 0 && joins && str_eq(kind->path, "/vms") && guest_id_is_valid(id))
-                        n = MODULE_CALL(bind_rights, 0, c->job, c->users, r->user, id, err);
-                if (n >= 0 && strlist_has(members, id) == joins)
-                        n = error_set_param(err, -EINVAL, kind->param, "'%s' is %s a member of pool '%s'", id,
-                                            joins ? "already" : "not", request_get(r, "poolid"));
-                if (n >= 0 && joins)
-                        n = kind->prepare(c, id, err);
-                if (n >= 0)
-                        n = members_set(members, id, joins);
+                TRY(access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY | kind->allocate, kind->path, id, err));
+                if (joins && str_eq(kind->path, "/vms") && guest_id_is_valid(id))
+                        TRY(MODULE_CALL(bind_rights, 0, c->job, c->users, r->user, id, err));
+                if (strlist_has(members, id) == joins)
+                        return error_set_param(err, -EINVAL, kind->param, "'%s' is %s a member of pool '%s'", id,
+                                               joins ? "already" : "not", request_get(r, "poolid"));
+                if (joins)
+                        TRY(kind->prepare(c, id, err));
+                TRY(members_set(members, id, joins));
         }
-        return n;
+        return 0;
 }
 
 static int modify(UsersChange *c, struct storaged_error *err)
@@ -253,17 +256,18 @@ static int modify(UsersChange *c, struct storaged_error *err)
         static const MemberKind guests = { "vms", "/vms", PRIV_VM_ALLOCATE, release_guest };
         static const MemberKind storages = { "storage", "/storage", PRIV_DATASTORE_ALLOCATE, check_new_storage };
         Pool *pool = record_lookup(&c->users->pools, "pool", "poolid", request_get(c->request, "poolid"), err);
-        int n;
 
         if (!pool)
                 return -ENOENT;
-        n = set_members(c, &guests, &pool->guests, err);
-        if (n >= 0)
-                n = set_members(c, &storages, &pool->storages, err);
-        return n < 0 ? n : request_copy_text(c->request, "comment", &pool->record.comment);
+        TRY(set_members(c, &guests, &pool->guests, err));
+        TRY(set_members(c, &storages, &pool->storages, err));
+        return request_copy_text(c->request, "comment", &pool->record.comment);
 }
 
-/* A guest, an existing storage or a nested pool; NULL if the pool is empty. */
+/*
+ * Returns the name of something in the pool: a guest, an existing storage or a nested pool. Returns NULL if the pool is
+ * empty.
+ */
 static const char *find_content(const UsersChange *c, const Pool *pool)
 {
         for (size_t i = 0; i < pool->storages.n; i++)

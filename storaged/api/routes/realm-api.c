@@ -5,6 +5,8 @@
 #include "access/login/realm.h"
 #include "api/routes/login-api.h"
 #include "base/log.h"
+#include "base/try.h"
+#include "wire/json-literal.h"
 
 static const char *const modes[] = { "ldap", "ldaps", "ldap+starttls", NULL };
 static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
@@ -73,24 +75,21 @@ static const char *const versions[] = { "tlsv1_2", "tlsv1_3", NULL };
 
 static const ParamSpec options[] = { OPTIONS, { 0 } };
 
-/* Only what a login form needs: anybody may ask. */
+/* Lists the realms with only what a login form needs, because anybody may ask. */
 static json_object *list_realms(json_object *all)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        json_object *rows = json_array();
 
         json_object_object_foreach (all, name, realm) {
-                AUTO_JSON *row = json_object_new_object();
                 char type[DOMAIN_PART_SIZE];
 
-                if (!rows || json_add_string(row, "realm", name) < 0 ||
-                    json_add_string(row, "type", json_get_string(realm, "type")) < 0 ||
-                    json_add_string(row, "comment", json_get_string(realm, "comment")) < 0 ||
-                    json_add_string(row, "tfa", domain_get_part(realm, "tfa", "type", type)) < 0 ||
-                    (domain_get_flag(realm, "default", false) && json_add_int(row, "default", 1) < 0) ||
-                    json_push(rows, TAKE(row)) < 0)
-                        return NULL;
+                json_array_append(rows,
+                                  JSON_OBJECT(J_STRING("realm", name), J_STRING("type", json_get_string(realm, "type")),
+                                              J_STRING("comment", json_get_string(realm, "comment")),
+                                              J_STRING("tfa", domain_get_part(realm, "tfa", "type", type)),
+                                              J_IF(domain_get_flag(realm, "default", false), J_INT("default", 1))));
         }
-        return TAKE(rows);
+        return rows;
 }
 
 static json_object *describe(Core *c, json_object *realm)
@@ -98,7 +97,7 @@ static json_object *describe(Core *c, json_object *realm)
         AUTO_JSON *row = json_object_new_object();
         int n = json_add_string(row, "type", json_get_string(realm, "type"));
 
-        /* Unknown options may be secrets, like the client-key of OpenID. */
+        /* Only known options are shown. Others may be secrets, like the client-key of OpenID. */
         for (const ParamSpec *o = options; n >= 0 && o->name; o++) {
                 json_object *value = json_get(realm, o->name);
 
@@ -174,17 +173,15 @@ static int run_change(Job *j, void *data, json_object **ret, struct storaged_err
                 .checks_connection = params_get_bool(&r->params, "check-connection", false),
                 .may_reuse_password = str_eq(r->user, ROOT_USER),
         };
-        int n = collect(r, options, given) ?: collect_deleted(r, &change, err);
 
         (void) ret;
-        if (n < 0)
-                return n;
+        TRY(collect(r, options, given));
+        TRY(collect_deleted(r, &change, err));
         json_object_object_del(given, "password");
         json_object_object_del(given, "check-connection");
-        n = job_realm_change(j, &change, err);
-        if (n >= 0)
-                log_info("%s %s realm '%s'", r->user, change.type ? "added" : "changed", change.name);
-        return n;
+        TRY(job_realm_change(j, &change, err));
+        log_info("%s %s realm '%s'", r->user, change.type ? "added" : "changed", change.name);
+        return 0;
 }
 
 static void change_realm(Request *r)

@@ -6,6 +6,7 @@
 #include "access/login/tfa.h"
 #include "api/routes/login-api.h"
 #include "base/log.h"
+#include "wire/json-literal.h"
 
 enum { TFA_ADD, TFA_UPDATE, TFA_REMOVE };
 
@@ -29,16 +30,17 @@ static int may_change(const Request *r, struct storaged_error *err)
 
 static json_object *list_users(const Request *r, json_object *users)
 {
-        AUTO_JSON *rows = json_object_new_array();
+        AUTO_JSON *rows = json_array();
 
         json_object_object_foreach (users, userid, factors) {
-                AUTO_JSON *row = json_object_new_object();
+                json_object *row;
 
                 if (!is_visible(r, userid))
                         continue;
-                if (!rows || json_add_string(row, "userid", userid) < 0 ||
-                    json_add_new(row, "entries", factors_list(factors)) < 0 ||
-                    login_add_tfa_locks(r->core, userid, row) < 0 || json_push(rows, TAKE(row)) < 0)
+                row = JSON_OBJECT(J_STRING("userid", userid));
+                json_array_append(rows, row);
+                if (json_add_new(row, "entries", factors_list(factors)) < 0 ||
+                    login_add_tfa_locks(r->core, userid, row) < 0)
                         return NULL;
         }
         return TAKE(rows);

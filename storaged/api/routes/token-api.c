@@ -6,6 +6,7 @@
 #include "access/login.h"
 #include "access/names.h"
 #include "api/routes/access-api.h"
+#include "base/try.h"
 #include "wire/json.h"
 
 #define TOKENS_MAX 64
@@ -46,7 +47,10 @@ static json_object *token_to_json(const Token *token)
         return strbuf_error(&b) < 0 || json_parse(b.data, b.len, &o) < 0 ? NULL : o;
 }
 
-/* With '@' or '!' in the name, the id could be that of another user's token. */
+/*
+ * Builds the token's id, and validates its name. With '@' or '!' in the name, the id could be that of another user's
+ * token.
+ */
 static int make_id(const Request *r, char ret[TOKEN_ID_SIZE], struct storaged_error *err)
 {
         const char *name = request_get(r, "tokenid");
@@ -137,7 +141,7 @@ static int add(UsersChange *c, struct storaged_error *err)
                 return error_set_param(err, -EINVAL, "tokenid",
                                        "user '%s' already has %d tokens: delete one, or ask an administrator",
                                        user->record.id, TOKENS_MAX);
-        users_remove_acls(c->users, NULL, id, NULL); /* those of an invalid line with this name */
+        users_remove_acls(c->users, NULL, id, NULL); /* an invalid line with this name may have left ACLs */
         token = records_ensure(&c->users->tokens, id, sizeof(*token));
         if (!token)
                 return -ENOMEM;
@@ -193,23 +197,26 @@ static int check_restrictions(const Request *r, const Token *own, struct storage
                 return error_set(err, -EACCES,
                                  "Permission check failed: a token with privilege separation can't get one of its user "
                                  "without; log in as the user");
-        if (own->expire > 0 && (is_regenerated || expire == 0 || expire > own->expire))
+        const bool lasts_longer = expire == 0 || expire > own->expire;
+        if (own->expire > 0 && (is_regenerated || lasts_longer))
                 return error_set(err, -EACCES,
                                  "Permission check failed: a token that expires can't get one of its user that lasts "
                                  "longer; log in as the user");
         return 0;
 }
 
-/* A token does not count as its user here. */
+/* Users may manage their own tokens. Anybody else needs User.Modify, even a token of that user. */
 static int permit(const Request *r, struct storaged_error *err)
 {
         const char *user = request_get(r, "userid");
-        int n = str_eq(r->user, user) ? 0 : request_require_user(r, PRIV_USER_MODIFY, err);
-        const Token *own = records_find(&access_get_users(r->core)->tokens, r->user);
+        const bool sets_token = !str_eq(r->route->method, "GET") && r->route->op != TOKEN_DELETE;
+        const Token *own;
 
-        if (n < 0 || !own || !str_eq(own->user->record.id, user) || str_eq(r->route->method, "GET") ||
-            r->route->op == TOKEN_DELETE)
-                return n;
+        if (!str_eq(r->user, user))
+                TRY(request_require_user(r, PRIV_USER_MODIFY, err));
+        own = records_find(&access_get_users(r->core)->tokens, r->user);
+        if (!own || !str_eq(own->user->record.id, user) || !sets_token)
+                return 0;
         return check_restrictions(r, own, err);
 }
 

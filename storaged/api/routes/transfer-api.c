@@ -8,14 +8,16 @@
 #include "api/http/upload.h"
 #include "api/routes/volume-api.h"
 #include "api/volume-permission.h"
+#include "base/try.h"
 #include "core/config/options.h"
 #include "core/config/config.h"
 #include "core/config/traits.h"
 #include "core/nodes/nodes.h"
 #include "core/storage/storage.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
-/* A mistyped checksum must not be noticed only after hours of transfer. */
+/* Validates the checksum's form, so that a typing mistake is not noticed only after hours of transfer. */
 static int check_checksum(const Request *r, struct storaged_error *err)
 {
         const char *algorithm = request_get(r, "checksum-algorithm"), *checksum = request_get(r, "checksum");
@@ -98,7 +100,10 @@ int transfer_make_rest_args(const Request *r, const char *filename, json_object 
         return make_args(r, filename, ret, err);
 }
 
-/* The worker got its arguments before the body, so it would miss a checksum in there. */
+/*
+ * Completes the upload. Parameters in the body are refused: the worker got its arguments earlier, and would miss a
+ * checksum there.
+ */
 static void finish_rest(Request *r)
 {
         if (!r->upload || upload_has_fields(r->upload))
@@ -124,23 +129,21 @@ static int prepare_fetch(Job *j, const Request *r, json_object *args, struct sto
         const char *url = request_get(r, "url");
         AUTO(freep) char *program = core_locate_file(r->core, "storaged-fetch");
         AUTO_JSON *options = NULL;
-        int n;
 
         if (strncasecmp(url, "http://", strlen("http://")) != 0 &&
             strncasecmp(url, "https://", strlen("https://")) != 0)
                 return error_set_param(err, -EINVAL, "url", "invalid URL: it must begin with http:// or https://");
-        n = job_read_options(j, &options, err);
-        if (n >= 0 && (!program || json_add_string(args, "program", program) < 0 ||
-                       json_add_text(args, "proxy", json_get_string(options, "http_proxy")) < 0))
+        TRY(job_read_options(j, &options, err));
+        if (!program)
                 return error_set(err, -ENOMEM, "out of memory");
-        return n;
+        JSON_SET(args, J_STRING("program", program), J_TEXT("proxy", json_get_string(options, "http_proxy")));
+        return 0;
 }
 
 static int run_prepare(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
-        int n = make_args(data, request_get(data, "filename"), ret, err);
-
-        return n < 0 ? n : prepare_fetch(j, data, *ret, err);
+        TRY(make_args(data, request_get(data, "filename"), ret, err));
+        return prepare_fetch(j, data, *ret, err);
 }
 
 static void on_prepared(void *userdata, const Reply *reply, const struct storaged_error *err)
@@ -160,7 +163,7 @@ static void download_url(Request *r)
         job_begin(r->core, &spec, on_prepared, r);
 }
 
-/* It needs no storage; the type of `local`, which every node has, lends its worker. */
+/* Queries a URL. That needs no storage, so it runs in a worker for the type of `local`, which every node has. */
 static int run_query(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
         const Request *r = data;

@@ -3,6 +3,7 @@
 #include "access/login.h"
 #include "access/names.h"
 #include "api/routes/access-api.h"
+#include "base/try.h"
 #include "core/job/job.h"
 #include "wire/json.h"
 
@@ -18,8 +19,10 @@ static void write_properties(StrBuf *b, const Request *r, const User *user)
         jsonw_add_string(b, "lastname", user->lastname);
         jsonw_add_string(b, "email", user->email);
         jsonw_add_string(b, "comment", user->record.comment);
-        /* Other values are the secrets of second factors, from before tfa.cfg. */
-        if (user->keys && (str_eq(user->keys, "x") || str_skip(user->keys, "x!") || str_eq(r->user, ROOT_USER)))
+        /* Only root@pam sees `keys` unless it is a mere flag: before tfa.cfg, the secrets of second factors were there.
+         */
+        const bool is_flag = user->keys && (str_eq(user->keys, "x") || str_skip(user->keys, "x!"));
+        if (user->keys && (is_flag || str_eq(r->user, ROOT_USER)))
                 jsonw_add_string(b, "keys", user->keys);
 }
 
@@ -94,7 +97,10 @@ static void get_user(Request *r)
 
 /* --- changing */
 
-/* Leaving a group can add rights, too: those that a NoAccess for the group has taken away. */
+/*
+ * Sets the user's groups. Leaving a group needs the same privilege as joining, because it can restore rights that the
+ * group's NoAccess has taken away.
+ */
 static int set_groups(const UsersChange *c, const char *id, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList wanted = STRLIST_INIT;
@@ -120,7 +126,7 @@ static int set_groups(const UsersChange *c, const char *id, struct storaged_erro
         return n;
 }
 
-/* user.cfg has these fields without encoding. */
+/* Whether the text fits a field that user.cfg stores without encoding. */
 static bool is_plain_field(const char *text)
 {
         for (; *text; text++)
@@ -129,25 +135,32 @@ static bool is_plain_field(const char *text)
         return true;
 }
 
+static bool is_email_address(const char *text)
+{
+        return is_plain_field(text) && strchr(text + 1, '@') && !str_ends_with(text, "@");
+}
+
 static int set_properties(const UsersChange *c, User *user, struct storaged_error *err)
 {
         const Request *r = c->request;
         const char *email = request_get(r, "email"), *keys = request_get(r, "keys");
 
-        if (email && email[0] && (!is_plain_field(email) || !strchr(email + 1, '@') || str_ends_with(email, "@")))
+        if (email && email[0] && !is_email_address(email))
                 return error_set_param(err, -EINVAL, "email", "invalid email address '%s': use NAME@DOMAIN", email);
         if (keys && !is_plain_field(keys))
                 return error_set_param(err, -EINVAL, "keys", "invalid keys: use ASCII without blanks and colons");
         /* In a realm that requires TOTP, these keys are second factors. */
-        if (keys && keys[0] && !str_eq(keys, "x") && str_eq(user->record.id, ROOT_USER) && !str_eq(r->user, ROOT_USER))
+        const bool sets_real_keys = keys && keys[0] && !str_eq(keys, "x");
+        if (sets_real_keys && str_eq(user->record.id, ROOT_USER) && !str_eq(r->user, ROOT_USER))
                 return error_set_param(err, -EACCES, "keys",
                                        "Permission check failed: only root@pam may change its credentials");
         user->is_enabled = params_get_bool(&r->params, "enable", user->is_enabled);
         user->expire = params_get_int(&r->params, "expire", user->expire);
-        if (request_copy_text(r, "firstname", &user->firstname) < 0 ||
-            request_copy_text(r, "lastname", &user->lastname) < 0 || request_copy_text(r, "email", &user->email) < 0 ||
-            request_copy_text(r, "keys", &user->keys) < 0 || request_copy_text(r, "comment", &user->record.comment) < 0)
-                return -ENOMEM;
+        TRY(request_copy_text(r, "firstname", &user->firstname));
+        TRY(request_copy_text(r, "lastname", &user->lastname));
+        TRY(request_copy_text(r, "email", &user->email));
+        TRY(request_copy_text(r, "keys", &user->keys));
+        TRY(request_copy_text(r, "comment", &user->record.comment));
         return set_groups(c, user->record.id, err);
 }
 
@@ -196,17 +209,17 @@ static int grant(UserConfig *u, const char *id, const char *role, struct storage
 static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
 {
         const char *id = request_get(request, "userid"), *password = request_get(request, "password");
-        int n = check_new(j, u, request, err);
         User *user;
 
-        if (n < 0)
-                return n;
-        users_remove_user(u, id); /* the ACLs and memberships of a former user of that name */
+        TRY(check_new(j, u, request, err));
+        users_remove_user(u, id); /* drops the ACLs and memberships of a former user of that name */
         user = users_ensure_user(u, id);
-        n = user ? set_properties(&(UsersChange) { request, j, u }, user, err) : -ENOMEM;
-        if (n >= 0 && request_get(request, "role"))
-                n = grant(u, id, request_get(request, "role"), err);
-        return n < 0 || !password ? n : job_login_set_password(j, id, password, err);
+        if (!user)
+                return -ENOMEM;
+        TRY(set_properties(&(UsersChange) { request, j, u }, user, err));
+        if (request_get(request, "role"))
+                TRY(grant(u, id, request_get(request, "role"), err));
+        return password ? job_login_set_password(j, id, password, err) : 0;
 }
 
 /*
@@ -215,12 +228,10 @@ static int add(Job *j, UserConfig *u, void *request, struct storaged_error *err)
  */
 static int run_add(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
-        int n = job_edit_users(j, check_new, request, err);
-
         (void) ret;
-        if (n >= 0)
-                n = job_login_forget_user(j, request_get(request, "userid"), err);
-        return n < 0 ? n : job_edit_users(j, add, request, err);
+        TRY(job_edit_users(j, check_new, request, err));
+        TRY(job_login_forget_user(j, request_get(request, "userid"), err));
+        return job_edit_users(j, add, request, err);
 }
 
 static void add_user(Request *r)
@@ -265,15 +276,16 @@ static int erase(Job *j, UserConfig *u, void *request, struct storaged_error *er
         return 0;
 }
 
-/* If this is interrupted, the user is disabled, not left without its second factor, and it can be repeated. */
+/*
+ * Deletes a user. The user is disabled first, so that an interruption never leaves an account without its second
+ * factor; the deletion can then be repeated.
+ */
 static int run_delete(Job *j, void *request, json_object **ret, struct storaged_error *err)
 {
-        int n = job_edit_users(j, disable, request, err);
-
         (void) ret;
-        if (n >= 0)
-                n = job_login_forget_user(j, request_get(request, "userid"), err);
-        return n < 0 ? n : job_edit_users(j, erase, request, err);
+        TRY(job_edit_users(j, disable, request, err));
+        TRY(job_login_forget_user(j, request_get(request, "userid"), err));
+        return job_edit_users(j, erase, request, err);
 }
 
 static void delete_user(Request *r)
@@ -300,23 +312,23 @@ static int require_realm(const Request *r, struct storaged_error *err)
 static int permit_add(const Request *r, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList groups = STRLIST_INIT;
-        int n = require_realm(r, err);
 
-        if (n >= 0 && request_get(r, "role"))
-                n = access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY, "/", NULL, err);
-        /* The account exists on the node already, and may be one that can become root. */
-        if (n >= 0 && request_get(r, "password") && str_eq(user_id_get_realm(request_get(r, "userid")), "pam"))
+        TRY(require_realm(r, err));
+        if (request_get(r, "role"))
+                TRY(access_require(r->core, r->user, PRIV_PERMISSIONS_MODIFY, "/", NULL, err));
+        /* A pam account exists on the node already, and may be one that can become root. */
+        if (request_get(r, "password") && str_eq(user_id_get_realm(request_get(r, "userid")), "pam"))
                 return error_set_param(
                         err, -EACCES, "password",
                         "Permission check failed: only root@pam may set the password of a system account");
-        if (n < 0 || access_may(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL))
-                return n;
-        n = request_get_words(r, "groups", &groups);
+        if (access_may(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL))
+                return 0;
+        TRY(request_get_words(r, "groups", &groups));
         if (groups.n == 0)
                 return access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", NULL, err);
-        for (size_t i = 0; n >= 0 && i < groups.n; i++)
-                n = access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", groups.items[i], err);
-        return n;
+        for (size_t i = 0; i < groups.n; i++)
+                TRY(access_require(r->core, r->user, PRIV_USER_MODIFY, "/access/groups", groups.items[i], err));
+        return 0;
 }
 
 static int permit_read(const Request *r, struct storaged_error *err)
@@ -331,9 +343,8 @@ static int permit_modify(const Request *r, struct storaged_error *err)
 
 static int permit_delete(const Request *r, struct storaged_error *err)
 {
-        int n = require_realm(r, err);
-
-        return n < 0 ? n : permit_modify(r, err);
+        TRY(require_realm(r, err));
+        return permit_modify(r, err);
 }
 
 #define TEXT(name_, max_, text_) { .name = (name_), .flags = PARAM_EMPTY, .max_length = (max_), .description = (text_) }
