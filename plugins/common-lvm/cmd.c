@@ -291,7 +291,7 @@ static int run_change(const LvmCmd *c, const char *action, const char *line, Ans
                 r = vg_writer_begin(&writer, c, action, err);
         if (r < 0)
                 return r;
-        *a = (Answer) { .changed_group = c->group, .has_mark = writer.mark != NULL };
+        *a = (Answer) { .changed_group = c->group, .has_mark = writer.lock_file != NULL };
         r = child_run(run_line, line, a, sizeof(*a));
         return r < 0 ? error_set(err, -EIO, "%s: cannot %s: %s", c->what, action, strerror(-r)) : 0;
 }
