@@ -376,7 +376,7 @@ static void on_beat_request(void *userdata, const char *text)
         engine_settle(d->engine);
 }
 
-static void on_beat(void *userdata, const char *text, size_t len)
+static void on_heartbeat(void *userdata, const char *text, size_t len)
 {
         notify_beat(((Daemon *) userdata)->notify, text, len);
 }
@@ -398,7 +398,7 @@ static int new_engine(Daemon *d, bool local, struct storaged_error *err)
                                       .removing = on_removing,
                                       .ordered = on_ordered,
                                       .membership = on_membership,
-                                      .beat = on_beat,
+                                      .beat = on_heartbeat,
                                       .userdata = d };
 
         return engine_new(d->event, &options, &events, &d->engine, err);

@@ -140,7 +140,7 @@ static void refuse(Engine *e, const MemberState *s, enum stranger why)
 }
 
 /* Refuses the members that don't belong to the cluster. Returns false if no term can begin in this configuration. */
-bool engine_refuse_strangers(Engine *e)
+bool engine_refuse_foreign_nodes(Engine *e)
 {
         AUTO(freep) MemberState *states = calloc(e->peers.n, sizeof(MemberState));
         enum stranger found[SYNC_MEMBERS_MAX];

@@ -156,7 +156,7 @@ void engine_split(Engine *e, const Member *members, size_t n);
 void engine_add_identity(const Engine *e, MemberState *s);
 void engine_identity_on_change(Engine *e, const char *path);
 void engine_make_identity(Engine *e);
-bool engine_refuse_strangers(Engine *e);
+bool engine_refuse_foreign_nodes(Engine *e);
 
 /* engine-pair.c */
 void engine_pair_reset(Engine *e);

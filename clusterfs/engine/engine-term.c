@@ -221,7 +221,7 @@ void engine_try_sync(Engine *e)
         for (size_t i = 0; i < e->peers.n; i++)
                 if (!e->peers.items[i].is_excused && !e->peers.items[i].has_state)
                         return;
-        if (!engine_refuse_strangers(e))
+        if (!engine_refuse_foreign_nodes(e))
                 return;
         for (size_t i = 0; i < e->peers.n; i++) {
                 const Peer *p = &e->peers.items[i];

@@ -3,7 +3,7 @@
  * The steps of chain-step.c on files. Each changes the chain with a single rename or unlink.
  *
  * After a snapshot is renamed, the header above it has the old name until QEMU rewrites it. If that never happens, the
- * note .<file>.renamed, with both names, lets chain_settle_rename() do it once the guest has stopped.
+ * note .<file>.renamed, with both names, lets chain_reconcile_rename() do it once the guest has stopped.
  */
 #include <errno.h>
 #include <string.h>
@@ -133,7 +133,7 @@ static int set_backing(FileStore *fs, STORAGED_VOL, const char *child, const cha
                               "set the backing file of", rel, err);
 }
 
-int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
+int chain_reconcile_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
 {
         AUTO(freep) LiveChain *c = NULL;
         AUTO(freep) char *from = NULL;
@@ -230,7 +230,7 @@ int filestore_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_s
         if (vol->is_base)
                 return error_set(err, -EOPNOTSUPP, "volume \"%s\" is a template and can't be changed", vol->volname);
         TRY(need_chains(fs, err));
-        TRY(chain_settle_rename(fs, vol, err));
+        TRY(chain_reconcile_rename(fs, vol, err));
         TRY(scan_chain(fs, vol, &c, err));
         if (TRY(chain_step_judge(c, spec, err)) == CHAIN_STEP_E_DONE)
                 return 0;

@@ -60,6 +60,6 @@ int chain_remove_orphan(FileStore *fs, STORAGED_VOL, const char *snap, struct st
 
 /* --- chain-live.c */
 /* Finishes the renaming of a snapshot if QEMU did not. Needs both trees; no other node may use the volume. */
-int chain_settle_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err);
+int chain_reconcile_rename(FileStore *fs, STORAGED_VOL, struct storaged_error *err);
 /* For a volume that is being removed. */
 void chain_forget_rename(FileStore *fs, STORAGED_VOL);

@@ -140,6 +140,6 @@ int filestore_activate_volume(void *self, STORAGED_VOL, const char *snap, uint32
                 return snap ? store_fail(fs, err, r, "activate", rel)
                             : store_fail_volume(fs, err, r, "activate", vol, rel);
         return fs->has_chain && layout_is_image(vol) && mode == STORAGED_ACTIVATION_EXCLUSIVE
-                       ? chain_settle_rename(fs, vol, err)
+                       ? chain_reconcile_rename(fs, vol, err)
                        : 0;
 }

@@ -223,8 +223,8 @@ static int measure_space(Walk *w, const char *dir, struct statvfs *ret)
         return walk(w);
 }
 
-int partial_check_room(FileStore *fs, STORAGED_VOL, const char *own, uint64_t bytes, uint64_t *ret_free_bytes,
-                       struct storaged_error *err)
+int partial_check_free_space(FileStore *fs, STORAGED_VOL, const char *own, uint64_t bytes, uint64_t *ret_free_bytes,
+                             struct storaged_error *err)
 {
         const char *dir = layout_dir(fs, vol->content);
         Walk w = { .fs = fs, .tree = fs->data, .visit = add_claim, .own = own };
@@ -295,7 +295,8 @@ int filestore_reserve_partial(void *self, const struct storaged_partial_spec *sp
         before = read_record(&(Walk) { .tree = fs->data, .dir = layout_dir(fs, vol.content) }, spec->key);
         r = write_record(fs, path_of(layout_dir(fs, vol.content), RECORD_PREFIX, spec->key, record), &file, err);
         if (r == 0 || r == -ENOSPC) { /* on a full storage, say how much is missing */
-                int k = partial_check_room(fs, &vol, partial, bytes - MIN(bytes, attr.bytes), ret_free_bytes, err);
+                int k = partial_check_free_space(fs, &vol, partial, bytes - MIN(bytes, attr.bytes), ret_free_bytes,
+                                                 err);
 
                 if (k < 0)
                         r = k;

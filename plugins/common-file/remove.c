@@ -49,7 +49,7 @@ static int remove_chain(FileStore *fs, STORAGED_VOL, struct storaged_error *err)
         int r;
 
         if (fs->data)
-                (void) chain_settle_rename(fs, vol, NULL); /* else the snapshots below the gap stay */
+                (void) chain_reconcile_rename(fs, vol, NULL); /* else the snapshots below the gap stay */
         chain_forget_rename(fs, vol);
         r = chain_read(fs, vol, &c, NULL);
         if (r == -EBADMSG)

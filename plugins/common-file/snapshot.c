@@ -44,7 +44,7 @@ static int begin(FileStore *fs, STORAGED_VOL, const char *snap, unsigned planes,
         if (r == 0)
                 r = store_reach_volume(fs, vol, planes, rel, err);
         if (r == 0 && snap)
-                r = chain_settle_rename(fs, vol, err);
+                r = chain_reconcile_rename(fs, vol, err);
         return r < 0 ? r : chain_read(fs, vol, ret, err);
 }
 

@@ -173,7 +173,7 @@ int filestore_upload(void *self, const struct storaged_upload_spec *spec, char r
         tmp.tree = fs->data;
         if (ftruncate(fd, (off_t) spec->bytes) < 0) /* tells other uploads what this one needs */
                 return store_fail(fs, err, -errno, "write", rel);
-        r = partial_check_room(fs, &vol, tmp.rel, spec->bytes, NULL, err);
+        r = partial_check_free_space(fs, &vol, tmp.rel, spec->bytes, NULL, err);
         if (r < 0)
                 return r;
         r = spec->size > offsetof(struct storaged_upload_spec, source) && spec->read

@@ -302,7 +302,7 @@ static int run_command(const LvmCmd *c, const char *action, const char *command,
         AUTO(freep) char *line = NULL;
 
         if (!a->report && !keeps_metadata(command))
-                kind = vg_writer_is_needed(c) ? LVM_WRITES_MARKED : LVM_WRITES;
+                kind = vg_writer_is_needed(c) ? LVM_WRITES_LOCKED : LVM_WRITES;
         if (make_line(c, command, kind, &line) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         if (kind == LVM_READS || !c->group) {

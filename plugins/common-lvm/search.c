@@ -131,7 +131,7 @@ static const ScannedPv *drop_known_copies(const LvmCmd *c, PvScan *s, const char
 
                 if (one->is_candidate)
                         pin_read_sibling(&c->pin, vg, one->pv.vg_uuid, &sibling);
-                if (vg_record_exists(&sibling) && vg_record_judge(&sibling, &one->pv) == VG_MATCH_COPY) {
+                if (vg_record_exists(&sibling) && vg_record_match(&sibling, &one->pv) == VG_MATCH_COPY) {
                         one->is_candidate = false;
                         dropped = one;
                 }
@@ -161,7 +161,7 @@ static int check_former(const LvmCmd *c, const PvScan *s, const char *vg, struct
                 pin_read_former(&c->pin, one->pv.vg_uuid, &former);
                 pin_read_sibling(&c->pin, vg, one->pv.vg_uuid, &sibling);
                 if (vg_record_exists(&former) && !vg_record_exists(&sibling) &&
-                    vg_record_judge(&former, &one->pv) == VG_MATCH_COPY)
+                    vg_record_match(&former, &one->pv) == VG_MATCH_COPY)
                         return error_set_param(
                                 err, -ENOTUNIQ, "vgname",
                                 "%s: %s has a copy of volume group \"%s\", which was on %s before. Only if the copy "
@@ -211,7 +211,7 @@ static void choose_by_record(const VgRecord *record, PvScan *s)
         const ScannedPv *one, *conflicting = NULL;
 
         PV_SCAN_EACH (each, s) {
-                enum vg_match match = vg_record_judge(record, &each->pv);
+                enum vg_match match = vg_record_match(record, &each->pv);
 
                 each->is_candidate = match == VG_MATCH_OWN || match == VG_MATCH_ADDED;
                 if (each->is_candidate)
@@ -234,7 +234,7 @@ static int refuse_missing(const LvmCmd *c, const PvScan *s, const char *vg, stru
                                        c->what, vg);
         vg_record_list_luns(record, &b);
         PV_SCAN_EACH (one, s) {
-                enum vg_match match = vg_record_judge(record, &one->pv);
+                enum vg_match match = vg_record_match(record, &one->pv);
 
                 if (match == VG_MATCH_NONE)
                         continue;
@@ -294,7 +294,7 @@ bool search_recall(LvmCmd *c)
                 char lun[WWID_SIZE];
 
                 disk_get_lun(pv->device, lun);
-                if (!pv->device[0] || vg_record_judge(record, &(VgFound) { "", "", pv->uuid, lun }) != VG_MATCH_OWN ||
+                if (!pv->device[0] || vg_record_match(record, &(VgFound) { "", "", pv->uuid, lun }) != VG_MATCH_OWN ||
                     strlist_adds(&devices, pv->device) < 0)
                         return false;
         }

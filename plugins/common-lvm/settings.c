@@ -55,7 +55,7 @@ static void write_backup(FILE *f, const LvmCmd *c, const char *command, enum lvm
  */
 static void write_activation(FILE *f, enum lvm_access kind)
 {
-        (void) fprintf(f, "activation { monitoring=0%s } ", kind == LVM_WRITES_MARKED ? " udev_sync=0" : "");
+        (void) fprintf(f, "activation { monitoring=0%s } ", kind == LVM_WRITES_LOCKED ? " udev_sync=0" : "");
 }
 
 /* A new group gets no system ID, which would keep all other nodes from using it. */

@@ -8,7 +8,7 @@
 enum lvm_access {
         LVM_READS,        /* the command leaves the metadata as it is */
         LVM_WRITES,       /* the command changes the metadata */
-        LVM_WRITES_MARKED /* the command changes it under the writer lock (writer.h), while other nodes wait */
+        LVM_WRITES_LOCKED /* the command changes it under the writer lock (writer.h), while other nodes wait */
 };
 
 /* Appends the option --config for `command`. */

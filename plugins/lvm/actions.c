@@ -564,7 +564,7 @@ static int measure_thin(Act *a)
 
 static int lend_thin(Act *a)
 {
-        return free_space_lend(a->l, a->args, &a->answer, a->err);
+        return free_space_extend_temporarily(a->l, a->args, &a->answer, a->err);
 }
 
 static int trim_thin(Act *a)

@@ -111,7 +111,8 @@ static int find_volume(Lvm *l, const struct storaged_config *args, struct storag
         return lvm_find(l, vol->name, ret, err);
 }
 
-int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **ret, struct storaged_error *err)
+int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, json_object **ret,
+                                  struct storaged_error *err)
 {
         struct storaged_volname vol = { .size = sizeof(vol) };
         const VgLv *lv = NULL;

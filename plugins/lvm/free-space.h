@@ -11,7 +11,7 @@ int lvm_use_disk(void *self, STORAGED_VOL, bool is_writable, storaged_disk_fn fn
  * The action thin-lend: extends an LV temporarily for a writer that would fail at its end. Answers with {"size",
  * "wanted", "limit"}.
  */
-int free_space_lend(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
+int free_space_extend_temporarily(Lvm *l, const struct storaged_config *args, json_object **ret, STORAGED_ERR);
 /*
  * The action thin-trim: takes back the unused part of a temporary extension. Returns -EBUSY if there is enough to take
  * back, but the volume is open.

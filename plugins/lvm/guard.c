@@ -167,7 +167,7 @@ static bool is_hosts_own(const struct storaged_host *host, const HostPv *pv, boo
                 enum vg_match kin;
 
                 disk_get_lun(pv->device, lun);
-                kin = vg_record_judge(&cmd.pin.record, &(VgFound) { pv->vg, pv->uuid, pv->pv_uuid, lun });
+                kin = vg_record_match(&cmd.pin.record, &(VgFound) { pv->vg, pv->uuid, pv->pv_uuid, lun });
                 if (kin != VG_MATCH_NAME_CONFLICT)
                         return kin == VG_MATCH_OWN || kin == VG_MATCH_ADDED;
                 return is_active(pv); /* the host may have booted from it */

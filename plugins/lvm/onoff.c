@@ -187,7 +187,7 @@ static int activate_volume(Lvm *l, STORAGED_VOL, const char *snap, uint32_t mode
                 return activate_snapshot(l, vol, snap, err)
                                ?: template_of(l, vol->name, base) ? template_hold(l, base, err)
                                                                   : 0;
-        r = chain_settle(l, vol, mode == STORAGED_ACTIVATION_EXCLUSIVE, err);
+        r = chain_reconcile(l, vol, mode == STORAGED_ACTIVATION_EXCLUSIVE, err);
         if (r == 0)
                 r = lvm_activate(l, vol->name, mode, err);
         if (r == 0 && strcmp(vol->format, "qcow2") == 0)

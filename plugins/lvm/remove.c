@@ -396,7 +396,7 @@ int lvm_free(void *self, STORAGED_VOL, struct storaged_error *err)
         if (r == 0)
                 r = replace_reconcile(l, vol, true, err);
         if (r == 0 && !str_eq(lvm_get_present_name(l, vol->name), vol->name))
-                r = chain_settle(l, vol, true, err);
+                r = chain_reconcile(l, vol, true, err);
         if (r == 0 && !vg_find(&l->state, vol->name))
                 (void) lvm_forget(l, vol->name, NULL); /* already removed: also remove a stale device */
         if (r == 0 && !is_begun)

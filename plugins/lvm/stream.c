@@ -62,7 +62,7 @@ static int check_headers(Lvm *l, STORAGED_VOL, const char *snap, struct storaged
 {
         AUTO(freep) Links *all = NULL;
         const Link *k = NULL;
-        int r = snap ? 0 : chain_settle(l, vol, false, err);
+        int r = snap ? 0 : chain_reconcile(l, vol, false, err);
 
         if (r == 0)
                 r = links_read(l, vol, &all, err);

@@ -226,7 +226,7 @@ int lvm_resize(void *self, STORAGED_VOL, uint64_t bytes, struct storaged_error *
         int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0) /* finish an interrupted rollback now: later it would undo the resize */
-                r = chain_settle(l, vol, true, err);
+                r = chain_reconcile(l, vol, true, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0)
@@ -266,7 +266,7 @@ int lvm_rename(void *self, STORAGED_VOL, uint32_t vmid, const char *name, char r
         int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0)
-                r = chain_settle(l, vol, true, err);
+                r = chain_reconcile(l, vol, true, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0)

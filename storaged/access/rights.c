@@ -71,7 +71,7 @@ static int index_acl(UserConfig *u, const Acl *acl)
         place = ensure_place(u, acl->path, "");
         if (!place)
                 return -ENOMEM;
-        if ((grants->n == 0 || grants->items[grants->n - 1].place != place))
+        if (grants->n == 0 || grants->items[grants->n - 1].place != place)
                 VEC_APPEND(grants, (Grant) { .place = place });
         privileges = role->privileges | HAS_ROLE | (str_eq(acl->role, "NoAccess") ? NO_ACCESS : 0);
         rights = &grants->items[grants->n - 1].rights;

@@ -99,7 +99,7 @@ static bool is_most(const Membership *m, uint64_t votes)
         return votes >= membership_get_majority(m);
 }
 
-static void on_beat(void *userdata, const QuorumCheckResult *beat);
+static void on_heartbeat(void *userdata, const QuorumCheckResult *beat);
 
 /* A complete cluster needs no pulse, and stays idle. */
 static void keep_pulse(Membership *m)
@@ -114,7 +114,7 @@ static void keep_pulse(Membership *m)
                 m->is_silent = m->is_pulse_majority = false;
         } else if (!m->pulse) {
                 r = quorum_check_new(&m->pulse, m->event, USEC_PER_SEC,
-                                     membership_get_stall_usec(m) + SILENCE_MARGIN_USEC, on_beat, m);
+                                     membership_get_stall_usec(m) + SILENCE_MARGIN_USEC, on_heartbeat, m);
                 if (r < 0)
                         log_full(LOG_ERR, r, NULL, "cluster: can't send messages through Corosync");
         }
@@ -186,7 +186,7 @@ static void follow_expected_votes(Membership *m, const QuorumCheckResult *beat)
         }
 }
 
-static void on_beat(void *userdata, const QuorumCheckResult *beat)
+static void on_heartbeat(void *userdata, const QuorumCheckResult *beat)
 {
         Membership *m = userdata;
         bool was_majority = membership_is_majority(m), was_silent = m->is_silent;
@@ -414,12 +414,12 @@ const char *membership_get_split_option(const Membership *m)
         return m->list.expected_votes > 0 && !is_most(m, m->list.expected_votes / 2 + 1) ? "expected_votes" : NULL;
 }
 
-uint64_t membership_get_pulse_usec(const Membership *m)
+uint64_t membership_get_quorum_check_usec(const Membership *m)
 {
         return m->quorum_check_usec;
 }
 
-void membership_request_pulse(Membership *m, bool is_requested)
+void membership_request_quorum_check(Membership *m, bool is_requested)
 {
         m->is_pulse_requested = is_requested;
         if (!m->is_silent) /* the next report decides */

@@ -72,8 +72,8 @@ const char *membership_get_split_option(const Membership *m);
  * When the last message was sent that came back through a majority (CLOCK_MONOTONIC), or 0. Such messages are sent only
  * while a member is offline, or on request. If they stop coming back, the quorum is lost.
  */
-uint64_t membership_get_pulse_usec(const Membership *m);
-void membership_request_pulse(Membership *m, bool is_requested);
+uint64_t membership_get_quorum_check_usec(const Membership *m);
+void membership_request_quorum_check(Membership *m, bool is_requested);
 /* For how long no message may pass after a node has failed. */
 uint64_t membership_get_stall_usec(const Membership *m);
 

@@ -44,7 +44,7 @@ int abandoned_count_all(const WorkerPool *pool, const char *run_dir)
         int n = 0;
 
         path = xasprintf("%s/abandoned-workers", run_dir);
-        if ((fs_read_file(path, FILE_MAX, &old, NULL) >= 0 && strlist_split(&known, old, "\n") < 0))
+        if (fs_read_file(path, FILE_MAX, &old, NULL) >= 0 && strlist_split(&known, old, "\n") < 0)
                 return -ENOMEM;
         for (const Process *p = pool->processes; p; p = p->next)
                 if (p->is_abandoned && describe_process(p->pid, line) && !strlist_has(&known, line))

@@ -53,7 +53,7 @@ static void move_to(PoolClient *b, PoolClientList *list)
         g->n_idle += list == &g->idle;
         b->list = list;
         b->since_usec = now_usec();
-        if (list == &g->idle && !(b->flags & BORROW_URGENT))
+        if (list == &g->idle && !(b->flags & POOL_CLIENT_URGENT))
                 TAILQ_INSERT_HEAD(list, b, link);
         else if (list)
                 TAILQ_INSERT_TAIL(list, b, link);
@@ -95,13 +95,14 @@ static void schedule(void *userdata)
                 (void) sd_event_source_set_enabled(l->soon, SD_EVENT_ONESHOT); /* fails only after the loop's end */
 }
 
-/* Counts the busy clients whose call has run for less than `usec`: either those with BORROW_SUSPECT, or the others. */
+/* Counts the busy clients whose call has run for less than `usec`: either those with POOL_CLIENT_SUSPECT, or the
+ * others. */
 static unsigned count_busy(const SharedPoolGroup *g, bool suspects, uint64_t usec)
 {
         unsigned n = 0;
 
         for (const PoolClient *b = TAILQ_FIRST(&g->busy); b; b = TAILQ_NEXT(b, link))
-                n += !!(b->flags & BORROW_SUSPECT) == suspects && worker_get_busy_usec(b->worker) < usec;
+                n += !!(b->flags & POOL_CLIENT_SUSPECT) == suspects && worker_get_busy_usec(b->worker) < usec;
         return n;
 }
 
@@ -125,7 +126,7 @@ static bool has_enough_workers(const PoolClient *b)
         const SharedPoolGroup *g = b->group;
         uint64_t stall = STALL_USEC;
 
-        if (!(b->flags & BORROW_URGENT)) {
+        if (!(b->flags & POOL_CLIENT_URGENT)) {
                 if (is_share_used(g, false))
                         return true;
                 stall = now_usec() - g->returned_usec < BACKGROUND_STALL_USEC ? MOVING_STALL_USEC
@@ -171,9 +172,9 @@ static bool is_overdue(const PoolClient *b)
 static int find_worker(PoolClient *b, struct storaged_error *err)
 {
         SharedPool *l = b->group->shared_pool;
-        bool shares = b->is_pooled && !(b->flags & BORROW_SUSPECT);
+        bool shares = b->is_pooled && !(b->flags & POOL_CLIENT_SUSPECT);
         bool is_complete = shares && has_enough_workers(b);
-        bool is_background_retry = b->is_pooled && !shares && !(b->flags & BORROW_URGENT);
+        bool is_background_retry = b->is_pooled && !shares && !(b->flags & POOL_CLIENT_URGENT);
 
         if (is_background_retry && is_share_used(b->group, true))
                 return error_set(err, -EAGAIN,
@@ -269,13 +270,13 @@ int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct sto
         if (!g)
                 return error_set(err, -ENOMEM, "%s: out of memory", b->spec.label);
         b->group = g;
-        b->flags = flags | (b->list ? b->flags & BORROW_URGENT : 0);
+        b->flags = flags | (b->list ? b->flags & POOL_CLIENT_URGENT : 0);
         if (b->worker) {
                 move_to(b, &g->busy);
                 return 0;
         }
         r = has_waiters(g) ? POOL_CLIENT_E_WAITING : try_serve(b, err);
-        queue = b->flags & BORROW_URGENT ? &g->urgent : &g->background;
+        queue = b->flags & POOL_CLIENT_URGENT ? &g->urgent : &g->background;
         if (r == POOL_CLIENT_E_WAITING && b->list != queue) {
                 move_to(b, queue);
                 schedule(l);
@@ -283,7 +284,7 @@ int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct sto
         return r;
 }
 
-void pool_client_rest(PoolClient *b)
+void pool_client_release(PoolClient *b)
 {
         if (!b->list)
                 return;
@@ -296,7 +297,7 @@ void pool_client_rest(PoolClient *b)
 void pool_client_drop(PoolClient *b)
 {
         b->worker = worker_free(b->worker);
-        pool_client_rest(b);
+        pool_client_release(b);
 }
 
 int shared_pool_new(SharedPool **ret, WorkerPool *pool, sd_event *event)

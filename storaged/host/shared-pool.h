@@ -33,8 +33,9 @@ typedef struct PoolClient {
 } PoolClient;
 
 enum {
-        BORROW_URGENT = 1 << 0,  /* for a request: served before background work, and keeps its worker longer */
-        BORROW_SUSPECT = 1 << 1, /* the call is likely to hang: it gets a new process, not one that others rely on */
+        POOL_CLIENT_URGENT = 1 << 0, /* for a request: served before background work, and keeps its worker longer */
+        POOL_CLIENT_SUSPECT =
+                1 << 1, /* the call is likely to hang: it gets a new process, not one that others rely on */
 };
 
 enum { POOL_CLIENT_E_WAITING = 1 };
@@ -44,11 +45,11 @@ int shared_pool_new(SharedPool **ret, WorkerPool *pool, sd_event *event);
 SharedPool *shared_pool_free(SharedPool *l);
 
 /*
- * Gets a worker. Returns 0 if b->worker is the caller's until pool_client_rest(). Returns POOL_CLIENT_E_WAITING if
+ * Gets a worker. Returns 0 if b->worker is the caller's until pool_client_release(). Returns POOL_CLIENT_E_WAITING if
  * `served` will be called later; asking again meanwhile is fine. Otherwise returns -errno and sets `err`.
  */
 int pool_client_acquire(PoolClient *b, SharedPool *l, unsigned flags, struct storaged_error *err);
 /* Marks the client as idle: it stops waiting, or lets other clients have its worker. */
-void pool_client_rest(PoolClient *b);
+void pool_client_release(PoolClient *b);
 /* Stops waiting, or frees the worker. The client can then be used again, or freed. */
 void pool_client_drop(PoolClient *b);

@@ -4,7 +4,8 @@
 
 #include "wire/json-rows.h"
 
-void first_seen_mark(json_object **memory, const char *source, json_object *rows, const char *const *keys, int64_t now)
+void first_seen_update(json_object **memory, const char *source, json_object *rows, const char *const *keys,
+                       int64_t now)
 {
         json_object *before = json_get(*memory, source), *present = json_object_new_object();
 

@@ -10,4 +10,5 @@
  * Adds "since" to those rows of a report that lack it. Rows are the same problem if their members `keys` (NULL ends)
  * are equal. *memory, NULL at first, keeps the last report of each `source`.
  */
-void first_seen_mark(json_object **memory, const char *source, json_object *rows, const char *const *keys, int64_t now);
+void first_seen_update(json_object **memory, const char *source, json_object *rows, const char *const *keys,
+                       int64_t now);

@@ -127,7 +127,7 @@ bool vg_record_equal(const VgRecord *a, const VgRecord *b)
 }
 
 /* Compares a physical volume with the record. A physical volume without a metadata area doesn't name its group. */
-enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv)
+enum vg_match vg_record_match(const VgRecord *r, const VgFound *pv)
 {
         const VgRecordPv *known = vg_record_find(r, pv->pv_uuid);
 
@@ -150,7 +150,7 @@ bool vg_record_admits(const VgRecord *r, const VgRecord *now)
         if (!str_eq(r->uuid, now->uuid))
                 return false;
         for (const VgRecordPv *pv = now->pvs; pv < now->pvs + now->n_pvs; pv++) {
-                enum vg_match match = vg_record_judge(r, &(VgFound) { now->name, now->uuid, pv->uuid, pv->lun });
+                enum vg_match match = vg_record_match(r, &(VgFound) { now->name, now->uuid, pv->uuid, pv->lun });
 
                 if (match == VG_MATCH_COPY)
                         return false;

@@ -76,7 +76,7 @@ int vg_record_parse(const char *text, size_t len, VgRecord *ret);
 char *vg_record_format(const VgRecord *r, bool with_devices);
 /* Compares two records, and ignores the devices, the sequence number and the time. */
 bool vg_record_equal(const VgRecord *a, const VgRecord *b);
-enum vg_match vg_record_judge(const VgRecord *r, const VgFound *pv);
+enum vg_match vg_record_match(const VgRecord *r, const VgFound *pv);
 /* Whether `now`, the group as LVM reports it, is the recorded one, or what vgextend and vgreduce have made of it. */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now);
 /* Whether `other` is an earlier choice of another group or other LUNs, as in a backup. */

@@ -14,7 +14,7 @@ static void check_edit(const char *text, size_t len)
         AUTO(freep) char *value = strndup(text, len);
         AUTO_JSON *options = NULL;
 
-        (void) datacenter_judge("migration", value);
+        (void) datacenter_check_option("migration", value);
         assert(datacenter_edit(text, len, &(struct storaged_pair) { "bwlimit", "move=1" }, 1, &edited) == 0);
         assert(datacenter_parse(edited.data, edited.len, &datacenter_format, &options, NULL) == 0);
         assert(str_eq(json_get_string(options, "bwlimit"), "move=1"));

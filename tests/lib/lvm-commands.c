@@ -75,7 +75,7 @@ static int settle(Lvm *l, const char *name, struct storaged_error *err)
 
         if (r == 0)
                 r = vg_refresh(&l->state, &l->cmd, l->vg, err);
-        return r == 0 ? chain_settle(l, &vol, true, err) : r;
+        return r == 0 ? chain_reconcile(l, &vol, true, err) : r;
 }
 
 static int next_name(void *handle, uint32_t vmid, const char *prefix, const char *const *used, size_t n_used, char *ret,

@@ -138,7 +138,7 @@ static int finish_rename(Lvm *l, STORAGED_VOL, const Tagged *t, struct storaged_
         return drop_tag(l, t, err);
 }
 
-int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
+int chain_reconcile_steps(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
 {
         Tagged merged = { .prefix = MERGED_TAG }, renamed = { .prefix = RENAMED_TAG };
         const VgLv *top = vg_find(&l->state, vol->name);
@@ -325,7 +325,7 @@ static int rename_snapshot(Lvm *l, STORAGED_VOL, const char *lv, const struct st
         TRY(change_tag(l, "addtag", &t, err));
         TRY(lvm_fault(l, "chain.tagged", err));
         TRY(layer_rename(l, lv, to, err));
-        return layer_is_thin(l, to) ? chain_settle_steps(l, vol, true, err) : 0;
+        return layer_is_thin(l, to) ? chain_reconcile_steps(l, vol, true, err) : 0;
 }
 
 static int resize_top(Lvm *l, STORAGED_VOL, const Links *all, uint64_t bytes, struct storaged_error *err)
@@ -445,7 +445,7 @@ int lvm_step_chain(void *self, STORAGED_VOL, const struct storaged_chain_spec *s
         TRY(begin(l, vol, err));
         TRY(template_refuse(l, vol, err));
         TRY(owner_need_certain(l, vol->name, err));
-        TRY(chain_settle(l, vol, true, err));
+        TRY(chain_reconcile(l, vol, true, err));
         if (keeps_chain(spec->step))
                 return run_maintenance_step(l, vol, spec, err);
         if (spec->step == STORAGED_CHAIN_DROP && layer_is_thin(l, vol->name))

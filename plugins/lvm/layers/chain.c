@@ -119,7 +119,7 @@ int chain_begin(Lvm *l, STORAGED_VOL, bool is_live, Links **ret, struct storaged
         int r = template_refuse(l, vol, err) ?: vg_refresh(&l->state, &l->cmd, l->vg, err);
 
         if (r == 0)
-                r = chain_settle(l, vol, true, err);
+                r = chain_reconcile(l, vol, true, err);
         if (r == 0)
                 r = lvm_find(l, vol->name, &lv, err);
         if (r == 0 && strcmp(vol->format, "qcow2") != 0)
@@ -498,12 +498,12 @@ static int settle_overlay(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_
         return r;
 }
 
-int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
+int chain_reconcile(Lvm *l, STORAGED_VOL, bool may_write, struct storaged_error *err)
 {
         int r;
 
         if (may_write)
                 chain_unprotect(l, vol, false);
         r = replace_reconcile(l, vol, may_write, err) ?: settle_overlay(l, vol, may_write, err);
-        return r < 0 ? r : chain_settle_steps(l, vol, may_write, err);
+        return r < 0 ? r : chain_reconcile_steps(l, vol, may_write, err);
 }

@@ -34,9 +34,9 @@ int chain_repair(Lvm *l, STORAGED_ERR);
  * The same for one volume before it is used, because another node may have crashed since the storage was activated
  * here. `may_write`: only this node uses the volume; else an interrupted rollback gives -EBUSY.
  */
-int chain_settle(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
+int chain_reconcile(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 /* The part of it for the steps of chain-live.c. */
-int chain_settle_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
+int chain_reconcile_steps(Lvm *l, STORAGED_VOL, bool may_write, STORAGED_ERR);
 /*
  * The action bypass-top: once the guest writes to the snapshot that it has merged its top into, that hides nothing.
  * With `paused_at`, which may be NULL, the snapshot also gives up the room that the merge has not needed.

@@ -3,7 +3,7 @@
 /* Since when the tickets of each user are valid, and the file that says so. Pure; fuzzed. */
 #include "access/users.h"
 
-#define SESSION_MARK_SIZE 17
+#define SESSION_DIGEST_SIZE 17
 #define SESSION_NO_PASSWORD "-"
 
 /* The sessions of one user. In the file, this is a line "v1 USER SINCE OPEN PASSWORD NEXT". */
@@ -15,9 +15,9 @@ typedef struct Sessions {
          * hash.
          */
         bool is_open;
-        char password[SESSION_MARK_SIZE];
+        char password[SESSION_DIGEST_SIZE];
         /* The digest of a new hash that storaged is about to store for the same person. */
-        char next[SESSION_MARK_SIZE];
+        char next[SESSION_DIGEST_SIZE];
 } Sessions;
 
 /*

@@ -177,7 +177,7 @@ static const char *make_mark(Slice hash, char digest[static DIGEST_SHA1_HEX])
         if (hash.len == 0)
                 return SESSION_NO_PASSWORD;
         digest_sha1_hex(hash.data, hash.len, digest);
-        digest[SESSION_MARK_SIZE - 1] = '\0';
+        digest[SESSION_DIGEST_SIZE - 1] = '\0';
         return digest;
 }
 

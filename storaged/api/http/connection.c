@@ -203,7 +203,7 @@ void connection_note_caller(Connection *l)
                         throttle_forgive(connection_get_throttle(l), throttle_key(&l->origin, sizeof(l->origin)));
         }
         /* Tell the client in time, so that it does not send a request while the connection is being closed. */
-        if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->stranger_usec / 2)
+        if (!l->is_known && l->set->limits && l->begun_usec - l->opened_usec > l->set->limits->anonymous_usec / 2)
                 x->is_last = true;
 }
 
@@ -228,7 +228,7 @@ Connection *connection_new(ConnectionSet *set, struct MHD_Connection *connection
                         l, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)->tls_session);
                 l->is_proxy = networks_have(set->proxies, l->address);
                 if (!l->is_proxy)
-                        limit_anonymous(set, &l->origin, set->limits->strangers_per_address);
+                        limit_anonymous(set, &l->origin, set->limits->anonymous_per_address);
                 limit_anonymous(set, NULL, set->limits->anonymous);
         }
         return TAKE(l);
@@ -304,7 +304,7 @@ static uint64_t connection_get_deadline(const Connection *l)
         if (l->is_dismissed || waits_for_us)
                 return UINT64_MAX;
         if (!l->is_known)
-                return (connection_is_reading(l) ? l->opened_usec : x->progress_usec) + l->set->limits->stranger_usec;
+                return (connection_is_reading(l) ? l->opened_usec : x->progress_usec) + l->set->limits->anonymous_usec;
         if (!x)
                 return l->idle_usec + IDLE_USEC;
         if (x->refused_usec != 0)
@@ -335,7 +335,7 @@ static uint64_t drop_late(const ConnectionSet *set, uint64_t now)
         return next > now + GRACE_USEC ? next : now + GRACE_USEC;
 }
 
-uint64_t connection_set_tend(ConnectionSet *set)
+uint64_t connection_set_check(ConnectionSet *set)
 {
         uint64_t now;
 

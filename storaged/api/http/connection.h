@@ -11,8 +11,8 @@
 
 /* The limits for anonymous connections, on which no user or node has been authenticated yet. */
 typedef struct ConnectionLimits {
-        unsigned anonymous, strangers_per_address;
-        uint64_t stranger_usec;     /* how long a connection may stay anonymous */
+        unsigned anonymous, anonymous_per_address;
+        uint64_t anonymous_usec;    /* how long a connection may stay anonymous */
         const Throttle *handshakes; /* limits the handshakes of anonymous connections by origin; or NULL */
 } ConnectionLimits;
 
@@ -57,4 +57,4 @@ void connection_close(Connection *l);
  * Enforces the deadlines. Call it after each run of libmicrohttpd. Returns when to call it again at the latest, or
  * UINT64_MAX.
  */
-uint64_t connection_set_tend(ConnectionSet *set);
+uint64_t connection_set_check(ConnectionSet *set);

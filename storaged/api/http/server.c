@@ -45,7 +45,7 @@ static const ServerKind node_port_kind = {
         .connections = 1024,
         .connections_per_address = 300,
         .timeout_s = 10,
-        .limits = { .strangers = 768, .strangers_per_address = 272, .stranger_usec = 3 * USEC_PER_SEC },
+        .limits = { .anonymous = 768, .anonymous_per_address = 272, .anonymous_usec = 3 * USEC_PER_SEC },
         .on_handshake = certificates_on_node_handshake,
 };
 
@@ -58,9 +58,9 @@ static const ServerKind https_port_kind = {
         .connections = 2048,
         .connections_per_address = 1024,
         .timeout_s = 60,
-        .limits = { .strangers = 512,
-                    .strangers_per_address = 128,
-                    .stranger_usec = 10 * USEC_PER_SEC,
+        .limits = { .anonymous = 512,
+                    .anonymous_per_address = 128,
+                    .anonymous_usec = 10 * USEC_PER_SEC,
                     .handshakes = &handshakes },
         .on_handshake = certificates_on_https_handshake,
 };
@@ -244,7 +244,7 @@ static void server_run(ApiServer *s)
 
         s->is_woken = false;
         run_library(s);
-        next = connection_set_tend(&s->set);
+        next = connection_set_check(&s->set);
         if (s->is_woken)
                 return;
         if (MHD_get_timeout(s->daemon, &ms) == MHD_YES && (ms == 0 || now_usec() + ms * USEC_PER_MSEC < next))
@@ -301,7 +301,7 @@ static int server_start(ApiServer *s, const LinkCerts *certs)
 
         s->limits = s->kind->limits;
         if (s->kind == &node_port_kind)
-                s->limits.stranger_usec += s->core->node_grace_s * USEC_PER_SEC;
+                s->limits.anonymous_usec += s->core->node_grace_s * USEC_PER_SEC;
         s->set = (ConnectionSet) { .core = s->core,
                                    .limits = is_tls ? &s->limits : NULL,
                                    .proxies = &s->proxies,

@@ -36,7 +36,7 @@ void upload_fail(Upload *u, int code, const char *param, const char *text);
 int upload_finish(Upload *u, Params *params, struct storaged_error *err);
 /* -EINVAL if the file has another checksum. */
 int upload_verify(const Upload *u, const char *algorithm, const char *checksum, struct storaged_error *err);
-/* The storage is slower than the client: wait for the pipe's `on_room`. */
+/* The storage is slower than the client: wait for the pipe's `on_space`. */
 bool upload_is_full(const Upload *u);
 /* Whether the body had other parts than the file. */
 bool upload_has_fields(const Upload *u);

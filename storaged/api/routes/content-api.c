@@ -116,7 +116,7 @@ int content_check_target(const Request *r, const char *content, const char *name
         return has_extension_of(content, name) ? 0 : refuse_extension(content, name, err);
 }
 
-static void on_room(void *userdata)
+static void on_space(void *userdata)
 {
         request_wake_stream(userdata);
 }
@@ -148,7 +148,7 @@ static int open_pipe(void *userdata, UploadPipeSpec *spec, UploadPipe **ret, str
         spec->partial = partial;
         spec->storage = request_get(r, "storage");
         spec->user = r->user;
-        spec->on_room = on_room;
+        spec->on_space = on_space;
         spec->userdata = r;
         return n < 0 ? n : upload_pipe_new(ret, r->core, spec, err);
 }

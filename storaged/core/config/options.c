@@ -59,7 +59,7 @@ int job_change_options(Job *j, const struct storaged_pair *pairs, size_t n_pairs
         static const ClusterFileType file = { "datacenter.cfg", "file-datacenter_cfg" };
 
         for (const struct storaged_pair *p = pairs; p < pairs + n_pairs; p++) {
-                const char *reason = p->value ? datacenter_judge(p->key, p->value) : NULL;
+                const char *reason = p->value ? datacenter_check_option(p->key, p->value) : NULL;
 
                 if (reason)
                         return error_set_param(err, -EINVAL, p->key, "invalid %s '%.100s': %s", p->key, p->value,

@@ -96,11 +96,11 @@ void job_undo(Job *j);
 
 int job_sleep(Job *j, uint64_t usec, struct storaged_error *err);
 /*
- * Sleeps until the time is up, or until job_rouse(*timer). Outside the sleep, *timer is NULL, which job_rouse()
+ * Sleeps until the time is up, or until job_wake(*timer). Outside the sleep, *timer is NULL, which job_wake()
  * ignores.
  */
-int job_doze(Job *j, uint64_t usec, sd_event_source **timer, struct storaged_error *err);
-void job_rouse(sd_event_source *timer);
+int job_sleep_until_woken(Job *j, uint64_t usec, sd_event_source **timer, struct storaged_error *err);
+void job_wake(sd_event_source *timer);
 /* Takes a cluster lock, or with `is_local` a lock of this node. Release the lock with cluster_lock_release(). */
 int job_lock(Job *j, const char *name, bool is_local, uint64_t wait_usec, ClusterLock **ret,
              struct storaged_error *err);

@@ -110,7 +110,7 @@ int node_check_no_member(const Core *c, const char *name, struct storaged_error 
 static int check_member_gone(const Core *c, const Member *m, struct storaged_error *err)
 {
         const char *option = membership_get_split_option(c->members);
-        uint64_t quorum_check_usec = membership_get_pulse_usec(c->members);
+        uint64_t quorum_check_usec = membership_get_quorum_check_usec(c->members);
         uint64_t out_s = quorum_check_usec > m->gone_usec ? (quorum_check_usec - m->gone_usec) / USEC_PER_SEC : 0;
 
         if (m->is_online)

@@ -30,5 +30,5 @@ void doctor_annotate(Doctor *d)
                         (void) json_push(problems, json_object_get(row));
         }
         if (d->report)
-                first_seen_mark(&d->core->first_seen, d->report, problems, keys, time(NULL));
+                first_seen_update(&d->core->first_seen, d->report, problems, keys, time(NULL));
 }

@@ -54,7 +54,7 @@ static void batch_end(StatusBatch *s)
         hand_back(s);
         s->is_running = s->is_held_up = false;
         (void) sd_event_source_set_enabled(s->late, SD_EVENT_OFF);
-        pool_client_rest(&s->pool_client);
+        pool_client_release(&s->pool_client);
 }
 
 static void batch_advance(StatusBatch *s);
@@ -101,7 +101,7 @@ static void batch_advance(StatusBatch *s)
         }
         (void) sd_event_source_set_time_relative(s->late, LATE_USEC);
         (void) sd_event_source_set_enabled(s->late, SD_EVENT_ONESHOT);
-        r = pool_client_acquire(&s->pool_client, s->shared_pool, BORROW_URGENT, &ignored);
+        r = pool_client_acquire(&s->pool_client, s->shared_pool, POOL_CLIENT_URGENT, &ignored);
         if (r == 0)
                 r = send_batch(s, &ignored);
         if (r < 0)

@@ -329,11 +329,11 @@ static bool still_hangs(const StorageRuntime *rt)
 static int runtime_get_worker(StorageRuntime *rt, struct storaged_error *err)
 {
         bool is_only_refresh = rt->queue.head->call.done == on_status && !rt->queue.head->next;
-        unsigned flags = is_only_refresh ? 0 : BORROW_URGENT;
+        unsigned flags = is_only_refresh ? 0 : POOL_CLIENT_URGENT;
         uint64_t now = now_usec();
 
         if (rt->n_hangs > 0)
-                flags |= BORROW_SUSPECT;
+                flags |= POOL_CLIENT_SUSPECT;
         if (!rt->pool_client.worker && still_hangs(rt))
                 return error_set(err, -ETIMEDOUT, "%s", rt->why_gone);
         if (!rt->pool_client.worker && now < rt->retry_usec)
@@ -434,7 +434,7 @@ static void runtime_advance(StorageRuntime *rt)
                 queued_finish(queue_pop(&rt->queue), NULL, 0, &err);
         }
         if (!rt->is_calling)
-                pool_client_rest(&rt->pool_client);
+                pool_client_release(&rt->pool_client);
         if (rt->is_retired && !rt->queue.head && !rt->is_lingering)
                 runtime_bury(rt);
 }
@@ -550,7 +550,8 @@ static void runtime_refresh(StorageRuntime *rt)
         rt->is_refreshing = true;
         if (is_behind_inspection(rt))
                 runtime_look_again(rt, STATUS_TIMEOUT_USEC);
-        if (!can_survey || !status_batch_add(status_batch_get(&t->surveys, t->core, t->shared_pool, rt->type), &rt->batch))
+        if (!can_survey ||
+            !status_batch_add(status_batch_get(&t->surveys, t->core, t->shared_pool, rt->type), &rt->batch))
                 runtime_refresh_alone(rt);
 }
 

@@ -46,7 +46,7 @@ unsigned volume_access_get_voided(const VolumeAccess *a)
 {
         if (a->intent == TO_TAKE_OVER)
                 return 1u << OP_LOCK_READ | 1u << OP_LOCK_REWRITE;
-        if (a->has_hold && (rules[a->intent] & NO_READER))
+        if (a->has_op_lock && (rules[a->intent] & NO_READER))
                 return 1u << OP_LOCK_READ | (a->keeps_snapshots ? 0 : 1u << OP_LOCK_READ_CONSTANT);
         return a->intent == TO_RUN && !a->is_move ? 1u << OP_LOCK_READ : 0;
 }
@@ -61,7 +61,7 @@ int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const 
 
         if (!(rules[a->intent] & NO_REWRITE))
                 return 0;
-        if (holds->of[OP_LOCK_SNAPSHOTS].node[0] && !a->has_hold)
+        if (holds->of[OP_LOCK_SNAPSHOTS].node[0] && !a->has_op_lock)
                 return error_set(err, -EBUSY,
                                  "volume '%s': its snapshots are being changed: wait for that, see `pvesm work list`",
                                  volid);
@@ -74,7 +74,7 @@ int volume_access_check_op_locks(const OpLocks *holds, const char *volid, const 
                 return error_set(err, -EBUSY,
                                  "volume '%s' is being changed by a task (%s) on node '%s': wait for it to finish",
                                  volid, holds->of[OP_LOCK_REWRITE].operation, rewriter);
-        if (holds->of[reader].node[0] && (rules[a->intent] & NO_READER) && !a->has_hold)
+        if (holds->of[reader].node[0] && (rules[a->intent] & NO_READER) && !a->has_op_lock)
                 return error_set(err, -EBUSY,
                                  "volume '%s' is being read by a task (%s) on node '%s': wait for it to finish, or "
                                  "stop it",

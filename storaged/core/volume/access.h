@@ -29,7 +29,7 @@ typedef struct VolumeAccess {
         bool needs_lease;     /* TO_RESUME, TO_GROW: nothing else shows that no other node has the volume */
         bool keeps_snapshots; /* a change that leaves the data of all snapshots where it is */
         bool is_move;         /* the caller is the move that has set the volume's move state */
-        bool has_hold;        /* the caller is the task that holds OP_LOCK_SNAPSHOTS */
+        bool has_op_lock;     /* the caller is the task that holds OP_LOCK_SNAPSHOTS */
 } VolumeAccess;
 
 enum access_step {

@@ -362,11 +362,11 @@ static int activate(Job *j, VolumeJob *v, struct storaged_error *err)
         if (step == ACCESS_TAKE_OVER)
                 return takeover_run(j, v, err);
         if (records->is_shared_disk)
-                return volume_job_void_holds(j, v, err) ?: activation_set_mode(j, v, "shared", err);
+                return volume_job_void_op_locks(j, v, err) ?: activation_set_mode(j, v, "shared", err);
         /* A lease outlives its guest and a reboot, and meanwhile someone may have started the guest elsewhere. */
         if (step == ACCESS_TAKE || (!lease_is_shared(&records->lease) && records->ticket.state == TICKET_NONE))
                 r = job_unleased_check(j, v, step == ACCESS_GRANT || intent == TO_TAKE_OVER, err);
-        return r ?: volume_job_void_holds(j, v, err) ?: activation_enter(j, v, step, err);
+        return r ?: volume_job_void_op_locks(j, v, err) ?: activation_enter(j, v, step, err);
 }
 
 /* Proxmox VE opens snapshots for writing. A failure must not keep the guest from starting. */

@@ -155,7 +155,7 @@ int volume_job_admit(Job *j, void *request, json_object **ret, struct storaged_e
         return r < 0 || volume_op_has(v->op, OP_LEASED) ? r : volume_access_next(v->records, &v->access, err);
 }
 
-int volume_job_void_holds(Job *j, VolumeJob *v, struct storaged_error *err)
+int volume_job_void_op_locks(Job *j, VolumeJob *v, struct storaged_error *err)
 {
         unsigned kinds = volume_access_get_voided(&v->access);
         bool has_any = v->records->holds.has_abandoned;
@@ -213,7 +213,7 @@ int volume_change_begin(Job *j, void *request, json_object **ret, struct storage
         if (!volid_is_loose(v->volid)) /* a file's other name keeps its data */
                 TRY(job_same_file_check(j, v, err));
         if (!volume_op_has(v->op, OP_DRY_RUN))
-                TRY(volume_job_void_holds(j, v, err));
+                TRY(volume_job_void_op_locks(j, v, err));
         if (volume_op_has(v->op, OP_MERGES))
                 TRY(prepare_merge(j, v, err));
         note_removal(j, v);
@@ -372,7 +372,7 @@ int volume_read_end(Job *j, void *request, json_object **ret, struct storaged_er
         return check_ctime(j, v, err);
 }
 
-int volume_hold_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err)
+int volume_lock_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err)
 {
         AUTO(freep) char *volid = NULL;
         OpLocks holds = { 0 };

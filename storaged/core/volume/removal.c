@@ -79,7 +79,7 @@ static int call(const Attempt *a, enum volume_op op, json_object *args, json_obj
 
         return job_volume(a->job,
                           &(VolumeCall) { op, a->storage, a->volname, owned, a->removal.user, .is_part = true,
-                                          .has_hold = true, .is_repeated = true },
+                                          .has_op_lock = true, .is_repeated = true },
                           ret, a->err);
 }
 
@@ -130,7 +130,7 @@ static int read_volume(Attempt *a)
 /* Takes the operation lock, and rereads the record, which may have changed until then. */
 static int hold(Attempt *a, const char *volid)
 {
-        TRY(volume_hold_snapshots(job_get_core(a->job), a->storage, a->volname, &a->hold, a->err));
+        TRY(volume_lock_snapshots(job_get_core(a->job), a->storage, a->volname, &a->hold, a->err));
         return read_record(a, volid);
 }
 
@@ -258,7 +258,7 @@ static int start_task(Attempt *a)
         if (!wait)
                 return a->err->code;
         volume_call(job_get_core(a->job),
-                    &(VolumeCall) { VOLUME_DELETE_SNAPSHOT, a->storage, a->volname, args, m->user, .has_hold = true,
+                    &(VolumeCall) { VOLUME_DELETE_SNAPSHOT, a->storage, a->volname, args, m->user, .has_op_lock = true,
                                     .is_repeated = true },
                     job_call_on_reply, wait);
         TRY(job_call_wait(wait, job_stop_at_end, NULL, &upid, a->err));

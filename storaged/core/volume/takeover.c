@@ -252,7 +252,7 @@ int takeover_run(Job *j, VolumeJob *v, struct storaged_error *err)
                 r = params ? confirm_fence(j, v, node, params, err) : fence(j, &t, node, err);
         }
         if (r >= 0)
-                r = volume_job_void_holds(j, v, err);
+                r = volume_job_void_op_locks(j, v, err);
         if (r < 0)
                 return r;
         r = fault_point("takeover.fenced");

@@ -192,7 +192,7 @@ static int check_refusal(Job *j, const VolumeJob *v, const char *vg, const NodeA
         AUTO(answers_deinit) Answers answers = { 0 };
 
         TRY(job_group_ask_active(j, vg, (const char *const[]) { refusal->node, NULL }, &answers, err));
-        if ((answers.items[0].data ? !is_open_on(&answers.items[0], v) : is_forced))
+        if (answers.items[0].data ? !is_open_on(&answers.items[0], v) : is_forced)
                 return 0;
         if (answers.items[0].data)
                 return error_set(err, -EBUSY,

@@ -24,7 +24,7 @@ struct UploadPipe {
         json_object *upid, *result;
         struct storaged_error err;
         bool is_full, is_broken, is_released, is_running, is_resumable;
-        void (*on_room)(void *userdata);
+        void (*on_space)(void *userdata);
         reply_fn on_result; /* optional: receives the task's result */
         void *userdata;
 };
@@ -79,7 +79,7 @@ static int on_writable(sd_event_source *source, int fd, uint32_t events, void *u
         (void) source, (void) fd, (void) events;
         flush(p);
         if (!p->is_full && !p->is_released)
-                p->on_room(p->userdata);
+                p->on_space(p->userdata);
         return 0;
 }
 
@@ -142,7 +142,7 @@ static void on_ended(void *userdata, const Reply *reply, const struct storaged_e
         p->is_running = false;
         if (p->is_broken && p->is_full && !p->is_released) {
                 p->is_full = false;
-                p->on_room(p->userdata);
+                p->on_space(p->userdata);
         }
         free_if_done(p);
 }
@@ -180,7 +180,7 @@ int upload_pipe_new(UploadPipe **ret, Core *c, const UploadPipeSpec *spec, struc
             json_add_uint(args, "expected", spec->expected) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         p->is_resumable = spec->partial != NULL;
-        p->on_room = spec->on_room;
+        p->on_space = spec->on_space;
         p->userdata = spec->userdata;
         p->is_running = true;
         call.is_sync = true; /* the client may still ask for the result, in a field after the file */

@@ -7,8 +7,8 @@ typedef struct UploadPipe UploadPipe;
 
 typedef struct UploadPipeSpec {
         const char *storage, *content, *filename, *user;
-        uint64_t expected;               /* bytes, for the task's progress; 0: unknown */
-        void (*on_room)(void *userdata); /* the pipe is no longer full */
+        uint64_t expected;                /* bytes, for the task's progress; 0: unknown */
+        void (*on_space)(void *userdata); /* the pipe is no longer full */
         void *userdata;
         json_object *partial; /* the arguments of the resumable upload that this continues, or NULL */
 } UploadPipeSpec;
@@ -21,7 +21,7 @@ DEFINE_CLEANUP(UploadPipe *, upload_pipe_free)
 
 /* Buffers what the worker can't take yet. If the worker has failed, the data is dropped: its task has the reason. */
 void upload_pipe_write(UploadPipe *p, const char *data, size_t len);
-/* Tells whether the writer should wait for `on_room` before it writes more. */
+/* Tells whether the writer should wait for `on_space` before it writes more. */
 bool upload_pipe_is_full(const UploadPipe *p);
 /* Why the worker has refused the file before its first byte, or a resumable one at any point; or NULL. */
 const struct storaged_error *upload_pipe_get_refusal(const UploadPipe *p);

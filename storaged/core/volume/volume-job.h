@@ -146,7 +146,7 @@ volume_step_fn volume_change_begin, volume_change_end;
 /* With OP_READS: before and after the worker. -ESTALE at the end: what it has read may be wrong. */
 volume_step_fn volume_read_begin, volume_read_end;
 /* The access is granted: voids the holds that it overrides. */
-int volume_job_void_holds(Job *j, VolumeJob *v, struct storaged_error *err);
+int volume_job_void_op_locks(Job *j, VolumeJob *v, struct storaged_error *err);
 
 /* volume-yield.c */
 bool job_volume_may_yield(Job *j, const VolumeJob *v);

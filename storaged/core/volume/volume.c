@@ -805,7 +805,7 @@ static int job_new(Core *c, const VolumeCall *call, reply_fn fn, void *userdata,
         };
         j->is_patient = is_patient(call);
         j->is_repeated = call->is_repeated;
-        j->access.has_hold = call->has_hold;
+        j->access.has_op_lock = call->has_op_lock;
         j->access.is_move = call->is_move;
         j->lock = call->lock ? TAKE(*call->lock) : NULL;
         j->repeat_until_usec = j->lock ? 0 : now_usec() + c->stall_wait_s * USEC_PER_SEC;

@@ -55,7 +55,7 @@ typedef struct VolumeCall {
         const char *user;    /* NULL: root@pam */
         bool is_part;        /* of a larger task: it gets no task of its own */
         bool is_move;        /* by a move, so marks do not apply */
-        bool has_hold;       /* by the caller of volume_hold_snapshots() */
+        bool has_op_lock;    /* by the caller of volume_lock_snapshots() */
         bool is_repeated;    /* after a crash */
         bool is_patient;     /* a question waits through a stall, as starts and changes always do */
         bool is_sync;        /* with a task: the reply is the result, not the UPID */
@@ -73,8 +73,8 @@ int job_volume(Job *j, const VolumeCall *call, json_object **ret, struct storage
 int job_volume_by_id(Job *j, VolumeCall call, const char *volid, json_object *args, json_object **ret,
                      struct storaged_error *err);
 
-/* Until op_lock_free(), only calls with `has_hold` may change or activate the volume here. -EBUSY: a task has it. */
-int volume_hold_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err);
+/* Until op_lock_free(), only calls with `has_op_lock` may change or activate the volume here. -EBUSY: a task has it. */
+int volume_lock_snapshots(Core *c, const char *storage, const char *volname, OpLock **ret, struct storaged_error *err);
 /* volname_parse_leased(), as far as the storage's type supports it. */
 int volume_parse_leased(const StorageConfig *s, const char *volname, struct storaged_volname *ret,
                         struct storaged_error *err);

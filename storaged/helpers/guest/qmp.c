@@ -88,7 +88,7 @@ static int send_command(const Qmp *q, const char *command, json_object *args, co
         const char *text;
 
         JSON_SET(message, J_STRING("execute", command), J_STRING("id", id));
-        if ((args && json_add(message, "arguments", json_object_get(args)) < 0))
+        if (args && json_add(message, "arguments", json_object_get(args)) < 0)
                 return -ENOMEM;
         text = json_text(message);
         return text ? fs_write_all(q->fd, text, strlen(text)) : -ENOMEM;

@@ -481,7 +481,7 @@ static int close_unused(Stack *s)
         TRY(read_graph(s));
         TRY(execute(s, "query-blockstats", with_flag(json_object_new_object(), "query-nodes", true), &layers));
         JSON_EACH (layer, layers)
-                if ((is_ours(s, get_path(s, layer)) || str_eq(get_name(layer), PARKING)))
+                if (is_ours(s, get_path(s, layer)) || str_eq(get_name(layer), PARKING))
                         TRY(attempt(s, "blockdev-del", TEXTS("node-name", get_name(layer))));
         JSON_EACH (node, s->nodes)
                 if (is_ours(s, json_get_string(node, "file")))

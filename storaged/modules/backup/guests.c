@@ -146,7 +146,7 @@ static int find_move_state(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMember *m, GuestDoubts *ret,
+int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMember *m, GuestObjections *ret,
                       struct storaged_error *err)
 {
         const char *node = strchr(m->name, '/') + 1;

@@ -15,5 +15,5 @@ typedef struct PresentGuests {
 
 void present_guests_deinit(PresentGuests *now);
 /* Appends to *ret what speaks against bringing back the guest's file `m` of the backup. */
-int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMember *m, GuestDoubts *ret,
+int job_find_outdated(Job *j, PresentGuests *now, const Tar *backup, const TarMember *m, GuestObjections *ret,
                       struct storaged_error *err);

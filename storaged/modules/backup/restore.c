@@ -442,7 +442,7 @@ static int note(Restore *x, const char *file, enum restore_action action, const 
  */
 static int explain_skipped_guest(Job *j, Restore *x, const TarMember *m, StrBuf *ret, struct storaged_error *err)
 {
-        AUTO(guest_doubts_deinit) GuestDoubts doubts = { STRBUF_INIT, STRBUF_INIT };
+        AUTO(guest_objections_deinit) GuestObjections doubts = { STRBUF_INIT, STRBUF_INIT };
 
         if (strlist_has(&x->only, m->name))
                 return 0;

@@ -277,7 +277,7 @@ uint32_t restore_get_needed_content(const Guest *g, const DiskRef *n)
         return g->is_container ? STORAGED_CONTENT_ROOTDIR : STORAGED_CONTENT_IMAGES;
 }
 
-void guest_doubts_deinit(GuestDoubts *d)
+void guest_objections_deinit(GuestObjections *d)
 {
         strbuf_deinit(&d->evidence);
         strbuf_deinit(&d->unknown);
@@ -347,7 +347,7 @@ static const char *find_new_volume(const Guest *process, const Guest *then)
         return NULL;
 }
 
-bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestDoubts *ret)
+bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestObjections *ret)
 {
         const Guest *process = NULL, *other;
         const char *added;

@@ -63,16 +63,16 @@ bool restore_changes_retention(const StorageConfig *now, const StorageConfig *th
 /* The content type that a storage must allow for the guest to start. */
 uint32_t restore_get_needed_content(const Guest *g, const DiskRef *n);
 
-typedef struct GuestDoubts {
+typedef struct GuestObjections {
         StrBuf evidence; /* what shows that the guest's file is outdated */
         StrBuf unknown;  /* what could not be checked, and what to do */
-} GuestDoubts;
+} GuestObjections;
 
-void guest_doubts_deinit(GuestDoubts *d);
+void guest_objections_deinit(GuestObjections *d);
 /*
  * Whether a guest of the backup, which has no configuration now, runs on another node or with other disks, or another
  * guest has one of its disks. If so, it appends the evidence. `places` are those of the backup's storages.
  */
-bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestDoubts *ret);
+bool restore_find_conflict(const Guest *then, const Inventory *now, const Places *places, GuestObjections *ret);
 /* Appends a guest's configuration without the lock of a migration or a backup, which has ended long ago. */
 void restore_unlock_guest(const char *text, size_t len, StrBuf *ret);

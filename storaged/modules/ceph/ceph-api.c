@@ -66,8 +66,8 @@ static void on_health(void *request, const Reply *reply, const struct storaged_e
                 return;
         }
         if (json_get_string(health, "fsid"))
-                first_seen_mark(&r->core->first_seen, json_get_string(health, "fsid"), json_get(health, "checks"),
-                                (const char *const[]) { "code", NULL }, time(NULL));
+                first_seen_update(&r->core->first_seen, json_get_string(health, "fsid"), json_get(health, "checks"),
+                                  (const char *const[]) { "code", NULL }, time(NULL));
         request_on_problems(r, &(Reply) { .data = health }, err);
 }
 

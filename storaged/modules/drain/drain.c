@@ -83,7 +83,7 @@ static int run_round(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *e
 /* Returns true if the round was held up by a problem that ends without the administrator, and describes it in `why`. */
 static bool has_to_wait(const Core *c, const DrainPlan *plan, struct storaged_error *why)
 {
-        const DrainObstacle *o = drain_find_passing_obstacle(plan);
+        const DrainObstacle *o = drain_find_transient_obstacle(plan);
 
         if (node_check_quorum(c, NULL, why) < 0)
                 return true;
@@ -108,12 +108,12 @@ static int give_up(const Job *j, const Drain *d, const DrainPlan *plan, struct s
  */
 static int run_rounds(Job *j, Drain *d, DrainPlan *plan, struct storaged_error *err)
 {
-        DrainPatience backoff = { 0 };
+        DrainBackoff backoff = { 0 };
 
         for (;; drain_plan_deinit(plan)) {
                 struct storaged_error why = STORAGED_ERROR_INIT;
                 unsigned before = d->n_moved + d->n_deleted;
-                enum drain_round round = ROUND_IN_VAIN;
+                enum drain_round round = ROUND_NO_PROGRESS;
                 int r = run_round(j, d, plan, err), pause;
 
                 if (r == DRAIN_E_COMPLETE || r == -ECANCELED || r == -ESRCH)

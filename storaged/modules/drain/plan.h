@@ -126,7 +126,7 @@ bool drain_plan_is_empty(const DrainPlan *plan);
 /* Returns the first obstacle with the given cause, or NULL. */
 const DrainObstacle *drain_find_obstacle(const DrainPlan *plan, enum drain_cause cause);
 /* Returns an obstacle that ends without a decision of the administrator, or NULL. */
-const DrainObstacle *drain_find_passing_obstacle(const DrainPlan *plan);
+const DrainObstacle *drain_find_transient_obstacle(const DrainPlan *plan);
 /* Returns true unless the old volume is a template that still has a clone on the storage. */
 bool drain_may_delete(const DrainPlan *plan, const DrainVolume *old);
 /*
@@ -143,13 +143,13 @@ uint64_t drain_share_rate(uint64_t rate, size_t n_left, size_t parallel);
 enum drain_round {
         ROUND_ADVANCED, /* a volume has moved or was deleted */
         ROUND_HELD_UP,  /* the round was blocked by a problem that ends by itself */
-        ROUND_IN_VAIN,
+        ROUND_NO_PROGRESS,
 };
 
 /* Counts consecutive rounds without progress. Initialize it with zeroes. */
-typedef struct DrainPatience {
+typedef struct DrainBackoff {
         unsigned n_without_progress, n_held_up;
-} DrainPatience;
+} DrainBackoff;
 
 /* Counts a round. Returns the seconds until the next round, or -1 if the drain should give up. */
-int drain_next_pause(DrainPatience *p, enum drain_round round);
+int drain_next_pause(DrainBackoff *p, enum drain_round round);

@@ -187,7 +187,7 @@ const DrainObstacle *drain_find_obstacle(const DrainPlan *plan, enum drain_cause
         return NULL;
 }
 
-const DrainObstacle *drain_find_passing_obstacle(const DrainPlan *plan)
+const DrainObstacle *drain_find_transient_obstacle(const DrainPlan *plan)
 {
         const DrainObstacle *silent_node = drain_find_obstacle(plan, CAUSE_UNREACHABLE);
 
@@ -237,17 +237,17 @@ uint64_t drain_share_rate(uint64_t rate, size_t n_left, size_t parallel)
         return rate > 0 && kib == 0 ? 1 : kib;
 }
 
-int drain_next_pause(DrainPatience *p, enum drain_round round)
+int drain_next_pause(DrainBackoff *p, enum drain_round round)
 {
         switch (round) {
         case ROUND_ADVANCED:
-                *p = (DrainPatience) { 0 };
+                *p = (DrainBackoff) { 0 };
                 break;
         case ROUND_HELD_UP:
                 p->n_held_up += p->n_held_up < PAUSE_MAX_SECONDS;
                 p->n_without_progress = 0;
                 break;
-        case ROUND_IN_VAIN:
+        case ROUND_NO_PROGRESS:
                 if (++p->n_without_progress == ROUNDS_WITHOUT_PROGRESS_MAX)
                         return -1;
                 break;

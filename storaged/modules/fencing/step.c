@@ -79,7 +79,7 @@ static int run_here(Job *j, const FencingStep *step, json_object **ret, struct s
         if (!fencing_step_is_offered(s, step->action))
                 return error_set(err, -EOPNOTSUPP, "storages of type %s can't fence a node", s->type_name);
         JSON_SET(args, J_STRING("action", step->action));
-        if ((step->params && json_add(args, "params", json_object_get(step->params)) < 0))
+        if (step->params && json_add(args, "params", json_object_get(step->params)) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         return job_worker(j, s->type, s, &call, ret, err);
 }

@@ -29,7 +29,7 @@ struct Watchdog {
 static int on_timer(sd_event_source *timer, uint64_t usec, void *userdata)
 {
         Watchdog *w = userdata;
-        uint64_t quorum_check_usec = membership_get_pulse_usec(w->core->members), now = now_usec();
+        uint64_t quorum_check_usec = membership_get_quorum_check_usec(w->core->members), now = now_usec();
         const char *why = fencing_judge_watchdog(&(WatchdogFacts) {
                 .timeout_s = w->timeout_s,
                 .is_fenced = w->is_fenced,
@@ -84,7 +84,7 @@ int watchdog_new(Watchdog **ret, Core *c, const char *device, unsigned timeout_s
         if (r < 0)
                 return error_set(err, r, "can't create a timer for the watchdog: %s", strerror(-r));
         log_info("the watchdog %s is armed with %u s", path, timeout_s);
-        membership_request_pulse(c->members, true);
+        membership_request_quorum_check(c->members, true);
         *ret = TAKE(w);
         return 0;
 }
@@ -96,7 +96,7 @@ Watchdog *watchdog_free(Watchdog *w)
         if (w->fd >= 0 && !w->is_fenced && watchdog_timeout_stop(w->fd) < 0)
                 idle_watchdog_record(w->core, w->device);
         closep(&w->fd);
-        membership_request_pulse(w->core->members, false);
+        membership_request_quorum_check(w->core->members, false);
         (void) sd_event_source_disable_unref(w->timer);
         free(w->device);
         free(w);

@@ -10,7 +10,7 @@ typedef struct GuestModuleState {
         json_object *published_domains;             /* domain/published-domain.c */
         struct Follower *follower;                  /* follow.h; NULL without libvirt */
         struct RunningPublisher *running_publisher; /* publish-running.h */
-        uint64_t resume_looked_usec;                /* resume.h */
+        uint64_t resume_checked_usec;               /* resume.h */
         struct Pauses *pauses;                      /* pauses.h; NULL until the guests are first checked */
         struct Incident *incidents;                 /* incidents.h; the newest first */
 } GuestModuleState;

@@ -95,7 +95,7 @@ const Module guest_module = {
         .name = "guest",
         .needs = MODULE_NEEDS("ha-state"),
         .routes = MODULE_ROUTES(claim_routes, uses_routes),
-.background_tasks = MODULE_BACKGROUND_TASKS(
+        .background_tasks = MODULE_BACKGROUND_TASKS(
                 &claim_ha_background_task, &double_use_background_task, &rename_background_task,
                 &resume_background_task, &ceph_login_background_task, &configs_background_task,
                 &definitions_background_task, &superseded_background_task, &publish_running_background_task,

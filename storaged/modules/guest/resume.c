@@ -378,7 +378,7 @@ static int check_paused_guests(Job *j, void *data, struct storaged_error *err)
         int r;
 
         (void) data;
-        guest_module_state(c)->resume_looked_usec = now_usec();
+        guest_module_state(c)->resume_checked_usec = now_usec();
         r = fault_point("resume.look") < 0 ? 0 : examine(j, &round, err);
         if (r <= 0)
                 return r;
@@ -397,7 +397,7 @@ void problems_of_paused_guests(Problems *list)
 
         if (list->use == PROBLEMS_EXAMINED)
                 (void) examine(list->job, &round, &ignored);
-        if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_looked_usec > FRESH_USEC)
+        if (round.paused.n > 0 || now_usec() - guest_module_state(c)->resume_checked_usec > FRESH_USEC)
                 background_task_schedule(c, &resume_background_task, 0);
         pauses_report(list);
 }
@@ -411,8 +411,8 @@ static bool has_changed(Core *c, const char *storage)
 
 static void on_event(Core *c, const BackgroundEvent *e)
 {
-        uint64_t ago = guest_module_state(c)->resume_looked_usec > 0
-                               ? now_usec() - guest_module_state(c)->resume_looked_usec
+        uint64_t ago = guest_module_state(c)->resume_checked_usec > 0
+                               ? now_usec() - guest_module_state(c)->resume_checked_usec
                                : UINT64_MAX;
 
         if (e->trigger == WAKE_ON_VOLUME) {

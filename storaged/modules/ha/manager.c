@@ -58,8 +58,8 @@ static int manage(Job *j, void *data, struct storaged_error *err)
                                                     : NULL);
                 return 0;
         }
-        membership_request_pulse(c->members, true);
-        if (membership_get_pulse_usec(c->members) + HA_QUORUM_CHECK_AGE_MAX_USEC < now_usec()) {
+        membership_request_quorum_check(c->members, true);
+        if (membership_get_quorum_check_usec(c->members) + HA_QUORUM_CHECK_AGE_MAX_USEC < now_usec()) {
                 background_task_schedule(c, &ha_manager_background_task, HA_QUORUM_CHECK_INTERVAL_USEC);
                 return 0;
         }

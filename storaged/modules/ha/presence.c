@@ -311,7 +311,7 @@ static int run_round(Job *j, void *data, struct storaged_error *err)
                 if (!ha_module_state(c)->presence)
                         return 0;
                 ha_presence_close(c);
-                membership_request_pulse(c->members, fencing_get_watchdog_fd(c) >= 0);
+                membership_request_quorum_check(c->members, fencing_get_watchdog_fd(c) >= 0);
                 background_task_schedule(c, &ha_manager_background_task, 0); /* the manager ends its failover tasks */
                 return 0;
         }

@@ -334,7 +334,7 @@ static json_object *read_options(Job *j)
 
 static uint64_t get_quorum_check(const Core *c)
 {
-        return membership_is_majority(c->members) ? membership_get_pulse_usec(c->members) : 0;
+        return membership_is_majority(c->members) ? membership_get_quorum_check_usec(c->members) : 0;
 }
 
 static int complete(Job *j, HaView *v, struct storaged_error *err)

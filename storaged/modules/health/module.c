@@ -32,7 +32,7 @@ static unsigned count_deliveries(const Core *c)
 
 static int open_module(Core *c)
 {
-        return monitor_open(c, worker_pool_get_program(c->workers), modules_get_problem_checks(), job_affects_tell);
+        return monitor_open(c, worker_pool_get_program(c->workers), modules_get_problem_checks(), job_affects_describe);
 }
 
 static const ProblemCheck problem_checks[] = {

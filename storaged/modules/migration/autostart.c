@@ -17,8 +17,9 @@
 #include "wire/json-struct.h"
 
 #define LINKS "/etc/libvirt/qemu/autostart"
-#define ORDER_USEC (30 * USEC_PER_SEC) /* how long a guest that waits for its storage may hold up the guests after it \
-                                        */
+#define ORDER_USEC                                                                                         \
+        (30 * USEC_PER_SEC) /* how long a guest that waits for its storage may hold up the guests after it \
+                             */
 
 typedef struct Autostart {
         bool is_done;
@@ -312,7 +313,7 @@ static int autostart_run(Job *j, void *data, struct storaged_error *err)
 
         (void) data;
         TRY(load(c, &a, err));
-        if ((a.is_done && a.queued.n == 0))
+        if (a.is_done && a.queued.n == 0)
                 return 0;
         a.is_postponed = false;
         if (!a.is_done)

@@ -165,7 +165,7 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
         return 0;
 }
 
-int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err)
+int local_disks_lock(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err)
 {
         VEC_EACH (d, &m->disks) {
                 char id[STORAGE_ID_MAX];
@@ -175,7 +175,7 @@ int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct stor
                         continue;
                 VEC_APPEND(ret, NULL);
                 if (volid_split(d->from, id, &volname, err) < 0 ||
-                    volume_hold_snapshots(c, id, volname, &ret->items[ret->n - 1], err) < 0)
+                    volume_lock_snapshots(c, id, volname, &ret->items[ret->n - 1], err) < 0)
                         return err->code;
         }
         return 0;

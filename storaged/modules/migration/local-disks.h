@@ -18,7 +18,7 @@ int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struc
 int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err);
 typedef VEC(OpLock *) LocalOpLocks;
 /* Takes operation locks on the local disks, which keep snapshots and resizes away during the copy. */
-int local_disks_hold(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err);
+int local_disks_lock(Core *c, const Migration *m, LocalOpLocks *ret, struct storaged_error *err);
 void local_op_locks_deinit(LocalOpLocks *holds);
 /* Checks on the target that it can take the local disks. */
 int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err);

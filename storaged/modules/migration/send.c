@@ -198,7 +198,7 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
                 idle = m->volumes;
                 m->volumes = STRLIST_INIT;
         }
-        TRY(local_disks_hold(c, m, &s->op_locks, err));
+        TRY(local_disks_lock(c, m, &s->op_locks, err));
         TRY(check_far(j, s, request, args, err));
         if (m->is_online)
                 TRY(begin_limit(j, s, request, err));
@@ -305,7 +305,7 @@ static int watch_libvirt(Job *j, void *sender, struct storaged_error *err)
         (void) err;
         s->unseen.code = poll_libvirt(j, s, &s->unseen);
         s->is_polling = false;
-        job_rouse(s->timer);
+        job_wake(s->timer);
         return 0;
 }
 
@@ -323,7 +323,7 @@ static int watch_traces(Job *j, void *sender, struct storaged_error *err)
                 if (!s->is_polling)
                         return 0;
                 end_stall(j, s);
-                TRY(job_doze(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err));
+                TRY(job_sleep_until_woken(j, s->traces ? USEC_PER_SEC : PAUSE_USEC, &s->timer, err));
         }
         TRY(enter_handing(j, s, err));
         return hand_over(j, s, err);

@@ -79,7 +79,7 @@ static int on_change(sd_event_source *source, int fd, uint32_t revents, void *ti
 
         (void) source, (void) revents;
         if (read(fd, events, sizeof(events)) > 0)
-                job_rouse(*(sd_event_source **) timer);
+                job_wake(*(sd_event_source **) timer);
         return 0;
 }
 

@@ -7,7 +7,7 @@
 #include "modules/migration/journal.h"
 
 /*
- * Calls job_rouse(*timer) whenever the guest may have paused or departed. Returns NULL if the directory can't be
+ * Calls job_wake(*timer) whenever the guest may have paused or departed. Returns NULL if the directory can't be
  * watched.
  */
 sd_event_source *traces_watch(const Core *c, sd_event_source **timer);

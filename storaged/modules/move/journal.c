@@ -236,7 +236,7 @@ int move_from_json(json_object *o, Move **ret)
 
                 m->disks[m->n_disks++] = d;
                 TRY(disk_from_json(row, d));
-                if (m->state == MOVE_SETTLED && d->live == SIDE_UNKNOWN)
+                if (m->state == MOVE_RECONCILED && d->live == SIDE_UNKNOWN)
                         return -EBADMSG;
         }
         *ret = TAKE(m);

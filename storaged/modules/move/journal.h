@@ -14,8 +14,8 @@
 
 enum move_state {
         MOVE_COPYING,
-        MOVE_SWITCHING, /* the switch may have begun */
-        MOVE_SETTLED,   /* each disk's live side is known; leases and move states may still disagree */
+        MOVE_SWITCHING,  /* the switch may have begun */
+        MOVE_RECONCILED, /* each disk's live side is known; leases and move states may still disagree */
 };
 
 enum move_side { SIDE_UNKNOWN, SIDE_FROM, SIDE_TO };

@@ -204,7 +204,7 @@ static void leave_file(Job *j, const MoveDisk *d)
 
 static int finish_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        assert(m->state == MOVE_SETTLED && d->live == SIDE_TO);
+        assert(m->state == MOVE_RECONCILED && d->live == SIDE_TO);
         TRY(release_target(j, m, d, err));
         if (path_is_local(d->from))
                 leave_file(j, d);
@@ -222,7 +222,7 @@ static int finish_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
  */
 static int release_source(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        assert(m->state == MOVE_SETTLED && d->live == SIDE_FROM);
+        assert(m->state == MOVE_RECONCILED && d->live == SIDE_FROM);
         if (!TRY(move_states_is_ours(j, m, d->from, err)))
                 return 0;
         if (source_needs_lease(&d->source))
@@ -271,13 +271,13 @@ static void note_identity(Job *j, const Move *m, MoveDisk *d)
 
 int move_reconcile(Job *j, Move *m, struct storaged_error *err)
 {
-        if (m->state != MOVE_SETTLED)
+        if (m->state != MOVE_RECONCILED)
                 TRY(m->method == METHOD_MIRROR ? mirror_reconcile(j, m, err) : reconcile_stopped(j, m, err));
         MOVE_EACH_DISK (d, m) {
                 assert(d->live != SIDE_UNKNOWN);
                 note_identity(j, m, d);
         }
-        m->state = MOVE_SETTLED;
+        m->state = MOVE_RECONCILED;
         TRY(move_save(j, m, err));
         TRY(move_check_fault(fault_point("move.settled"), err));
 

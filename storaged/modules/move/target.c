@@ -377,7 +377,7 @@ static int claim_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err
 
 int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {
-        assert(m->state == MOVE_SETTLED && d->live != SIDE_TO);
+        assert(m->state == MOVE_RECONCILED && d->live != SIDE_TO);
         if (!d->to && !d->temporary && !d->clone_vmid)
                 return 0;
         if (!move_find_storage(j, d->plan.storage, err))

@@ -66,7 +66,7 @@ static int call(Job *j, const Reconciliation *s, VolumeCall c, const char *flag,
 {
         AUTO_JSON *args = json_empty_object();
 
-        if ((flag && json_add_bool01(args, flag, true) < 0))
+        if (flag && json_add_bool01(args, flag, true) < 0)
                 return error_set(err, -ENOMEM, "out of memory");
         c.storage = s->storage;
         c.args = args;

@@ -48,7 +48,7 @@ enum vg_match lun_judge(json_object *lun, const VgRecord *record)
         for (size_t i = 0; (pv = get_pv(lun, i)); i++) {
                 VgFound found = { text(pv, "vg"), text(pv, "vg_uuid"), text(pv, "pv_uuid"),
                                   recorded ?: text(lun, "wwid") };
-                enum vg_match one = vg_record_judge(record, &found);
+                enum vg_match one = vg_record_match(record, &found);
 
                 if (one == VG_MATCH_OWN || one == VG_MATCH_ADDED)
                         return VG_MATCH_OWN;

@@ -9,8 +9,6 @@
 
 typedef struct Luns Luns;
 
-typedef struct Luns Luns;
-
 int luns_new(Luns **ret, Core *c);
 Luns *luns_free(Luns *l);
 DEFINE_CLEANUP(Luns *, luns_free)

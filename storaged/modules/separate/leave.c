@@ -195,7 +195,7 @@ int rejoin_work(Job *j, void *args, json_object **ret, struct storaged_error *er
 
         (void) args, (void) ret;
         TRY(journal_load_copy(job_get_core(j), &s, err));
-        if ((separation_is_committed(&s) || !s.has_rejoined))
+        if (separation_is_committed(&s) || !s.has_rejoined)
                 return error_set(err, -EBUSY, "node '%s' has not rejoined", s.node);
         return 0;
 }

@@ -18,7 +18,7 @@ typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error
 
 enum separate_work {
         WORK_READY,      /* fails unless the node can control its services; answers with {"revision"} */
-        WORK_SURVEY,     /* {"storage", "definition"} of the target, or nothing: answers with its part of the plan */
+        WORK_SCAN,       /* {"storage", "definition"} of the target, or nothing: answers with its part of the plan */
         WORK_KEEP,       /* the journal, or nothing: stores or removes the node's copy */
         WORK_PROBE,      /* {"storage", "mark", "name"}: answers with a SeparateProbe */
         WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
@@ -75,14 +75,14 @@ int separation_run(Job *j, Separation *s, enum separate_phase phase, struct stor
 /* Makes the whole plan. */
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
 /* Makes the plan without trying the target. `target` is NULL once the disks have moved; their copies are tried then. */
-int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
+int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
 work_fn ready_work;
 
 /* --- scan.c: the node's guests, and what they need from shared storages */
 
 /* Whether the volume goes along with the guest: one of its own, or a snippet. */
-bool survey_guest_has(const Guest *g, const char *volid);
-work_fn survey_work;
+bool scan_guest_has(const Guest *g, const char *volid);
+work_fn scan_work;
 
 /* --- reach.c */
 

@@ -252,7 +252,7 @@ static bool is_kept_by_both(const StorageConfig *s, const char *node)
 }
 
 /* Whether the probe proves nothing. Guests may write to disks where root can't write or see a probe file. */
-static bool is_in_doubt(const Core *c, const char *id, const SeparateProbe *probe)
+static bool is_uncertain(const Core *c, const char *id, const SeparateProbe *probe)
 {
         const StorageConfig *s = config_find(c->config, id);
 
@@ -272,7 +272,7 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
         stream_make_token(mark);
         TRY(side_get_others(c, config_find(c->config, id), plan->node, &others, err));
         r = probe_storage(j, plan->node, id, "write", mark, &written, err);
-        if (r >= 0 && is_in_doubt(c, id, &written) && written.code != EROFS)
+        if (r >= 0 && is_uncertain(c, id, &written) && written.code != EROFS)
                 finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s': %s", id, written.reason ?: "");
         if (written.mark != PROBE_FILE_WRITTEN)
                 return r;
@@ -284,7 +284,7 @@ static int try_unshared(Job *j, const char *id, SeparatePlan *plan, struct stora
                         finding_add(plan, FINDING_STORAGE_UNMARKED,
                                     "storage '%s' is not shared, but nodes '%s' and '%s' reach the same files", id,
                                     plan->node, others.items[i]);
-                else if (r >= 0 && is_in_doubt(c, id, &seen))
+                else if (r >= 0 && is_uncertain(c, id, &seen))
                         finding_add(plan, FINDING_STORAGE_UNAVAILABLE, "storage '%s' on node '%s': %s", id,
                                     others.items[i], seen.reason ?: "");
         }
@@ -307,19 +307,19 @@ static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err
 /* --- the whole plan */
 
 /* Replaces the plan with the node's part of it. */
-static int ask_survey(Job *j, const char *node, json_object *target, SeparatePlan *plan, struct storaged_error *err)
+static int ask_scan(Job *j, const char *node, json_object *target, SeparatePlan *plan, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
         AUTO_JSON *answer = NULL;
         int r;
 
-        TRY(ask_work(j, node, WORK_SURVEY, target, &answer, err));
+        TRY(ask_work(j, node, WORK_SCAN, target, &answer, err));
         separate_plan_deinit(plan);
         r = json_struct_read(separate_plan_fields, answer, plan, &why);
         return r < 0 ? error_set(err, r, "can't read the survey of node '%s': %s", node, why.text) : 0;
 }
 
-int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
+int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err)
 {
         AUTO(freep) char *section = target ? identity_section(target) : NULL;
         AUTO_JSON *args = section ? TEXTS("storage", target->id, "definition", section) : NULL;
@@ -333,7 +333,7 @@ int plan_survey(Job *j, const char *node, const StorageConfig *target, SeparateP
         TRY(check_members(j, ret, err));
         if (findings_check(ret, NULL) < 0)
                 return 0;
-        TRY(ask_survey(j, node, args, ret, err));
+        TRY(ask_scan(j, node, args, ret, err));
         if (add_votes(c, node, ret) < 0)
                 return error_oom(err);
         TRY(check_others(j, node, fencing, ret, err));
@@ -352,7 +352,7 @@ int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, s
         if (!request->target.storage)
                 return error_set_param(err, -EINVAL, "storage", "name the node's own storage with --storage");
         r = target_preview(job_get_core(j), request, &config, err); /* target_plan() reports a failure */
-        r = plan_survey(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
+        r = plan_scan(j, request->node, r < 0 ? NULL : config_find(config, request->target.storage), ret, err);
         if (r >= 0 &&
             (str_set(&ret->storage, request->target.storage) < 0 || str_set(&ret->type, request->target.type) < 0))
                 r = error_oom(err);

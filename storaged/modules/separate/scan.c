@@ -52,7 +52,7 @@ static const DiskRef *find_own(const Guest *g, const char *volid)
         return NULL;
 }
 
-bool survey_guest_has(const Guest *g, const char *volid)
+bool scan_guest_has(const Guest *g, const char *volid)
 {
         GUEST_EACH_DISK_REF (n, g)
                 if (is_snippet(n->role) && str_eq(n->volid, volid))
@@ -63,7 +63,7 @@ bool survey_guest_has(const Guest *g, const char *volid)
 static const Guest *find_user(const Scan *v, const SeparateVolume *volume)
 {
         INVENTORY_EACH (g, &v->here)
-                if (survey_guest_has(g, volume->volid))
+                if (scan_guest_has(g, volume->volid))
                         return g;
         return NULL;
 }
@@ -389,7 +389,7 @@ static int read_target(Scan *v, json_object *args, struct storaged_error *err)
         return 0;
 }
 
-int survey_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
+int scan_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
         AUTO(scan_deinit) Scan v = { .core = job_get_core(j) };
         AUTO(separate_storages_deinit) SeparateStorages storages = { 0 };

@@ -140,7 +140,7 @@ static const struct {
         const char *name;
         work_fn *run;
 } works[] = {
-        [WORK_READY] = { "ready", ready_work },    [WORK_SURVEY] = { "survey", survey_work },
+        [WORK_READY] = { "ready", ready_work },    [WORK_SCAN] = { "survey", scan_work },
         [WORK_KEEP] = { "keep", keep_work },       [WORK_PROBE] = { "probe", probe_work },
         [WORK_MEDIA] = { "media", media_work },    [WORK_ATTRIBUTES] = { "attributes", attributes_work },
         [WORK_DELETE] = { "delete", delete_work }, [WORK_DEACTIVATE] = { "deactivate", deactivate_work },

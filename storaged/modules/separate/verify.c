@@ -61,8 +61,8 @@ static int note(const Trial *t, const char *node, const char *tried, const char 
         return error_oom(err);
 }
 
-static int note_doubt(const Trial *t, const char *node, const char *tried, const char *reason,
-                      struct storaged_error *err)
+static int note_uncertainty(const Trial *t, const char *node, const char *tried, const char *reason,
+                            struct storaged_error *err)
 {
         return note(t, node, tried, reason, false, "this proves nothing: make the storage answer that node", err);
 }
@@ -82,7 +82,7 @@ static int try_write(Job *j, const Trial *t, const char *node, bool is_owner, st
         int r = job_cutoff_try(j, node, t->storage->id, &proof, err);
 
         if (r < 0)
-                return r == -ECANCELED ? r : note_doubt(t, node, "write", err->text, err);
+                return r == -ECANCELED ? r : note_uncertainty(t, node, "write", err->text, err);
         if (is_owner && proof.can_read && is_read_enough(j, t))
                 return note(t, node, "read", "the storage is read-only", true, NULL, err);
         if (!is_owner && proof.can_read && !proof.is_read_only) /* as with root_squash */
@@ -100,7 +100,7 @@ static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, str
         if (r < 0)
                 return r;
         if (!probe_is_conclusive(&seen))
-                return note_doubt(t, node, tried, seen.reason, err);
+                return note_uncertainty(t, node, tried, seen.reason, err);
         if (!is_owner && probe_is_squashed(&seen, t->traits))
                 return note(t, node, tried, ONLY_ROOT, false, NULL, err);
         if (is_same)

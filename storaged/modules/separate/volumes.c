@@ -235,7 +235,7 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
                 if (g->is_running && guest_find_drive(g, pair.from))
                         return error_set(err, -EBUSY, "running guest %s has '%s' in its drive: eject the image", g->id,
                                          pair.from);
-                if (survey_guest_has(g, pair.from))
+                if (scan_guest_has(g, pair.from))
                         r = job_guest_switch(j, g, &pair, 1, err);
         }
         return r;
@@ -339,7 +339,7 @@ static int scan_node(Job *j, const Separation *s, SeparatePlan *ret, struct stor
 {
         const StorageConfig *target = config_find(job_get_core(j)->config, s->target.storage);
 
-        TRY(plan_survey(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err));
+        TRY(plan_scan(j, s->node, s->phase == SEPARATE_MOVE ? target : NULL, ret, err));
         return findings_check(ret, err);
 }
 

@@ -123,7 +123,7 @@ int change_add_disk(Change *c, const DiskRef *n, struct storaged_error *err)
 int change_lock_volumes(Core *core, Change *c, struct storaged_error *err)
 {
         CHANGE_EACH_DISK (d, c)
-                TRY(volume_hold_snapshots(core, d->storage, d->volname, &d->op_lock, err));
+                TRY(volume_lock_snapshots(core, d->storage, d->volname, &d->op_lock, err));
         return 0;
 }
 
@@ -204,7 +204,7 @@ int change_call_volume(Job *j, Change *c, const ChangeDisk *d, enum volume_op op
                                   .volname = d->volname,
                                   .args = owned,
                                   .is_part = true,
-                                  .has_hold = d->op_lock,
+                                  .has_op_lock = d->op_lock,
                                   .lock = &c->lock };
 
         return job_volume(j, &call, ret, err);

@@ -271,7 +271,7 @@ static int lock_for_growth(Job *j, const ThinCall *call, const char *volid, Clus
                 int r;
 
                 TRY(job_thin_await(j, call, err));
-                if ((is_late && take_bypass(j, call, volid, ret)))
+                if (is_late && take_bypass(j, call, volid, ret))
                         return 0;
                 r = job_lock_volume(j, volid, LOCK_FOR_GUEST, wait_usec, ret, err);
                 if (r != -ETIMEDOUT || !may_bypass || now_usec() >= end)

@@ -190,7 +190,7 @@ static bool is_ha(const char *value)
         return str_eq(rest, "overcommit=0") || str_eq(rest, "overcommit=1") || (rest != value && !*rest);
 }
 
-const char *datacenter_judge(const char *key, const char *value)
+const char *datacenter_check_option(const char *key, const char *value)
 {
         if (str_has_control(value))
                 return "remove its control characters";

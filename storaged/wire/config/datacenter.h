@@ -20,6 +20,6 @@ int datacenter_parse(const char *text, size_t len, const OptionsFormat *format, 
                      IgnoredLines *ignored);
 
 /* Returns why storaged refuses to write this option into datacenter.cfg, or NULL if the option is valid. */
-const char *datacenter_judge(const char *key, const char *value);
+const char *datacenter_check_option(const char *key, const char *value);
 /* Appends the text with the lines of these keys replaced; a value of NULL removes them. 0 or -ENOMEM. */
 int datacenter_edit(const char *text, size_t len, const struct storaged_pair *pairs, size_t n_pairs, StrBuf *ret);

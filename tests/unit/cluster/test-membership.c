@@ -292,7 +292,7 @@ static void quorum_that_both_sides_can_have_is_no_majority(void **state)
                 assert_true(membership_is_quorate(f->m));
                 assert_int_equal(membership_is_majority(f->m), rows[i].is_majority);
                 assert_int_equal(membership_find(f->m, "n1")->gone_usec > 0, rows[i].is_majority);
-                assert_int_equal(membership_get_pulse_usec(f->m) == b.usec, rows[i].is_majority);
+                assert_int_equal(membership_get_quorum_check_usec(f->m) == b.usec, rows[i].is_majority);
         }
         rules.device_votes = 0;
         give_list(3);
@@ -340,9 +340,9 @@ static void silent_corosync_is_lost_quorum(void **state)
         give_list(3);
         events.quorum(events.userdata, true, online, 3);
         assert_true(beat == NULL);
-        membership_request_pulse(f->m, true);
+        membership_request_quorum_check(f->m, true);
         assert_true(beat != NULL);
-        membership_request_pulse(f->m, false);
+        membership_request_quorum_check(f->m, false);
         assert_true(beat == NULL);
         events.quorum(events.userdata, true, online, 2);
         beat(f->m, NULL);

@@ -61,7 +61,7 @@ static int ask(enum volume_intent intent, const char *node)
         return volume_access_next(&v, &(VolumeAccess) { intent, node, NOW, .needs_lease = needs_lease }, NULL);
 }
 
-static bool has_hold(enum op_lock_kind kind)
+static bool has_op_lock(enum op_lock_kind kind)
 {
         return v.holds.of[kind].node[0] != '\0';
 }
@@ -91,21 +91,21 @@ static void check_grant(enum volume_intent intent, const char *node, int step)
         if (step == ACCESS_GRANT && needs_lease)
                 assert_true(lease_holds(&v.lease, node) || v.is_shared_disk);
         if (starts || changes) {
-                assert_false(v.is_fenced || v.conflict.code < 0 || has_hold(OP_LOCK_SNAPSHOTS));
+                assert_false(v.is_fenced || v.conflict.code < 0 || has_op_lock(OP_LOCK_SNAPSHOTS));
                 assert_true(v.move_state.state == MOVE_PHASE_NONE || v.move_state.state == MOVE_PHASE_MOVING ||
                             (changes && (v.move_state.state == MOVE_PHASE_MOVED ||
                                          v.move_state.state == MOVE_PHASE_ROLLING_BACK)));
-                assert_true(!has_hold(OP_LOCK_READ) || (voided & 1u << OP_LOCK_READ));
-                assert_true(!has_hold(OP_LOCK_REWRITE) || (voided & 1u << OP_LOCK_REWRITE));
+                assert_true(!has_op_lock(OP_LOCK_READ) || (voided & 1u << OP_LOCK_READ));
+                assert_true(!has_op_lock(OP_LOCK_REWRITE) || (voided & 1u << OP_LOCK_REWRITE));
                 assert_true(!v.lease.is_split || intent == TO_TAKE_OVER);
         }
         if (changes) {
                 assert_true(!lease_is_held(&v.lease) || str_eq(v.lease.node, node));
                 assert_false(lease_is_shared(&v.lease) || ticket_is_for(&v.ticket, &v.lease));
-                assert_false(has_hold(OP_LOCK_READ_CONSTANT));
+                assert_false(has_op_lock(OP_LOCK_READ_CONSTANT));
         }
         if (intent == TO_COPY)
-                assert_false(has_hold(OP_LOCK_REWRITE) || has_hold(OP_LOCK_SNAPSHOTS));
+                assert_false(has_op_lock(OP_LOCK_REWRITE) || has_op_lock(OP_LOCK_SNAPSHOTS));
 }
 
 static void nothing_unsafe_is_granted(void **state)
@@ -136,15 +136,15 @@ static void a_guest_is_never_kept_down_without_a_reason(void **state)
                 for (size_t i = 0; i < ELEMENTSOF(nodes); i++) {
                         bool is_holder = lease_holds(&v.lease, nodes[i]);
                         bool is_lease_available = is_holder || !lease_is_held(&v.lease);
-                        bool is_busy = v.move_state.state != MOVE_PHASE_NONE || has_hold(OP_LOCK_SNAPSHOTS);
+                        bool is_busy = v.move_state.state != MOVE_PHASE_NONE || has_op_lock(OP_LOCK_SNAPSHOTS);
 
                         if (is_holder)
                                 assert_true(ask(TO_RESUME, nodes[i]) == 0 && ask(TO_GROW, nodes[i]) == 0);
                         if (v.is_fenced || v.conflict.code < 0 || is_busy)
                                 continue;
-                        if (!has_hold(OP_LOCK_REWRITE) || i > 0)
+                        if (!has_op_lock(OP_LOCK_REWRITE) || i > 0)
                                 assert_true(ask(TO_TAKE_OVER, nodes[i]) >= 0);
-                        if (!has_hold(OP_LOCK_REWRITE) && !v.lease.is_split && is_lease_available)
+                        if (!has_op_lock(OP_LOCK_REWRITE) && !v.lease.is_split && is_lease_available)
                                 assert_true(ask(TO_RUN, nodes[i]) >= 0);
                 }
 }
@@ -172,7 +172,7 @@ static void a_snapshot_is_added_while_another_is_exported(void **state)
         assert_int_equal(volume_access_next(&v, &a, NULL), -EBUSY);
         assert_true(set_state(OP_LOCK_READ_CONSTANT));
         assert_int_equal(volume_access_next(&v, &a, NULL), ACCESS_GRANT);
-        a.has_hold = true;
+        a.has_op_lock = true;
         assert_int_equal(volume_access_get_voided(&a), 1u << OP_LOCK_READ);
 }
 

@@ -107,9 +107,9 @@ static void drain_waits_for_a_node_or_a_move(void **state)
                                 { .refusal.cause = CAUSE_UNREACHABLE } };
 
         (void) state;
-        assert_null(drain_find_passing_obstacle(&(DrainPlan) { .blocked = { all, 1 } }));
-        assert_ptr_equal(drain_find_passing_obstacle(&(DrainPlan) { .blocked = { all, 2 } }), &all[1]);
-        assert_ptr_equal(drain_find_passing_obstacle(&(DrainPlan) { .blocked = { all, 3 } }), &all[2]);
+        assert_null(drain_find_transient_obstacle(&(DrainPlan) { .blocked = { all, 1 } }));
+        assert_ptr_equal(drain_find_transient_obstacle(&(DrainPlan) { .blocked = { all, 2 } }), &all[1]);
+        assert_ptr_equal(drain_find_transient_obstacle(&(DrainPlan) { .blocked = { all, 3 } }), &all[2]);
 }
 
 static void limit_is_shared_by_the_moves_that_can_run(void **state)
@@ -123,18 +123,18 @@ static void limit_is_shared_by_the_moves_that_can_run(void **state)
 
 static void drain_gives_up_after_three_rounds_in_vain(void **state)
 {
-        DrainPatience p = { 0 };
+        DrainBackoff p = { 0 };
 
         (void) state;
-        assert_int_equal(drain_next_pause(&p, ROUND_IN_VAIN), 1);
-        assert_int_equal(drain_next_pause(&p, ROUND_IN_VAIN), 2);
+        assert_int_equal(drain_next_pause(&p, ROUND_NO_PROGRESS), 1);
+        assert_int_equal(drain_next_pause(&p, ROUND_NO_PROGRESS), 2);
         for (int i = 1; i < 100; i++)
                 assert_int_equal(drain_next_pause(&p, ROUND_HELD_UP), i < 15 ? i : 15);
-        assert_int_equal(drain_next_pause(&p, ROUND_IN_VAIN), 16);
+        assert_int_equal(drain_next_pause(&p, ROUND_NO_PROGRESS), 16);
         assert_int_equal(drain_next_pause(&p, ROUND_ADVANCED), 0);
-        assert_int_equal(drain_next_pause(&p, ROUND_IN_VAIN), 1);
-        assert_int_equal(drain_next_pause(&p, ROUND_IN_VAIN), 2);
-        assert_int_equal(drain_next_pause(&p, ROUND_IN_VAIN), -1);
+        assert_int_equal(drain_next_pause(&p, ROUND_NO_PROGRESS), 1);
+        assert_int_equal(drain_next_pause(&p, ROUND_NO_PROGRESS), 2);
+        assert_int_equal(drain_next_pause(&p, ROUND_NO_PROGRESS), -1);
 }
 
 int main(void)

@@ -114,7 +114,7 @@ int __wrap_move_save(Job *j, Move *m, struct storaged_error *err);
 int __wrap_move_save(Job *j, Move *m, struct storaged_error *err)
 {
         (void) j;
-        return play_step(err, "save %s", m->state == MOVE_SETTLED ? "settled" : "unsettled");
+        return play_step(err, "save %s", m->state == MOVE_RECONCILED ? "settled" : "unsettled");
 }
 
 int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err);

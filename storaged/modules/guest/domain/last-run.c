@@ -13,7 +13,7 @@
 static const JsonField fields[] = {
         JSON_BOOL(LastRun, has_run, "has-run"),
         JSON_UINT(LastRun, commit_ns, "commit"),
-        JSON_UINT(LastRun, doubted_ns, "doubted"),
+        JSON_UINT(LastRun, suspected_ns, "doubted"),
         JSON_STRUCT(LastRun, outdated, "outdated", domain_disks_fields),
         JSON_STRUCT(LastRun, current, "current", domain_disks_fields),
         JSON_UINT(LastRun, revert, "revert"),

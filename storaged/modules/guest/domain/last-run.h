@@ -5,9 +5,9 @@
 #include "wire/domain-xml.h"
 
 typedef struct LastRun {
-        bool has_run;        /* the guest runs, or has ended without storaged seeing a saved definition */
-        uint64_t commit_ns;  /* the time of the definition's file when a block job last wrote to a backing file */
-        uint64_t doubted_ns; /* the time of the definition's file when a start was first refused, or 0 */
+        bool has_run;          /* the guest runs, or has ended without storaged seeing a saved definition */
+        uint64_t commit_ns;    /* the time of the definition's file when a block job last wrote to a backing file */
+        uint64_t suspected_ns; /* the time of the definition's file when a start was first refused, or 0 */
         /* Two versions of the guest's disks. Where they differ, the guest must not start on the outdated image. */
         DomainDisks outdated, current;
         uint64_t revert; /* the hook's clock at the refused revert that has chosen `outdated`; or 0 */

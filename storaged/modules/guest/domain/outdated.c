@@ -186,8 +186,8 @@ void outdated_note_refusal(Core *c, const StartAttempt *start, const char *store
         if (set_images(&run, start->xml, stored) < 0 || !is_in_snapshot(c, start->name, &run))
                 return;
         run.revert = start->clock;
-        if (run.doubted_ns == 0) /* restoring the definition renews the time of its file */
-                run.doubted_ns = domain_query(c, "etc", start->name).mtime_ns;
+        if (run.suspected_ns == 0) /* restoring the definition renews the time of its file */
+                run.suspected_ns = domain_query(c, "etc", start->name).mtime_ns;
         store(c, start->uuid, &run);
         restore_soon(c, start->name);
 }

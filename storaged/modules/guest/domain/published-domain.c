@@ -234,7 +234,7 @@ int job_domain_publish_firmware(Job *j, const char *uuid, StrList *ret_paths, st
         int r;
 
         TRY(job_record_read(j, &domain_record_kind, uuid, &old, err));
-        if ((!is_ours(j, old) && !is_outdated(j, uuid, old)))
+        if (!is_ours(j, old) && !is_outdated(j, uuid, old))
                 return 0;
         r = read_firmware(j, old, &answer, err);
         JSON_EACH (path, json_get(answer, "paths"))

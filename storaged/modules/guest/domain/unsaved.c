@@ -149,13 +149,13 @@ static void note_run(const Core *c, const char *name, const char *status, const 
 
         last_run_load(c, seen->uuid, &last);
         const bool is_recorded =
-                last.has_run && last.doubted_ns == 0 && (!is_committing || last.commit_ns == commit_ns);
+                last.has_run && last.suspected_ns == 0 && (!is_committing || last.commit_ns == commit_ns);
         if (last.outdated.all.n > 0 && (seen->is_saved || last.revert > 0))
                 last_run_clear_images(&last);
         else if (is_recorded)
                 return;
         last.has_run = true;
-        last.doubted_ns = 0;
+        last.suspected_ns = 0;
         last.commit_ns = commit_ns;
         (void) last_run_store(c, seen->uuid, &last, NULL); /* after a failure, the next status tries again */
 }
@@ -201,13 +201,13 @@ int job_unsaved_check_start(Job *j, const char *name, const Guest *g, struct sto
         last_run_load(c, g->uuid ?: "", &last);
         if (!last.has_run)
                 return 0;
-        saved_ns = last.doubted_ns ?: domain_query(c, "etc", name).mtime_ns;
+        saved_ns = last.suspected_ns ?: domain_query(c, "etc", name).mtime_ns;
         /* libvirt closes an overlay that it has merged in the second in which it saves the definition. */
         r = job_newest_check_beside(j, g, saved_ns / 1000 / USEC_PER_SEC + 1, last.commit_ns != saved_ns, err);
         if (r != -ENOTUNIQ)
                 return r;
         /* An edit that corrects one disk must not end the check of the others. */
-        last.doubted_ns = saved_ns;
+        last.suspected_ns = saved_ns;
         (void) last_run_store(c, g->uuid, &last, NULL);
         return r;
 }

@@ -97,7 +97,7 @@ static void tell_fate(StrBuf *text, json_object *affects, const char *fate, cons
                 strbuf_addf(text, " and %zu more", n - NAMES_TOLD);
 }
 
-void job_affects_tell(Job *j, const char *lost, StrBuf *text)
+void job_affects_describe(Job *j, const char *lost, StrBuf *text)
 {
         AUTO_JSON *affects = list_fates(j, lost);
 

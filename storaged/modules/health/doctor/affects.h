@@ -10,4 +10,4 @@
  */
 void affects_add(Core *c, json_object *answer, reply_fn fn, void *userdata);
 /* Appends what became of the guests of an offline node, if that is known. It names all guests, whoever asks. */
-void job_affects_tell(Job *j, const char *lost, StrBuf *text);
+void job_affects_describe(Job *j, const char *lost, StrBuf *text);

@@ -101,7 +101,7 @@ static json_object *message_new(Job *j, const char *event, json_object *alarm)
         AUTO_JSON *o = NULL;
 
         if (is_call && str_eq(json_get_string(alarm, "code"), "node-offline"))
-                health_module_state(c)->monitor->tell_guests(j, json_get_string(alarm, "object") ?: "", &guests);
+                health_module_state(c)->monitor->describe_guests(j, json_get_string(alarm, "object") ?: "", &guests);
         cluster = membership_get_name(c->members);
         if (json_object_deep_copy(alarm, &o, NULL) < 0)
                 return NULL;

@@ -43,7 +43,7 @@ bool events_have_listeners(const Monitor *m)
         return m->events->n_listeners > 0 || now_usec() < m->events->linger_usec;
 }
 
-static int on_beat(sd_event_source *source, uint64_t usec, void *userdata)
+static int on_heartbeat(sd_event_source *source, uint64_t usec, void *userdata)
 {
         Monitor *m = userdata;
         EventListener *l;
@@ -56,7 +56,7 @@ static int on_beat(sd_event_source *source, uint64_t usec, void *userdata)
         LIST_FOREACH (l, &m->events->listeners, entry)
                 l->is_ping_due = true;
         wake_soon(m);
-        timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_beat, m);
+        timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_heartbeat, m);
         return 0;
 }
 
@@ -81,7 +81,7 @@ int events_open(Monitor *m)
         m->events->log = event_log_new();
         if (!m->events->log)
                 return -ENOMEM;
-        timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_beat, m);
+        timer_arm(m->core->event, &m->events->beat, HEARTBEAT_USEC, on_heartbeat, m);
         events_check_rights(m);
         m->events->on_open(m);
         return 0;

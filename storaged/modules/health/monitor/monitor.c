@@ -42,7 +42,7 @@ static Monitor *monitor_new(void)
         return &all->monitor;
 }
 
-int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests)
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, describe_guests_fn describe_guests)
 {
         Monitor *m = monitor_new();
 
@@ -51,7 +51,7 @@ int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, t
         m->core = c;
         m->start_usec = now_usec();
         m->checks = checks;
-        m->tell_guests = tell_guests;
+        m->describe_guests = describe_guests;
         health_module_state(c)->monitor = m;
         storage_table_set_facts(c->storages, &storage_facts);
         TRY(delivery_init(m->delivery, worker_path));

@@ -14,7 +14,7 @@
 #include "modules/health/monitor/storage-watch.h"
 
 /* Starts monitoring. storaged-notify is expected beside the worker. */
-int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, tell_guests_fn tell_guests);
+int monitor_open(Core *c, const char *worker_path, const ProblemCheck *checks, describe_guests_fn describe_guests);
 /*
  * Ends monitoring. Call this after the jobs and the links to other nodes have ended, and before tasks and locks are
  * freed.

@@ -8,7 +8,7 @@
 #include "modules/health/monitor/notify-config.h"
 
 /* Appends what became of the guests of an offline node. */
-typedef void (*tell_guests_fn)(Job *j, const char *lost, StrBuf *text);
+typedef void (*describe_guests_fn)(Job *j, const char *lost, StrBuf *text);
 
 typedef struct Monitor {
         Core *core;
@@ -16,7 +16,7 @@ typedef struct Monitor {
         NotifyConfig config;
         bool is_config_known;
         const ProblemCheck *checks;
-        tell_guests_fn tell_guests;
+        describe_guests_fn describe_guests;
 
         /* The parts of monitoring; none is NULL. */
         struct StorageWatch *storages; /* storage-watch.h */

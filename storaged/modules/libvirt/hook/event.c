@@ -84,7 +84,7 @@ static int note(Core *c, const HookEvent *e, struct storaged_error *err)
         if (str_eq(e->job, "migration out") && str_eq(e->phase, "confirm3"))
                 return note_departure(c, e, err);
         TRY(saved_load(c, e->uuid, &s, err));
-        if ((str_eq(s.boot, e->boot) && e->clock <= s.clock))
+        if (str_eq(s.boot, e->boot) && e->clock <= s.clock)
                 return 0;
         r = change_note(&s, e);
         if (r == 0)
