@@ -274,21 +274,42 @@ void ceph_cluster_set_pools(CephCluster *c, const char *const *pools)
                 (void) strlist_adds(&c->pools, *pools);
 }
 
-static int log_in(CephCluster *c, const CephLogin *login, rados_t *ret, STORAGED_ERR)
+/* Asks librados about the syntax of a keyring, for which it uses the parser of its configuration files. */
+static bool has_syntax_error(const CephLogin *login)
+{
+        AUTO(shutdownp) rados_t rados = NULL;
+
+        return str_eq(login->key_option, "keyring") && rados_create(&rados, login->user) >= 0 &&
+               rados_conf_read_file(rados, login->key_file) == -EINVAL;
+}
+
+/*
+ * Reports why rados_connect() has failed with `code`. If librados can't load the key, Ceph 16 and 18 return -EIO or
+ * -EINVAL. Ceph 20 goes on without the key, and is refused or times out; if cephx is required, it returns -ENOENT.
+ */
+static int fail_login(CephCluster *c, const CephLogin *login, rados_t rados, int code, STORAGED_ERR)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
+        const int type = ceph_login_get_key_type(login, rados);
+        const bool is_key_rejected = code == -EIO || code == -EINVAL || (code == -ENOENT && type > CEPH_KEY_AES256K);
+
+        if (is_key_rejected && ceph_login_check_key_type(login, rados, "librados", &why) < 0)
+                return error_set(err, why.code, "storage '%s': %s", c->storage, why.text);
+        if (login->key_file && (code == -EIO || type == -EBADMSG || has_syntax_error(login)))
+                return refuse_keyring(c, "it lacks the final newline, is not UTF-8, or has an invalid key", err);
+        return ceph_fail(c, code, err, "connect to the Ceph cluster as client.%s", login->user);
+}
+
+static int log_in(CephCluster *c, const CephLogin *login, rados_t *ret, STORAGED_ERR)
+{
         AUTO(shutdownp) rados_t rados = NULL;
         int r = make_handle(c, login, &rados, err);
 
         if (r < 0)
                 return r;
         r = rados_connect(rados);
-        if ((r == -EIO || r == -EINVAL) && ceph_login_check_key_type(login, rados, "librados", &why) < 0)
-                return error_set(err, why.code, "storage '%s': %s", c->storage, why.text);
-        if (r == -EIO && login->key_file) /* KeyRing::load() reports all syntax errors like this */
-                return refuse_keyring(c, "it lacks the final newline, is not UTF-8, or has an invalid key", err);
         if (r < 0)
-                return ceph_fail(c, r, err, "connect to the Ceph cluster as client.%s", login->user);
+                return fail_login(c, login, rados, r, err);
         *ret = TAKE(rados);
         return 0;
 }

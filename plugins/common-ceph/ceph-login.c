@@ -7,8 +7,6 @@
 
 #define TEXT_MAX 8192
 
-enum { KEY_TYPE_AES = 1, KEY_TYPE_AES256K = 2 };
-
 CephLogin ceph_login_get(const CephCluster *c, enum ceph_consumer consumer)
 {
         CephLogin login = { .user = c->user,
@@ -83,17 +81,24 @@ int ceph_login_read_key(const CephLogin *login, rados_t rados, char ret[static C
         return r;
 }
 
-int ceph_login_check_key_type(const CephLogin *login, rados_t rados, const char *reader, STORAGED_ERR)
+int ceph_login_get_key_type(const CephLogin *login, rados_t rados)
 {
         char key[CEPH_KEY_MAX] = "";
         int type = ceph_login_read_key(login, rados, key) < 0 ? 0 : ceph_keyring_get_type(key);
 
         explicit_bzero(key, sizeof(key));
-        if (type <= KEY_TYPE_AES)
+        return type;
+}
+
+int ceph_login_check_key_type(const CephLogin *login, rados_t rados, const char *reader, STORAGED_ERR)
+{
+        const int type = ceph_login_get_key_type(login, rados);
+
+        if (type <= CEPH_KEY_AES)
                 return 0;
         return error_set(
                 err, -EKEYREJECTED,
                 "%s on this node does not know the key type %d%s of client.%s: upgrade it, or give that user a "
                 "key of the type aes",
-                reader, type, type == KEY_TYPE_AES256K ? " (aes256k)" : "", login->user);
+                reader, type, type == CEPH_KEY_AES256K ? " (aes256k)" : "", login->user);
 }

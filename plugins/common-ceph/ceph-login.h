@@ -37,3 +37,7 @@ int ceph_login_read_key(const CephLogin *login, rados_t rados, char ret[static C
  * Explains why `reader` has rejected the key. Returns -EKEYREJECTED with a remedy if the key has a newer type, else 0.
  */
 int ceph_login_check_key_type(const CephLogin *login, rados_t rados, const char *reader, STORAGED_ERR);
+
+enum { CEPH_KEY_AES = 1, CEPH_KEY_AES256K = 2 };
+/* The type of the login's key. 0: no key was found. -EBADMSG: the key is malformed. */
+int ceph_login_get_key_type(const CephLogin *login, rados_t rados);

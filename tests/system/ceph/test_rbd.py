@@ -98,6 +98,9 @@ class Volumes(CephTest):
                 self.d.pvesm(*add, "--keyring", path)
             self.d.settled("kube", "active")
             self.d.pvesm("remove", "kube")
+        with open(path, "w", encoding="ascii") as f:
+            f.write("[client.admin]\n\tkey = AQxx\n")
+        self.assertIn("invalid key", self.d.pvesm(*add, check=False).err)
 
     def test_a_flattened_clone_needs_its_template_no_more(self):
         pool = self.add_rbd()
