@@ -10,7 +10,6 @@ nothing else gets a network namespace, and a program of the host that is to use 
 
 What makes it fast and quiet is in ceph.conf, below. Nothing is kept over `lab down`.
 """
-import base64
 import json
 import os
 import shutil
@@ -91,6 +90,7 @@ osd_op_complaint_time = 300
 # quick: commits, elections, and the word of a monitor that is gone
 paxos_propose_interval = 0.05
 paxos_min_wait = 0.02
+mon_down_added_grace = 0
 mon_down_mkfs_grace = 0
 mon_down_uptime_grace = 0
 mon_tick_interval = 1
@@ -102,6 +102,7 @@ mon_client_hunt_interval = 0.5
 # quick: what the manager knows
 mgr_tick_period = 1
 mgr_stats_period = 1
+mon_warn_on_pool_no_app_grace = 0
 mgr_mon_bytes = 67108864
 osd_pg_stat_report_interval_max = 2
 # quick: an OSD that is gone. A lone OSD has no peers to report it: its missing beacons do.
@@ -191,31 +192,29 @@ def _write(path, text):
         f.write(text)
 
 
-def _secret():
-    """A cephx key: type 1 (AES), time of making, length, 16 random bytes."""
-    return base64.b64encode(struct.pack("<HIIH", 1, int(time.time()), 0, 16) + os.urandom(16)).decode()
+def _entry(root: str, name: str, caps: dict[str, str]) -> str:
+    """A keyring's entry with a new key. Ceph makes the key, because the type that a new cluster accepts depends on the release."""
+    key = run(["chroot", root, "ceph-authtool", "--gen-print-key"]).stdout.strip()
+    return f"[{name}]\n\tkey = {key}\n" + "".join(f'\tcaps {what} = "{allowed}"\n' for what, allowed in caps.items())
 
 
-def _entry(name, caps):
-    return f"[{name}]\n\tkey = {_secret()}\n" + "".join(f'\tcaps {what} = "{allowed}"\n' for what, allowed in caps.items())
-
-
-def _write_keys(lab, osds, mds):
+def _write_keys(lab, root, osds, mds):
     """All keys go into the monitors' first keyring, so that none has to be added to the running cluster."""
     entries = {
-        _dir(lab, "keyring"): _entry("client.admin", dict(_ALL, mds="allow *")),
-        _dir(lab, "guests.keyring"): _entry("client.guests", _GUESTS),
-        _dir(lab, "files.keyring"): _entry("client.files", _FILES),
-        _dir(lab, "cluster", MGR, "keyring"): _entry(MGR, {"mon": "allow profile mgr", "osd": "allow *"}),
+        _dir(lab, "keyring"): _entry(root, "client.admin", dict(_ALL, mds="allow *")),
+        _dir(lab, "guests.keyring"): _entry(root, "client.guests", _GUESTS),
+        _dir(lab, "files.keyring"): _entry(root, "client.files", _FILES),
+        _dir(lab, "cluster", MGR, "keyring"): _entry(root, MGR, {"mon": "allow profile mgr", "osd": "allow *"}),
     }
     for i in range(osds):
         entries[_dir(lab, "cluster", f"osd.{i}", "keyring")] = _entry(
-            f"osd.{i}", {"mon": "allow profile osd", "mgr": "allow profile osd", "osd": "allow *"})
+            root, f"osd.{i}", {"mon": "allow profile osd", "mgr": "allow profile osd", "osd": "allow *"})
     for name in MDS_NAMES[:mds]:
-        entries[_dir(lab, "cluster", f"mds.{name}", "keyring")] = _entry(f"mds.{name}", {"mon": "profile mds", "osd": "allow *", "mds": "allow"})
+        entries[_dir(lab, "cluster", f"mds.{name}", "keyring")] = _entry(
+            root, f"mds.{name}", {"mon": "profile mds", "osd": "allow *", "mds": "allow"})
     for path, entry in entries.items():
         _write(path, entry)
-    _write(_dir(lab, "cluster", "keys"), _entry("mon.", {"mon": "allow *"}) + "".join(entries.values()))
+    _write(_dir(lab, "cluster", "keys"), _entry(root, "mon.", {"mon": "allow *"}) + "".join(entries.values()))
 
 
 def _write_conf(lab, made, fsid):
@@ -275,7 +274,7 @@ def _prepare(lab, made, fsid):
         if not address.startswith("127."):
             run(["ip", "-n", lab.netns, "addr", "replace", f"{address}/24", "dev", "br1"])
     shutil.rmtree(_dir(lab), ignore_errors=True)
-    _write_keys(lab, made["osds"], made["mds"])
+    _write_keys(lab, made["root"], made["osds"], made["mds"])
     _write_conf(lab, made, fsid)
     _write_modules(lab)
     _write(_dir(lab, "cluster", "facts.json"), json.dumps(made))

@@ -268,7 +268,10 @@ class Repair(Admin):
         code = "AUTH_INSECURE_GLOBAL_ID_RECLAIM_ALLOWED"
         wait_until(lambda: code in self.checks(), "the check is raised")
         self.assertIn(code, [c["code"] for c in self.health()["checks"]])
-        self.mon("health mute", code=code)
+        # Ceph 20 drops this check until the monitor's next tick, which ends a mute that is not sticky.
+        self.mon("health mute", code=code, sticky=True)
+        self.addCleanup(self.mon, "health unmute", code=code)
+        wait_until(lambda: self.checks().get(code, {}).get("muted"), "the check is muted")
         self.assertIn(f"{code} is muted", self.ceph("repair").out)
         self.assertIn(code, self.checks())
         for option in "auth_expose_insecure_global_id_reclaim", "mon_warn_on_insecure_global_id_reclaim":
