@@ -28,7 +28,7 @@ check-debian-13-ceph: ## the RBD and repair tests against Debian 13's Ceph
 
 # These run inside the root.
 run-ceph: all contract-binaries lab-ceph
-	$(Q)$(RUN_TESTS) $(patsubst tests/%.py,%,$(wildcard tests/system/ceph/test_rbd*.py)) system/ceph/test_ceph_admin
+	$(Q)$(RUN_TESTS) $(wildcard tests/system/ceph/test_rbd*.py) tests/system/ceph/test_ceph_admin.py
 
 run-other-debian: all test-binaries contract-binaries
 	$(Q)$(RUN_TESTS) --jobs 2 unit contract abi
