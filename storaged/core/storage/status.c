@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "core/config/foreign.h"
+#include "core/config/traits.h"
 #include "core/problem/problem.h"
 #include "core/storage/proof.h"
 #include "core/storage/storage.h"
@@ -325,9 +326,16 @@ static int on_grace_over(sd_event_source *source, uint64_t usec, void *userdata)
         return 0;
 }
 
-static uint64_t grace_for(const StorageStatus *known)
+/* How long to wait for the refresh that is running. */
+static uint64_t grace_for(const StorageConfig *s, const StorageStatus *known)
 {
-        if (known->state == STORAGE_ACTIVE && known->checked_usec == 0) /* see storage_touch() */
+        const bool has_changed = known->state == STORAGE_ACTIVE && known->checked_usec == 0; /* see storage_touch() */
+        const uint64_t waited = now_usec() - known->asked_usec;
+
+        /* LVM has to read a changed group again, so the latency of its last status, from a cache, says nothing. */
+        if (has_changed && storage_get_volume_group(s))
+                return MAX(GRACE_CHANGED_USEC - MIN(waited, GRACE_CHANGED_USEC), GRACE_KNOWN_USEC);
+        if (has_changed)
                 return MIN(GRACE_UNKNOWN_USEC + 10 * known->latency_usec, GRACE_CHANGED_USEC);
         return known->state == STORAGE_UNKNOWN ? GRACE_UNKNOWN_USEC : GRACE_KNOWN_USEC;
 }
@@ -349,9 +357,9 @@ static uint64_t query_refresh(StatusQuery *q)
                     (known->state == STORAGE_UNRESPONSIVE ||
                      (!q->filter.is_patient && known->checked_usec && now - known->checked_usec < FRESH_USEC)))
                         continue;
-                grace = MAX(grace, grace_for(known));
                 q->n_pending++;
                 storage_refresh(q->core, s, on_refreshed, q);
+                grace = MAX(grace, grace_for(s, known));
         }
         return grace;
 }

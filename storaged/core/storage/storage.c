@@ -548,6 +548,7 @@ static void runtime_refresh(StorageRuntime *rt)
         if (rt->is_refreshing)
                 return;
         rt->is_refreshing = true;
+        rt->status.asked_usec = now_usec();
         if (is_behind_inspection(rt))
                 runtime_look_again(rt, STATUS_TIMEOUT_USEC);
         if (!can_survey ||

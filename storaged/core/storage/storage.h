@@ -25,6 +25,7 @@ typedef struct StorageStatus {
         uint64_t since_usec;              /* since when it is in this state */
         char reason[STORAGED_ERROR_TEXT]; /* also of an active one, if something is wrong */
         uint64_t latency_usec;            /* how long the plugin took for the last status */
+        uint64_t asked_usec;              /* when the last refresh began */
         char repairs[128];                /* codes of health checks that can be repaired automatically */
         uint64_t since;                   /* in this state, or degraded; seconds since 1970 */
         struct {

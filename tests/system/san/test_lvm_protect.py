@@ -3,7 +3,9 @@
 """The activation-skip flag of existing disks, and the host's settings for LVM. Real LVM on loop devices, without device-mapper."""
 import fcntl
 import os
+import signal
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -71,6 +73,15 @@ class Protect(DaemonTest):
         self.d.pvesm(*advice.split("`")[1].split()[1:])
         self.d.settled("san", "active")
         self.assertEqual(self.advice("LVM_DISCARDS_IGNORED"), [])
+
+    def test_the_status_waits_until_a_changed_group_is_read(self):
+        self.d.get(self.d.at("san", "/status"), fresh=1)  # a quick answer, from the worker's cache
+        self.d.pvesm("free", "san:vm-999-disk-0", check=False)  # counts as a change, and needs no device-mapper
+        self.create("vm-100-disk-0")
+        for worker in self.d.workers():
+            os.kill(worker, signal.SIGSTOP)  # as slow as a large group
+            threading.Timer(0.1, os.kill, (worker, signal.SIGCONT)).start()
+        self.assertEqual(self.d.get("/nodes/n1/storage", storage="san")[0]["used"], 4 * MiB)
 
     def test_the_mark_is_given_up_while_lvm_waits_for_a_local_lock(self):
         """Another command takes LVM's lock just after this one has seen it free."""
