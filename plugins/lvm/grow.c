@@ -180,7 +180,7 @@ int grow_measure(Lvm *l, const struct storaged_config *args, json_object **ret, 
         if (storaged_config_get_bool(args, "trace"))
                 is_traced = read_trace(l, vol.name, storaged_config_get_bool(args, "anew"), end, &written);
         *ret = JSON_OBJECT(J_UINT("end", MAX(end, written)), J_UINT("limit", measure_limit(l, vol.name, device.bytes)),
-                           J_UINT("size", device.bytes), J_BOOL01("traced", is_traced));
+                           J_UINT("flushed", end), J_UINT("size", device.bytes), J_BOOL01("traced", is_traced));
         return 0;
 }
 

@@ -161,7 +161,7 @@ static void measure(Job *j, const ThinDisk *was)
                                              { "anew", was->is_traced ? NULL : "1" } } };
         AUTO_JSON *answer = NULL;
         ThinDisk *d;
-        uint64_t end;
+        uint64_t end, flushed;
 
         find_again(j, was)->has_changed = false;
         if (job_thin_act(j, &call, &action, NULL, &answer, &err) < 0)
@@ -176,8 +176,10 @@ static void measure(Job *j, const ThinDisk *was)
         }
         end = MIN(json_get_uint(answer, "end", 0), d->fill.size);
         d->fill.end = MAX(d->fill.end, end);
-        d->has_shrunk |= end > 0 && end < d->measured_end;
-        d->measured_end = end ?: d->measured_end;
+        /* With a trace, `end` includes unflushed writes, so the next measurement without one would look like a trim. */
+        flushed = MIN(json_get_uint(answer, "flushed", 0), d->fill.size);
+        d->has_shrunk |= flushed > 0 && flushed < d->measured_end;
+        d->measured_end = flushed ?: d->measured_end;
         d->measured_limit = json_get_uint(answer, "limit", d->measured_limit);
         if (d->guest && d->measured_limit > d->fill.limit)
                 thin_poll_guest(d->guest, now_usec());

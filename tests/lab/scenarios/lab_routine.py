@@ -213,6 +213,7 @@ class Routine(HaWords, LabCase):
         with self.harmless():
             before = self.thin_mib()
             wait_until(lambda: self.thin_mib() > before, "an extension", SLOW, 5)
+        self.assertNotIn("unused room", self.must(3, "journalctl -u storaged"), "the guest has trimmed nothing")
 
     def test_6_one_node_reboots(self):
         with self.harmless(stops_guests=True):

@@ -254,6 +254,16 @@ class Trims(ThinCase):
     def wait_reduced(self, guest):
         wait_until(lambda: self.mib(guest) == 44 and not self.run_on(1, "ls /var/lib/storaged/loans"), "the room returns", PATIENCE, 1)
 
+    def test_a_busy_monitor_is_not_taken_for_a_trim(self):
+        guest = self.filler(190, 170, burst=2)
+        guest.start(1)
+        hold = f"import socket, time; s = socket.socket(socket.AF_UNIX); s.connect('/run/{guest.name}.qmp'); time.sleep({PATIENCE})"
+        client = self.run_on(1, f'python3 -c "{hold}" > /dev/null 2>&1 < /dev/null & echo $!')
+        self.run_on(1, f"until [ $(blockdev --getsize64 {guest.disk}) -gt {160 * MIB} ]; do sleep 1; done; kill {client}")
+        guest.wait_done()
+        self.assertNotIn(f"unused room of '{guest.volume}'", self.run_on(1, "cat /run/storaged.log"))
+        guest.finish()
+
     def test_a_trim_returns_room_under_a_running_guest(self):
         guest = self.filled(140)
         guest.start(1)
