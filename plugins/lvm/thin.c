@@ -115,7 +115,6 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
 {
         const VgLv *lv = NULL;
         uint64_t end = 0, counted = 0;
-        int r;
 
         TRY(find_current(l, name, &lv, err));
         if (!thin_is(lv))
@@ -123,17 +122,13 @@ int thin_trim(Lvm *l, const char *name, uint64_t spare, struct storaged_error *e
         TRY(thin_end(l, name, &counted, err));
         if (lvm_round_up(l, counted + spare) >= lv->bytes)
                 return 0;
-        r = check_end(l, name, &end, err);
+        TRY(check_end(l, name, &end, err));
         end = lvm_round_up(l, MAX(end, counted) + spare);
-        if (r < 0 || end >= lv->bytes)
-                return r;
-        r = lvm_before(l, "thin.trim", err);
-        if (r == 0)
-                r = lvm_clear_from(l, name, end, err);
-        if (r == 0)
-                r = thin_reduce(l, name, end, err);
-        if (r < 0)
-                return r;
+        if (end >= lv->bytes)
+                return 0;
+        TRY(lvm_before(l, "thin.trim", err));
+        TRY(lvm_clear_from(l, name, end, err));
+        TRY(thin_reduce(l, name, end, err));
         return vg_refresh(&l->state, &l->cmd, l->vg, err);
 }
 

@@ -44,11 +44,9 @@ static int read_text(const char *dir, const char *name, char **ret)
 
 static int write_text(const char *dir, const char *name, const char *text, struct storaged_error *err)
 {
-        AUTO(freep) char *path = NULL;
-        int r = str_printf(&path, "%s/%s", dir, name);
+        AUTO(freep) char *path = xasprintf("%s/%s", dir, name);
+        int r = fs_mkdir_p(dir, 0700);
 
-        if (r >= 0)
-                r = fs_mkdir_p(dir, 0700);
         if (r >= 0)
                 r = fs_write_atomic(path, text, strlen(text), 0600);
         return r < 0 ? error_set(err, r, "can't write %s/%s: %s", dir, name, fs_strerror(r)) : 0;

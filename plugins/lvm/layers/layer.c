@@ -223,10 +223,10 @@ int layer_set_backing(Lvm *l, const char *name, const char *backing, struct stor
         const char *const argv[] = {
                 "qemu-img", "rebase", "-u", "-f", "qcow2", "-b", backing, "-F", "qcow2", path, NULL
         };
-        int r = lvm_device_path(l, name, path, sizeof(path), err);
+        int r;
 
-        if (r == 0)
-                r = lvm_hold(l, name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
+        TRY(lvm_device_path(l, name, path, sizeof(path), err));
+        r = lvm_hold(l, name, STORAGED_ACTIVATION_EXCLUSIVE, &hold, err);
         if (r == 0)
                 r = qemu_img_run(&l->dir, argv, "set the backing file of", name, err);
         lvm_let_go(l, name, hold);

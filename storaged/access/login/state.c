@@ -38,22 +38,28 @@ KeyRing login_get_keys(Core *c)
         return ring;
 }
 
-static int rotate(Job *j, struct storaged_error *err)
+/* Replaces the key if it is due. The caller holds the lock of the key file. */
+static int rotate_locked(Job *j, const ClusterLock *lock, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf next = STRBUF_INIT;
         AUTO(freep) char *text = NULL;
-        ClusterLock *lock = NULL;
         KeyRing ring = { 0 };
+
+        TRY(job_read_file(j, &login_keys_file, &text, NULL, err));
+        keyring_parse(&ring, text ?: "");
+        if (!keyring_is_due(&ring, time(NULL)))
+                return 0;
+        TRY(keyring_rotate(&ring, time(NULL), &next));
+        return job_write_file(j, &login_keys_file, lock, next.data, err);
+}
+
+static int rotate(Job *j, struct storaged_error *err)
+{
+        ClusterLock *lock = NULL;
         int r = job_lock(j, login_keys_file.lock, false, LOGIN_LOCK_WAIT_USEC, &lock, err);
 
         if (r >= 0)
-                r = job_read_file(j, &login_keys_file, &text, NULL, err);
-        keyring_parse(&ring, text ?: "");
-        if (r >= 0 && keyring_is_due(&ring, time(NULL))) {
-                r = keyring_rotate(&ring, time(NULL), &next);
-                if (r >= 0)
-                        r = job_write_file(j, &login_keys_file, lock, next.data, err);
-        }
+                r = rotate_locked(j, lock, err);
         (void) cluster_lock_release(lock);
         cluster_files_expire(job_get_core(j)); /* another node may have been faster */
         if (r < 0 && r != -ECANCELED)

@@ -167,22 +167,27 @@ static int name_file(const Request *r, const char *volname, char **ret, struct s
         return str_printf(ret, "%s.raw", name);
 }
 
-static int send_to_client(Request *r, const char *volname, struct storaged_error *err)
+static int download_start(Download *d, const char *volname, struct storaged_error *err)
 {
         AUTO(closep) int other_end = -EBADF;
+        Request *r = d->request;
+
+        TRY(name_file(r, volname, &d->filename, err));
+        TRY(stream_pair(&other_end, &d->fd));
+        TRY(sd_event_add_io(r->core->event, &d->io, d->fd, EPOLLIN, on_readable, d));
+        if (r->to_node)
+                return export_there(d, &other_end, err);
+        export_here(r, volname, NULL, &other_end, on_exported, d);
+        return 0;
+}
+
+static int send_to_client(Request *r, const char *volname, struct storaged_error *err)
+{
         Download *d = xcalloc(1, sizeof(*d));
         int n;
 
         *d = (Download) { .core = r->core, .request = r, .fd = -EBADF };
-        n = name_file(r, volname, &d->filename, err);
-        if (n >= 0)
-                n = stream_pair(&other_end, &d->fd);
-        if (n >= 0)
-                n = sd_event_add_io(r->core->event, &d->io, d->fd, EPOLLIN, on_readable, d);
-        if (n >= 0 && r->to_node)
-                n = export_there(d, &other_end, err);
-        else if (n >= 0)
-                export_here(r, volname, NULL, &other_end, on_exported, d);
+        n = download_start(d, volname, err);
         if (n < 0)
                 download_free(d);
         return n;

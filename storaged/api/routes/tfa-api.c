@@ -6,6 +6,7 @@
 #include "access/login/tfa.h"
 #include "api/routes/login-api.h"
 #include "base/log.h"
+#include "base/try.h"
 #include "wire/json-literal.h"
 
 enum { TFA_ADD, TFA_UPDATE, TFA_REMOVE };
@@ -110,15 +111,11 @@ static int run_unlock(Job *j, void *data, json_object **ret, struct storaged_err
 {
         const Request *r = data;
         const char *userid = request_get(r, "userid");
-        AUTO_JSON *locks = json_object_new_object();
-        int n = locks ? login_api_check_user(r, err) : -ENOMEM;
+        AUTO_JSON *locks = json_empty_object();
 
-        if (n >= 0)
-                n = login_add_tfa_locks(r->core, userid, locks);
-        if (n >= 0)
-                n = job_tfa_unlock(j, userid, err);
-        if (n < 0)
-                return n;
+        TRY(login_api_check_user(r, err));
+        TRY(login_add_tfa_locks(r->core, userid, locks));
+        TRY(job_tfa_unlock(j, userid, err));
         log_info("%s unlocked the second factors of user '%s'", r->user, userid);
         *ret = json_object_new_int(json_object_object_length(locks) > 0);
         return 0;

@@ -7,6 +7,7 @@
 #include "access/names.h"
 #include "api/routes/access-api.h"
 #include "base/try.h"
+#include "wire/json-literal.h"
 #include "wire/json.h"
 
 #define TOKENS_MAX 64
@@ -106,12 +107,10 @@ static int set_properties(const Request *r, Token *token)
 static int make_secret(UsersChange *c, const Token *token, struct storaged_error *err)
 {
         char secret[LOGIN_SECRET_SIZE];
-        int n = json_add_string(c->result, "full-tokenid", token->record.id);
+        int n = job_login_new_token(c->job, token->record.id, secret, err);
 
         if (n >= 0)
-                n = job_login_new_token(c->job, token->record.id, secret, err);
-        if (n >= 0)
-                n = json_add_string(c->result, "value", secret);
+                JSON_SET(c->result, J_STRING("full-tokenid", token->record.id), J_STRING("value", secret));
         explicit_bzero(secret, sizeof(secret));
         return n;
 }

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/alloc.h"
 #include "base/fs.h"
 #include "base/log.h"
 #include "core/job/task-record.h"
@@ -19,10 +20,10 @@ void task_results_load(TaskStore *s, const Paths *paths)
         AUTO_JSON *results = NULL;
         AUTO(freep) char *text = NULL;
         size_t len = 0;
-        int r = str_printf(&s->results, "%s/task-results.json", paths->run);
+        int r;
 
-        if (r >= 0)
-                r = fs_read_file(s->results, RESULTS_MAX, &text, &len);
+        s->results = xasprintf("%s/task-results.json", paths->run);
+        r = fs_read_file(s->results, RESULTS_MAX, &text, &len);
         if (r >= 0)
                 r = json_parse(text, len, &results);
         if (r < 0 && r != -ENOENT)

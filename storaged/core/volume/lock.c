@@ -7,6 +7,7 @@
 
 #include <assert.h>
 
+#include "base/alloc.h"
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"
@@ -98,12 +99,15 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
         AUTO(strlist_deinit) StrList storage_aliases = STRLIST_INIT, storages = STRLIST_INIT;
         const StorageConfig *own = config_find(c->config, storage);
         bool has_own_lock, is_enough = scope < LOCK_STORAGE;
-        int r = *volname ? storage_aliases_list(c, storage, &storage_aliases) : strlist_adds(&storage_aliases, storage);
 
+        if (*volname)
+                TRY(storage_aliases_list(c, storage, &storage_aliases));
+        else
+                strlist_append(&storage_aliases, storage);
         ret->is_local = own && !own->is_shared;
         /* Without Corosync, nobody knows which nodes share the cluster directory. */
         has_own_lock = *volname && (ret->is_local || membership_is_cluster(c->members));
-        for (size_t i = 0; r >= 0 && i < storage_aliases.n; i++) {
+        for (size_t i = 0; i < storage_aliases.n; i++) {
                 const StorageConfig *s = config_find(c->config, storage_aliases.items[i]);
 
                 if (!s || s->is_shared == ret->is_local)
@@ -111,14 +115,12 @@ static int plan(Core *c, const char *storage, const char *volname, enum lock_sco
                 has_own_lock &= storage_has_trait(s, STORAGED_TRAIT_VOLUME_LOCKS) ||
                                 storage_has_trait(s, STORAGED_TRAIT_ACTIVATION_LOCKS);
                 is_enough = is_enough && spares_storage(s, scope);
-                r = strlist_adds(&storages, s->id);
+                strlist_append(&storages, s->id);
         }
-        if (r >= 0 && storages.n == 0)
-                r = strlist_adds(&storages, storage);
-        if (r >= 0 && has_own_lock)
-                r = add_names(ret, &storages, volname_canonical(volname));
-        if (r < 0)
-                return r;
+        if (storages.n == 0)
+                strlist_append(&storages, storage);
+        if (has_own_lock)
+                TRY(add_names(ret, &storages, volname_canonical(volname)));
         is_enough = is_enough && has_own_lock;
         if (is_enough && (ret->is_local || volume_locks_are_agreed_on(c, storage)))
                 return 0;

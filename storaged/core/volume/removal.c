@@ -286,21 +286,23 @@ static int repeat_stopped(Attempt *a)
         return r < 0 || !m->is_live ? r : BACKGROUND_E_AGAIN;
 }
 
+static int attempt_removal(Job *j, Attempt *a, const char *volid)
+{
+        TRY(read_record(a, volid));
+        if (!a->removal.is_live)
+                TRY(hold(a, volid));
+        TRY(read_volume(a));
+        if (!a->removal.is_live && volume_get_place(a->records, job_get_core(j)->node) != HELD_ELSEWHERE)
+                return repeat_stopped(a);
+        a->hold = op_lock_free(a->hold);
+        return repeat_live(a);
+}
+
 static int repeat(Job *j, void *volid, struct storaged_error *err)
 {
         AUTO(attempt_deinit) Attempt a = { j, .err = err };
-        int r = read_record(&a, volid);
+        int r = attempt_removal(j, &a, volid);
 
-        if (r >= 0 && !a.removal.is_live)
-                r = hold(&a, volid);
-        if (r >= 0)
-                r = read_volume(&a);
-        if (r >= 0 && (a.removal.is_live || volume_get_place(a.records, job_get_core(j)->node) == HELD_ELSEWHERE)) {
-                a.hold = op_lock_free(a.hold);
-                r = repeat_live(&a);
-        } else if (r >= 0) {
-                r = repeat_stopped(&a);
-        }
         return r == 0 || (r == -ENOENT && !job_get_core(j)->is_config_unknown) ? forget(&a, volid) : r;
 }
 

@@ -4,6 +4,7 @@
  * but a held connection, so it may die at any time. The arguments of each call are {"root", "guest"?, "args"?}.
  */
 #include "base/fs.h"
+#include "base/try.h"
 #include "helpers/guest/block-job.h"
 #include "helpers/guest/control.h"
 #include "helpers/guest/fill.h"
@@ -50,23 +51,30 @@ static bool is_for_block_job(const char *op)
 }
 
 /* Runs an operation on the guest's monitor. For the operation "qmp", `args` has a single command. */
+static int dispatch_command(const char *op, json_object *guest, json_object *args, json_object **ret,
+                            struct storaged_error *err)
+{
+        pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
+
+        if (guest_process_has_ended(guest, 0))
+                return -ESRCH;
+        if (!connection)
+                TRY(qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err));
+        if (str_skip(op, "stack-"))
+                return stack_run(connection, pid, str_skip(op, "stack-"), args, ret, err);
+        if (is_for_block_job(op))
+                return block_job_run(connection, op, args, ret, err);
+        if (is_control(op))
+                return control_run(connection, op, args, ret, err);
+        return qmp_call(connection, json_get_string(args, "command") ?: "", json_get(args, "arguments"), ret, err);
+}
+
 static int run_command(const char *op, json_object *guest, json_object *args, json_object **ret,
                        struct storaged_error *err)
 {
-        pid_t pid = (pid_t) json_get_int(guest, "pid", 0);
-        int r = guest_process_has_ended(guest, 0) ? -ESRCH : 0;
+        int r = dispatch_command(op, guest, args, ret, err);
         bool may_be_ending;
 
-        if (r >= 0 && !connection)
-                r = qmp_new(&connection, json_get_string(guest, "qmp") ?: "", pid, err);
-        if (r >= 0 && str_skip(op, "stack-"))
-                r = stack_run(connection, pid, str_skip(op, "stack-"), args, ret, err);
-        else if (r >= 0 && is_for_block_job(op))
-                r = block_job_run(connection, op, args, ret, err);
-        else if (r >= 0 && is_control(op))
-                r = control_run(connection, op, args, ret, err);
-        else if (r >= 0)
-                r = qmp_call(connection, json_get_string(args, "command") ?: "", json_get(args, "arguments"), ret, err);
         if (!json_get_bool(args, "hold", false) || (r < 0 && r != -EREMOTEIO))
                 connection = qmp_free(connection);
         may_be_ending = r != -ETIMEDOUT && r != -EBUSY && r != -EOPNOTSUPP;

@@ -108,17 +108,14 @@ static json_object *get_bitmaps(const Stack *s, const char *node)
 static int read_graph(Stack *s)
 {
         AUTO_JSON *jobs = NULL, *version = NULL;
-        int r = qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err);
 
         stack_deinit(s);
-        if (r >= 0 && json_find_row(jobs, "type", "stream"))
-                r = qmp_call(s->qmp, "query-version", NULL, &version, s->err);
+        TRY(qmp_call(s->qmp, "query-jobs", NULL, &jobs, s->err));
+        if (json_find_row(jobs, "type", "stream"))
+                TRY(qmp_call(s->qmp, "query-version", NULL, &version, s->err));
         if (version && json_get_uint(json_get(version, "qemu"), "major", 0) < 10)
                 return error_set(s->err, -EBUSY, "QEMU has a stream job: wait for it, and dismiss it");
-        if (r >= 0)
-                r = qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err);
-        if (r < 0)
-                return r;
+        TRY(qmp_call(s->qmp, "query-blockstats", NULL, &s->devices, s->err));
         return execute(s, "query-named-block-nodes", with_flag(json_object_new_object(), "flat", true), &s->nodes);
 }
 
@@ -283,21 +280,20 @@ static int add_bitmap_copy(json_object *actions, json_object *bitmap, const char
  */
 static int add_bitmaps(const Stack *s, json_object *actions, const char *from, const char *to, bool moves)
 {
-        int r = 0;
 
         JSON_EACH (bitmap, get_bitmaps(s, from)) {
                 const char *name = json_get_string(bitmap, "name");
 
-                if (r < 0 || !name || json_get_bool(bitmap, "busy", false))
+                if (!name || json_get_bool(bitmap, "busy", false))
                         continue;
                 if (json_find_row(get_bitmaps(s, to), "name", name))
-                        r = execute(s, "block-dirty-bitmap-remove", TEXTS("node", to, "name", name), NULL);
-                if (r >= 0 && !json_get_bool(bitmap, "inconsistent", false))
-                        r = add_bitmap_copy(actions, bitmap, from, to);
-                if (r >= 0 && moves)
-                        r = add_action(actions, "block-dirty-bitmap-remove", TEXTS("node", from, "name", name));
+                        TRY(execute(s, "block-dirty-bitmap-remove", TEXTS("node", to, "name", name), NULL));
+                if (!json_get_bool(bitmap, "inconsistent", false))
+                        TRY(add_bitmap_copy(actions, bitmap, from, to));
+                if (moves)
+                        TRY(add_action(actions, "block-dirty-bitmap-remove", TEXTS("node", from, "name", name)));
         }
-        return r;
+        return 0;
 }
 
 static int add_switch(const Stack *s, json_object *actions, const char *overlay)

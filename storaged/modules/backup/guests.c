@@ -28,21 +28,20 @@ static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct st
         const Core *c = job_get_core(j);
         Inventory *v = &now->inventory;
         size_t next = 0;
-        int r;
 
         if (!storages)
                 return 0;
-        r = config_parse(c->schema, storages->data, storages->len, &config);
-        if (r == 0)
-                r = places_collect_all(c, config, &now->places);
+        if (config_parse(c->schema, storages->data, storages->len, &config) < 0 ||
+            places_collect_all(c, config, &now->places) < 0)
+                return error_oom(err);
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && !n->volid && n->path)
-                                r = strlist_adds(&paths, n->path);
-        r = r < 0 ? error_oom(err) : job_guest_locate_all(j, &(LocateQuery) { &now->places, &paths }, &found, err);
+                        if (!n->volid && n->path)
+                                strlist_append(&paths, n->path);
+        TRY(job_guest_locate_all(j, &(LocateQuery) { &now->places, &paths }, &found, err));
         INVENTORY_EACH (g, v)
                 GUEST_EACH_DISK_REF (n, g) {
-                        if (r < 0 || n->volid || !n->path)
+                        if (n->volid || !n->path)
                                 continue;
                         strlist_deinit(&n->aliases);
                         n->aliases = found.items[next].aliases;
@@ -50,7 +49,7 @@ static int locate_disks(Job *j, const Tar *backup, PresentGuests *now, struct st
                         n->volid = TAKE(found.items[next].volid);
                         next++;
                 }
-        return r;
+        return 0;
 }
 
 /* Reads the present guests and moves. A node that does not answer must not hide what the others know. */

@@ -67,13 +67,10 @@ static int provide_all(Job *j, void *data, struct storaged_error *err)
         TRY(run_round(j, &check, err));
         if (!check.has_found_any)
                 return 0;
-        r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err);
-        if (r >= 0)
-                r = job_read_config(j, err);
-        if (r >= 0)
-                r = cluster_lock_prove(lock, &change.fence, err);
-        if (r >= 0)
-                r = run_round(j, &change, err);
+        TRY(job_lock(j, LOCK_NAME, false, LOCK_WAIT_USEC, &lock, err));
+        TRY(job_read_config(j, err));
+        TRY(cluster_lock_prove(lock, &change.fence, err));
+        r = run_round(j, &change, err);
         if (change.has_found_any)
                 log_info("wrote the keyrings that Proxmox VE needs for the RBD storages on its own Ceph cluster");
         return r;

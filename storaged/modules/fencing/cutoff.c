@@ -165,17 +165,15 @@ static int add_keys(const Cutoff *x, json_object *to)
 
 static int make_params(const Cutoff *x, json_object **ret, struct storaged_error *err)
 {
-        AUTO_JSON *o = json_object_new_object();
-        int r = json_add_string(o, "member", x->node);
+        AUTO_JSON *o = JSON_OBJECT(J_STRING("member", x->node));
+        int r = add_addresses(x, o);
 
         if (r >= 0)
-                r = add_addresses(x, o);
-        if (r >= 0)
                 r = add_keys(x, o);
-        if (r >= 0 && (x->flags & CUTOFF_KEEP_CEPH))
-                r = json_add_string(o, "keep-ceph", "1");
         if (r < 0)
                 return error_set(err, r, "can't list the nodes' addresses and keys: %s", strerror(-r));
+        if (x->flags & CUTOFF_KEEP_CEPH)
+                JSON_SET(o, J_STRING("keep-ceph", "1"));
         *ret = TAKE(o);
         return 0;
 }

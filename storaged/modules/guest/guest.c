@@ -114,21 +114,23 @@ static int add_formats(const Guest *g, const char *volid, json_object *use)
 {
         json_object *names = json_ensure(use, "formats", json_object_new_array);
         uint32_t formats = UINT32_MAX;
-        int r = names ? 0 : -ENOMEM;
+
+        if (!names)
+                return -ENOMEM;
 
         GUEST_EACH_DISK_REF (n, g) {
                 if (!disk_ref_is_on(n, volid))
                         continue;
                 formats &= disk_ref_get_formats(g, n);
-                if (r >= 0 && n->role == DISK_REF_NVRAM)
-                        r = json_add_bool01(use, "needs_file", true);
-                if (r >= 0 && disk_ref_rules_out_chains(g, n))
-                        r = json_add_bool01(use, "no_chains", true);
+                if (n->role == DISK_REF_NVRAM)
+                        JSON_SET(use, J_BOOL01("needs_file", true));
+                if (disk_ref_rules_out_chains(g, n))
+                        JSON_SET(use, J_BOOL01("no_chains", true));
         }
-        for (uint32_t format = 1; r >= 0 && formats != UINT32_MAX && format <= formats; format <<= 1)
+        for (uint32_t format = 1; formats != UINT32_MAX && format <= formats; format <<= 1)
                 if (formats & format)
-                        r = json_push_unique(names, format_to_string(format));
-        return r;
+                        TRY(json_push_unique(names, format_to_string(format)));
+        return 0;
 }
 
 static json_object *make_use(const Guest *g, const char *volid)

@@ -219,10 +219,9 @@ static int locate_paths(Job *j, const Local *l, Inventory *confs, struct storage
 
         INVENTORY_EACH (g, confs)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && name_to_locate(l, n))
-                                r = strlist_adds(&names, name_to_locate(l, n));
-        if (r >= 0)
-                r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, .with_ids = true }, &found, err);
+                        if (name_to_locate(l, n))
+                                strlist_append(&names, name_to_locate(l, n));
+        r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, .with_ids = true }, &found, err);
         INVENTORY_EACH (g, confs) {
                 size_t kept = 0;
 
@@ -676,22 +675,19 @@ static int add_indirect(Job *j, Local *l, struct storaged_error *err)
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
         AUTO(locations_deinit) Locations found = { 0 };
         size_t next = 0;
-        int r = 0;
 
         if ((q->depth != INVENTORY_ALL && !q->with_layers) || !(q->volid ?: q->storage))
                 return 0;
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && name_if_elsewhere(c, l, n))
-                                r = strlist_adds(&names, name_if_elsewhere(c, l, n));
-        if (r >= 0)
-                r = job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, true, q->volid ?: q->storage }, &found,
-                                         err);
+                        if (name_if_elsewhere(c, l, n))
+                                strlist_append(&names, name_if_elsewhere(c, l, n));
+        TRY(job_guest_locate_all(j, &(LocateQuery) { &l->places, &names, true, q->volid ?: q->storage }, &found, err));
         INVENTORY_EACH (g, &l->found)
                 GUEST_EACH_DISK_REF (n, g)
-                        if (r >= 0 && next < found.n && name_if_elsewhere(c, l, n))
-                                r = pin_indirect(g, n, found.items[next++].volid);
-        return r;
+                        if (next < found.n && name_if_elsewhere(c, l, n))
+                                TRY(pin_indirect(g, n, found.items[next++].volid));
+        return 0;
 }
 
 /* --- all together */
@@ -751,17 +747,20 @@ static int collect(Job *j, Local *l, struct storaged_error *err)
 {
         const InventoryQuery *q = l->query;
         AUTO_JSON *args = NULL;
-        int r = places_collect(job_get_core(j), q->volid, &l->places);
 
-        if (r >= 0 && q->depth == INVENTORY_ALL && (q->volid ?: q->storage))
-                r = job_places_ask_plugin(j, q->volid ?: q->storage, &l->places, err);
-        if (r >= 0 && q->part != INVENTORY_BEFORE_LOCK)
-                r = (args = make_args(l)) ? job_agent(j, AGENT_QEMU, "scan", NULL, args, &l->scan, err) : -ENOMEM;
-        if (r >= 0)
-                r = inventory_add_json(&l->found, json_get(l->scan, "guests"));
-        for (size_t i = 0; r >= 0 && i < sizeof(stages) / sizeof(stages[0]); i++)
-                r = stages[i](j, l, err);
-        return r;
+        TRY(places_collect(job_get_core(j), q->volid, &l->places));
+        if (q->depth == INVENTORY_ALL && (q->volid || q->storage))
+                TRY(job_places_ask_plugin(j, q->volid ?: q->storage, &l->places, err));
+        if (q->part != INVENTORY_BEFORE_LOCK) {
+                args = make_args(l);
+                if (!args)
+                        return -ENOMEM;
+                TRY(job_agent(j, AGENT_QEMU, "scan", NULL, args, &l->scan, err));
+        }
+        TRY(inventory_add_json(&l->found, json_get(l->scan, "guests")));
+        for (size_t i = 0; i < sizeof(stages) / sizeof(stages[0]); i++)
+                TRY(stages[i](j, l, err));
+        return 0;
 }
 
 static bool is_needed_by_any(const Inventory *v, const char *volid)

@@ -265,7 +265,9 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
 {
         const Request *r = data;
         AUTO_JSON *options = NULL, *used = json_object_new_object();
-        int n = job_read_options(j, &options, err);
+
+        TRY(job_read_options(j, &options, err));
+
         int64_t lower = json_get_int(json_get(options, "next-id"), "lower", VMID_LOWER);
         int64_t upper = json_get_int(json_get(options, "next-id"), "upper", VMID_UPPER);
         int64_t wanted = params_get_int(&r->params, "vmid", 0);
@@ -273,12 +275,8 @@ static int run_next_id(Job *j, void *data, json_object **ret, struct storaged_er
         int64_t vmid = wanted ?: first;
         char text[24];
 
-        if (n >= 0)
-                n = job_in_io_thread(j, list_configured_ids, used, err);
-        if (n >= 0)
-                n = list_libvirt_ids(j, used, err);
-        if (n < 0)
-                return n;
+        TRY(job_in_io_thread(j, list_configured_ids, used, err));
+        TRY(list_libvirt_ids(j, used, err));
         while (snprintf(text, sizeof(text), "%lld", (long long) vmid) > 0 && json_get(used, text))
                 vmid++;
         if (wanted && vmid != wanted)

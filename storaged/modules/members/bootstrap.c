@@ -59,15 +59,16 @@ int job_bootstrap_check(Job *j, struct storaged_error *err)
         r = job_run(j, (const char *[]) { "corosync", "-v", NULL }, RUNTIME_TIMEOUT_S, NULL, err);
         if (r == -ENOENT)
                 return error_set(err, r, "Corosync is missing: install the package storaged-clusterfs");
-        if (r >= 0)
-                r = job_lockspaces_check_left(j, c->node, err);
-        if (r >= 0 && is_plain(c))
-                r = job_member_find(j, unfit, &found, err);
+        if (r < 0)
+                return r;
+        TRY(job_lockspaces_check_left(j, c->node, err));
+        if (is_plain(c))
+                TRY(job_member_find(j, unfit, &found, err));
         if (found)
                 return error_set(err, -EINVAL,
                                  "clusterfs holds only directories and regular files up to 1 MiB: move %s elsewhere",
                                  found);
-        return r;
+        return 0;
 }
 
 /* --- the steps; their `data` is the plan */
@@ -229,14 +230,12 @@ static int undo_adopt(Job *j, void *plan, struct storaged_error *err)
 /* Undoes `stop` and all steps after it at once, because the services must be disabled meanwhile. */
 static int restore(Job *j, void *plan, struct storaged_error *err)
 {
-        int r = stop(j, plan, err);
+        int r;
 
-        if (r >= 0)
-                r = put_bytes(j, FILE_OWN_CONF, json_get(plan, "old_conf"), 0644, err);
-        if (r >= 0)
-                r = put_bytes(j, FILE_AUTHKEY, json_get(plan, "old_authkey"), 0400, err);
-        if (r >= 0)
-                r = restore_tree(j, json_get_string(plan, "backup"), err);
+        TRY(stop(j, plan, err));
+        TRY(put_bytes(j, FILE_OWN_CONF, json_get(plan, "old_conf"), 0644, err));
+        TRY(put_bytes(j, FILE_AUTHKEY, json_get(plan, "old_authkey"), 0400, err));
+        r = restore_tree(j, json_get_string(plan, "backup"), err);
         (void) fault_point("join.undo.restored");
         if (r < 0)
                 return r;

@@ -182,19 +182,13 @@ static int write_conf(Job *j, json_object *conf, const ClusterLock *lock, struct
 int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;
-        ClusterLock *lock = NULL;
-        int r = job_lock(j, LOCK_NAME, false, LOCK_WAIT_EXPIRY_USEC, &lock, err);
+        AUTO(cluster_lock_releasep) ClusterLock *lock = NULL;
 
-        if (r >= 0)
-                r = job_conf_read(j, &conf, err);
-        if (r >= 0)
-                r = edit(j, conf, data, err);
-        if (r == 0)
-                r = write_conf(j, conf, lock, err);
-        if (r >= 0)
-                r = confirm(j, conf, err);
-        (void) cluster_lock_release(lock);
-        return r;
+        TRY(job_lock(j, LOCK_NAME, false, LOCK_WAIT_EXPIRY_USEC, &lock, err));
+        TRY(job_conf_read(j, &conf, err));
+        if (TRY(edit(j, conf, data, err)) == 0)
+                TRY(write_conf(j, conf, lock, err));
+        return confirm(j, conf, err);
 }
 
 int conf_check_online(const Core *c, json_object *conf, struct storaged_error *err)

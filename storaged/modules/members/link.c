@@ -190,22 +190,18 @@ static int change(Job *j, json_object *args, enum operation op, struct storaged_
 {
         unsigned link = (unsigned) coroconf_get_number(args, "link", 0);
         AUTO_JSON *before = NULL, *wanted = NULL;
-        int r = job_conf_read(j, &before, err);
         bool keeps_addresses;
 
-        if (r < 0)
-                return r;
+        TRY(job_conf_read(j, &before, err));
         if (coroconf_has_link(before, link) == (op == LINK_ADD))
                 return error_set(err, -EINVAL, "link %u %s: see pvesm cluster link list", link,
                                  op == LINK_ADD ? "already exists" : "does not exist");
-        r = conf_check_online(job_get_core(j), before, err);
-        if (r >= 0 && op != LINK_REMOVE)
-                r = prepare(j, args, link, before, &wanted, err);
+        TRY(conf_check_online(job_get_core(j), before, err));
+        if (op != LINK_REMOVE)
+                TRY(prepare(j, args, link, before, &wanted, err));
         keeps_addresses = json_object_equal(json_get(before, "nodelist"), json_get(wanted, "nodelist"));
-        if (r >= 0 && !keeps_addresses && is_first(before, link))
-                r = ask(j, NULL, "no-dlm", "1", err);
-        if (r < 0)
-                return r;
+        if (!keeps_addresses && is_first(before, link))
+                TRY(ask(j, NULL, "no-dlm", "1", err));
         job_undo(j);
         return keeps_addresses ? put(j, link, wanted, err) : replace(j, &(Change) { link, wanted, before }, err);
 }
@@ -270,14 +266,16 @@ static int check(Job *j, json_object *args, json_object **ret, struct storaged_e
 {
         const char *address = json_get_string(args, "address"), *links = json_get_string(args, "links");
         CoroLink link;
-        int r = links ? check_reached(j, links, err) : 0;
 
         (void) ret;
-        if (r >= 0 && member_get_flag(args, "no-dlm"))
-                r = job_lockspaces_check_stopped(j, err);
-        if (r >= 0 && address)
-                r = coroconf_parse_link("address", address, &link, err);
-        return r >= 0 && address ? job_address_resolve(j, &link, err) : r;
+        if (links)
+                TRY(check_reached(j, links, err));
+        if (member_get_flag(args, "no-dlm"))
+                TRY(job_lockspaces_check_stopped(j, err));
+        if (!address)
+                return 0;
+        TRY(coroconf_parse_link("address", address, &link, err));
+        return job_address_resolve(j, &link, err);
 }
 
 const MemberCommand command_link_check = { "linkcheck", .is_change = true, .run = check };

@@ -177,14 +177,12 @@ static int set_up(Job *j, json_object *args, json_object **ret, struct storaged_
         if (r >= 0)
                 r = device ? complete_store(j, args, files, err) : error_oom(err);
         job_undo(j);
-        if (r >= 0 && coroconf_get_device(conf))
-                r = job_qdevice_disable(j, err);
-        if (r >= 0)
-                r = distribute_store(j, files, err);
-        if (r >= 0)
-                r = job_member_remove_dir(j, WORK, err);
         if (r < 0)
                 return r;
+        if (coroconf_get_device(conf))
+                TRY(job_qdevice_disable(j, err));
+        TRY(distribute_store(j, files, err));
+        TRY(job_member_remove_dir(j, WORK, err));
         return enable(j, device, err);
 }
 

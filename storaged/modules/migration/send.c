@@ -144,14 +144,14 @@ static int prepare(Job *j, Sender *s, json_object *args, const StrList *idle, st
         int r = m->is_transient ? job_domain_define(j, m->xml, err) : 0;
 
         job_reach(j, "prepare");
-        if (r >= 0)
-                r = m->is_online ? job_migration_decide(j, m, MIGRATE_PREPARE, err) : release_stopped(j, m, idle, err);
-        if (r >= 0)
-                r = job_migration_ask(j, m, "prepare", args, &far, err);
-        if (r >= 0)
-                r = job_migration_detach_snapshots(j, m, err);
         if (r < 0)
                 return r;
+        if (m->is_online)
+                TRY(job_migration_decide(j, m, MIGRATE_PREPARE, err));
+        else
+                TRY(release_stopped(j, m, idle, err));
+        TRY(job_migration_ask(j, m, "prepare", args, &far, err));
+        TRY(job_migration_detach_snapshots(j, m, err));
         if (m->is_online)
                 return send_memory(j, s, far, json_get_bool(args, "secure", true), err);
         TRY(job_check_stop(j, err));

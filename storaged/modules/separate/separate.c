@@ -89,25 +89,21 @@ static int command_run(Job *j, void *data, json_object **ret, struct storaged_er
         (void) ret;
         if (request->phase == SEPARATE_PREPARE && (r == -ENOENT || s.state == SEPARATION_DONE))
                 r = create(j, &s, err);
-        if (r >= 0 && request->phase == SEPARATE_ABORT)
-                rejoin_notice(j, &s);
-        if (r >= 0)
-                r = separation_check_request(&s, request, err);
         if (r < 0)
                 return r;
+        if (request->phase == SEPARATE_ABORT)
+                rejoin_notice(j, &s);
+        TRY(separation_check_request(&s, request, err));
         if (request->phase == SEPARATE_ABORT && !membership_find(job_get_core(j)->members, s.node)) {
-                r = node_check_no_member(job_get_core(j), s.node, err);
-                if (r < 0)
-                        return r;
+                TRY(node_check_no_member(job_get_core(j), s.node, err));
                 job_log(j, "Node %s is no longer a member: the journal is removed, and nothing is undone.", s.node);
                 return journal_remove(j, s.node, err);
         }
-        r = request->phase == SEPARATE_ABORT ? volumes_check_return(j, &s, err) : 0;
-        if (r >= 0)
-                r = separation_run(j, &s, request->phase, err);
-        if (r >= 0)
-                log_next(j, &s);
-        return r;
+        if (request->phase == SEPARATE_ABORT)
+                TRY(volumes_check_return(j, &s, err));
+        TRY(separation_run(j, &s, request->phase, err));
+        log_next(j, &s);
+        return 0;
 }
 
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata)

@@ -195,14 +195,12 @@ int attributes_work(Job *j, void *given, json_object **ret, struct storaged_erro
         char id[STORAGE_ID_MAX];
         const StorageConfig *s;
         const char *volname;
-        int r = volid_split(copy, id, &volname, err);
 
         (void) ret;
-        if (r >= 0)
-                r = volumes_find_path(j, original, &from, err);
-        if (r >= 0)
-                r = volumes_find_path(j, copy, &to, err);
-        s = r < 0 ? NULL : core_find_usable(job_get_core(j), id, err);
+        TRY(volid_split(copy, id, &volname, err));
+        TRY(volumes_find_path(j, original, &from, err));
+        TRY(volumes_find_path(j, copy, &to, err));
+        s = core_find_usable(job_get_core(j), id, err);
         if (!s)
                 return err->code;
         JSON_SET(args, J_STRING("volume", volname), J_STRING("from", from), J_STRING("to", to));
@@ -244,22 +242,21 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
 /* The target is noted before the copy begins, which tells our copy from a file that was there before. */
 static int copy_media(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
 {
-        AUTO(freep) char *target = NULL;
-        int r = str_printf(&target, "%s%s", s->target.storage, v->volid + strcspn(v->volid, ":"));
+        AUTO(freep) char *target = xasprintf("%s%s", s->target.storage, v->volid + strcspn(v->volid, ":"));
+        int r = ask_volume(j, s, "GET", target, NULL, err);
 
-        r = r < 0 ? error_oom(err) : ask_volume(j, s, "GET", target, NULL, err);
         if (r >= 0 && !v->target)
                 return error_set(err, -EEXIST, "'%s' exists already: let the guests use it instead of '%s'", target,
                                  v->volid);
         if (r == -ENOENT) {
-                r = str_set(&v->target, target) < 0 ? error_oom(err) : separation_save(j, s, err);
-                if (r >= 0)
-                        r = transfer(j, s, v, v->volid, (struct storaged_pair[2]) { { "target", target } }, NULL, err);
-        }
-        if (r >= 0 && str_eq(v->content, "snippets"))
-                r = ask_pair(j, s->node, WORK_ATTRIBUTES, v->volid, target, err);
-        if (r < 0)
+                str_assign(&v->target, target);
+                TRY(separation_save(j, s, err));
+                TRY(transfer(j, s, v, v->volid, (struct storaged_pair[2]) { { "target", target } }, NULL, err));
+        } else if (r < 0) {
                 return r;
+        }
+        if (str_eq(v->content, "snippets"))
+                TRY(ask_pair(j, s->node, WORK_ATTRIBUTES, v->volid, target, err));
         return ask_pair(j, s->node, WORK_MEDIA, v->volid, target, err);
 }
 

@@ -415,28 +415,27 @@ static int check_address(const Host *h, const char *address, const char *port, s
 static int check_device(const Host *h, const xmlNode *device, struct storaged_error *err)
 {
         const char *type = xml_get(device, "type"), *port = xml_get(device, "port");
-        int r = 0;
 
         TRY(check_folder(h, xml_get(xml_child(device, "log"), "file"), err));
         TRY(check_address(h, xml_get(xml_child(xml_child(device, "source"), "local"), "address"), NULL, err));
-        for (xmlNode *l = xml_child(device, "listen"); r >= 0 && l; l = xml_next(l->next, "listen"))
+        for (xmlNode *l = xml_child(device, "listen"); l; l = xml_next(l->next, "listen"))
                 if (str_eq(xml_get(l, "type"), "address"))
-                        r = check_address(h, xml_get(l, "address") ?: "127.0.0.1",
-                                          str_eq(xml_get(device, "autoport"), "no") ? port : NULL, err);
-        for (xmlNode *s = xml_child(device, "source"); r >= 0 && s; s = xml_next(s->next, "source")) {
+                        TRY(check_address(h, xml_get(l, "address") ?: "127.0.0.1",
+                                          str_eq(xml_get(device, "autoport"), "no") ? port : NULL, err));
+        for (xmlNode *s = xml_child(device, "source"); s; s = xml_next(s->next, "source")) {
                 const bool is_server = str_eq(xml_get(s, "mode"), "bind") || str_eq(xml_get(s, "mode"), "server");
 
                 if (is_server || str_eq(type, "file"))
-                        r = check_folder(h, xml_get(s, "path"), err);
+                        TRY(check_folder(h, xml_get(s, "path"), err));
                 else if (str_eq(type, "dev") || str_eq(type, "unix") || str_eq(type, "vhostuser"))
-                        r = check_file(h, xml_get(s, "path"), err);
-                if (r >= 0 && is_server)
-                        r = check_address(h, xml_get(s, "host"), str_eq(type, "tcp") ? xml_get(s, "service") : NULL,
-                                          err);
-                if (r >= 0 && str_eq((const char *) device->name, "filesystem"))
-                        r = check_file(h, xml_get(s, "dir"), err);
+                        TRY(check_file(h, xml_get(s, "path"), err));
+                if (is_server)
+                        TRY(check_address(h, xml_get(s, "host"), str_eq(type, "tcp") ? xml_get(s, "service") : NULL,
+                                          err));
+                if (str_eq((const char *) device->name, "filesystem"))
+                        TRY(check_file(h, xml_get(s, "dir"), err));
         }
-        return r;
+        return 0;
 }
 
 /* Checks that the first processor of each pinned set exists. libvirt sorts a set, and one processor is enough. */

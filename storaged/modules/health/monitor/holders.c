@@ -128,16 +128,17 @@ static int read_all(Job *j, Monitor *m, struct storaged_error *err)
         unsigned changes = h->changes;
         size_t n = 0;
         const Member *members = membership_get_members(c->members, &n);
-        int r = strlist_adds(&s.online, c->node);
+        int r = 0;
 
-        for (size_t i = 0; i < n && r >= 0; i++) {
-                r = strlist_adds(&s.members, members[i].name);
-                if (r >= 0 && members[i].is_online)
-                        r = strlist_adds(&s.online, members[i].name);
+        strlist_append(&s.online, c->node);
+        for (size_t i = 0; i < n; i++) {
+                strlist_append(&s.members, members[i].name);
+                if (members[i].is_online)
+                        strlist_append(&s.online, members[i].name);
         }
         h->n_scans++;
         /* Without quorum, this node itself is away, so no other holder counts as dead. */
-        if (r >= 0 && membership_is_cluster(c->members) && membership_is_quorate(c->members))
+        if (membership_is_cluster(c->members) && membership_is_quorate(c->members))
                 r = job_each_held_volume(j, add_if_dead, &s, err);
         if (c->is_stopping)
                 return -ECANCELED;

@@ -302,33 +302,30 @@ static int take_settings(NotifyConfig *c, json_object *settings)
 
 int notify_config_parse(const char *text, size_t len, NotifyConfig *ret)
 {
-        AUTO(notify_config_deinit) NotifyConfig c = { .targets = json_object_new_array() };
+        AUTO(notify_config_deinit) NotifyConfig c = { .targets = json_array() };
         AUTO(section_file_deinit) SectionFile file = SECTION_FILE_INIT;
         AUTO(textfile_deinit) TextFile lines = TEXTFILE_INIT;
-        AUTO_JSON *settings = json_object_new_object();
+        AUTO_JSON *settings = json_empty_object();
         bool has_settings = false;
-        int r = c.targets && settings ? textfile_read(text, len, 0, &lines) : -ENOMEM;
 
-        if (r >= 0)
-                r = section_file_parse(&lines, &file);
+        TRY(textfile_read(text, len, 0, &lines));
+        TRY(section_file_parse(&lines, &file));
         /* The parser's own warnings are not shown, since they quote the line, which may hold a password. */
-        for (size_t i = 0; i < file.n_warnings && r >= 0; i++)
-                r = warn(&c, file.warnings[i].line,
-                         "expected 'type: name' after an empty line, or an indented property");
-        for (size_t i = 0; i < file.n_sections && r >= 0; i++) {
+        for (size_t i = 0; i < file.n_warnings; i++)
+                TRY(warn(&c, file.warnings[i].line,
+                         "expected 'type: name' after an empty line, or an indented property"));
+        for (size_t i = 0; i < file.n_sections; i++) {
                 const Section *s = &file.sections[i];
 
                 if (type_from_name(s->type) != SETTINGS)
-                        r = read_target(&c, s);
+                        TRY(read_target(&c, s));
+                else if (has_settings)
+                        TRY(warn(&c, s->line, "repeated settings; the section is ignored"));
                 else
-                        r = has_settings ? warn(&c, s->line, "repeated settings; the section is ignored")
-                                         : read_pairs(&c, s, settings);
+                        TRY(read_pairs(&c, s, settings));
                 has_settings |= type_from_name(s->type) == SETTINGS;
         }
-        if (r >= 0)
-                r = take_settings(&c, settings);
-        if (r < 0)
-                return r;
+        TRY(take_settings(&c, settings));
         *ret = c;
         c = (NotifyConfig) { 0 };
         return 0;

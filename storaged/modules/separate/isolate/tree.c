@@ -253,14 +253,13 @@ static bool is_foreign_keyring(const Config *config, const char *node, const cha
 static int drop_ceph_keyrings(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList files = STRLIST_INIT;
-        int r = job_read_config(j, err);
 
-        if (r >= 0)
-                r = job_member_list(j, "/etc/pve/priv", &files, err);
+        TRY(job_read_config(j, err));
+        TRY(job_member_list(j, "/etc/pve/priv", &files, err));
         VEC_EACH (file, &files)
-                if (r >= 0 && is_foreign_keyring(job_get_core(j)->config, node, *file))
-                        r = remove_entry(j, "/etc/pve/priv", *file, err);
-        return r;
+                if (is_foreign_keyring(job_get_core(j)->config, node, *file))
+                        TRY(remove_entry(j, "/etc/pve/priv", *file, err));
+        return 0;
 }
 
 static int drop_cluster(Job *j, const char *node, struct storaged_error *err)
@@ -297,12 +296,10 @@ static int renew_identity(Job *j, struct storaged_error *err)
         (void) cluster_id_format(&id, line);
         r = job_record_write_text(j, &cluster_id_record_kind, NULL, line, NULL, err);
         (void) fault_point("isolate.identity");
-        if (r >= 0)
-                r = job_ticket_key_revoke(j, err);
-        if (r >= 0)
-                r = job_authority_renew(j, err);
         if (r < 0)
                 return r;
+        TRY(job_ticket_key_revoke(j, err));
+        TRY(job_authority_renew(j, err));
         return job_node_key_renew(j, err);
 }
 
