@@ -9,9 +9,9 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "lib"))
 import debs
 from harness import REPO, main
-from labkit import cluster, systemd
-from sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
 from manual import Manual
+from sitecase import ALL, CHAP_SECRET, ROOT_PASSWORD, SiteCase
+from labkit import cluster, systemd  # sitecase has added its folder to the path
 
 PREVIOUS_COMMIT, PREVIOUS_VERSION = "efb497d7256b557b86c7574da8a2c121490eb97c", "0.4.0"
 VOLUME, DEVICE = "ibm:vm-100-disk-0.qcow2", "/dev/ibm/vm-100-disk-0.qcow2"
