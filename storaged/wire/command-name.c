@@ -51,7 +51,7 @@ bool command_name_occurs(const char *text, size_t len)
         return len > 0 && memmem(text, len, WORD, strlen(WORD));
 }
 
-/* --- a sentence, as it is written in JSON */
+/* --- replacing the command's name within one JSON-escaped sentence */
 
 static bool is_word_char(char c)
 {
@@ -117,7 +117,7 @@ static void replace_in_sentence(StrBuf *b, Span s)
         }
 }
 
-/* --- JSON */
+/* --- finding the JSON members that hold storaged's sentences */
 
 /* Returns the content of the JSON string whose opening quote is at `p`. */
 static Span string_at(const char *p, const char *end)

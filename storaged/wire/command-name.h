@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Messages and advice are written with our command as `pvesm`. Beside Proxmox VE that name is taken, so it is replaced
- * on the way out. Pure; fuzzed.
+ * Replaces the command name `pvesm` in outgoing messages and advice. The source always calls our command `pvesm`, but
+ * on Proxmox VE that name is taken. Pure; fuzzed.
  */
 #include <stdbool.h>
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * In JSON, "needs" has everything. "disks", "volumes" and "open" are views of it, and are all that the journals of
- * 0.2.0 have. The processes that talk to guests (storaged/helpers/guest) answer in the same form.
+ * In a guest's JSON, "needs" lists all disk references. "disks", "volumes" and "open" are derived from that list, and
+ * are the only lists in the journals of release 0.2.0. The helper processes that talk to guests
+ * (storaged/helpers/guest) answer in the same form.
  */
 #include "wire/guest.h"
 
@@ -131,14 +132,17 @@ int guest_add_disk_ref(Guest *g, DiskRef *n)
         return r;
 }
 
-/* --- queries */
+/* --- querying a guest's disk references and volume ids */
 
 const char *disk_ref_role_to_string(enum disk_ref_role role)
 {
         return roles[role];
 }
 
-/* Proxmox VE gives an old machine its drives by -drive, and refuses chains there. It does not check an EFI disk. */
+/*
+ * For a machine version below 10.0, Proxmox VE passes the drives with -drive, and refuses snapshot chains. It does not
+ * check an EFI disk.
+ */
 bool disk_ref_rules_out_chains(const Guest *g, const DiskRef *n)
 {
         return g->owner == GUEST_PVE && n->role != DISK_REF_EFI && n->role != DISK_REF_TPM &&
@@ -421,7 +425,7 @@ enum disk_ref_lease disk_ref_get_lease(const Guest *g, const DiskRef *n)
                 return DISK_REF_LEASE_NONE;
         if (n->role == DISK_REF_BACKING && disk_ref_is_below_overlay(g, n))
                 return DISK_REF_LEASE_TAKE;
-        /* An image may be built on the snapshot of another guest's volume. */
+        /* Take no lease for a snapshot file, because the image may be built on a snapshot of another guest's volume. */
         return is_snapshot_file(n->volid) ? DISK_REF_LEASE_NONE : DISK_REF_LEASE_KEEP;
 }
 
@@ -492,7 +496,7 @@ bool guest_has_name(const Guest *g, const char *name)
         return str_eq(g->id, name) || (!is_number && (str_eq(g->name, name) || str_eq(g->uuid, name)));
 }
 
-/* --- from JSON */
+/* --- parsing a guest from JSON */
 
 /* Reads a reference's role. A role that a later release has added becomes DISK_REF_UNKNOWN. */
 static enum disk_ref_role role_from_json(json_object *o)
@@ -568,7 +572,7 @@ int guest_from_json(json_object *o, Guest *ret)
         return add_listed(ret, json_get(o, "volumes"), &unused);
 }
 
-/* --- to JSON */
+/* --- converting a guest to JSON */
 
 static int push_all(json_object *array, const StrList *texts)
 {

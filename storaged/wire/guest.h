@@ -32,11 +32,11 @@ enum disk_ref_role {
         DISK_REF_BACKING,   /* a layer below a disk */
         DISK_REF_DATA_FILE, /* the external data file of a qcow2 image */
         DISK_REF_UNUSED,
-        DISK_REF_MEMORY, /* saved by a snapshot or by hibernation */
+        DISK_REF_MEMORY, /* the guest's memory, saved by a snapshot or by hibernation */
         DISK_REF_EFI,
         DISK_REF_TPM,
         DISK_REF_NVRAM,
-        DISK_REF_DIRECTORY, /* shared with the guest */
+        DISK_REF_DIRECTORY, /* a directory that is shared with the guest */
         DISK_REF_MEDIUM,    /* an ISO image */
         DISK_REF_CLOUDINIT, /* the cloud-init drive */
         DISK_REF_SNIPPET,   /* a cloud-init snippet */

@@ -70,7 +70,7 @@ void json_struct_deinit(const JsonField *fields, void *data)
                 field_deinit(f, data);
 }
 
-/* --- reading */
+/* --- reading a struct from JSON */
 
 /* Returns the value's text, or NULL if the value is not a string or contains a NUL. */
 static const char *get_text(json_object *value)
@@ -215,7 +215,7 @@ int json_struct_read(const JsonField *fields, json_object *o, void *ret, struct 
         return 0;
 }
 
-/* --- writing */
+/* --- writing a struct as JSON */
 
 static int write_strings(const char *key, const StrList *list, json_object *o)
 {

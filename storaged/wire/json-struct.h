@@ -43,7 +43,7 @@ typedef struct JsonField {
         bool is_required, is_always, is_lenient, is_literal;
 } JsonField;
 
-/* Options, after the other arguments of a row. */
+/* The following options may be appended to the arguments of a field macro such as JSON_STRING(). */
 #define JSON_REQUIRED .is_required = true /* reading fails without the member; implies JSON_ALWAYS */
 #define JSON_ALWAYS .is_always = true     /* the member is written even if false, 0 or empty, but not if NULL */
 #define JSON_LENIENT .is_lenient = true   /* a value of another type, or an unknown name, counts as absent */

@@ -6,7 +6,7 @@
 #include "wire/message-codes.h"
 
 const MessageCode message_codes[] = {
-        /* sentences that only say where another one comes from */
+        /* Messages that wrap another message and name its origin. */
         { "ON_STORAGE", "storage '{storage}': {reason}" },
         { "ON_FILE_STORAGE", "{type} storage \"{storage}\": {reason}" },
         { "ON_NODE", "node {node}: {reason}" },
@@ -14,7 +14,7 @@ const MessageCode message_codes[] = {
         { "STATE_INACTIVE", "inactive: {reason}" },
         { "STATE_UNRESPONSIVE", "unresponsive: {reason}" },
 
-        /* parameters and properties */
+        /* Messages about parameters and properties. */
         { "PARAMETER_MISSING", "property is missing and it is not optional" },
         { "VALUE_EMPTY", "value must not be empty" },
         { "VALUE_TOO_LONG", "value may only be {max} bytes long" },
@@ -44,7 +44,7 @@ const MessageCode message_codes[] = {
         { "FORMAT_UNSUPPORTED", "format '{format}' is not supported by storage type '{type}'" },
         { "EXTENSION_WRONG", "'{value}' does not have a file name extension of content '{content}': use {text}" },
 
-        /* storages */
+        /* Messages about storages. */
         { "STORAGE_EXISTS",
           "storage '{storage}' is already defined: choose another id, or change it with `pvesm set {storage}`" },
         { "STORAGE_NOT_FOUND", "storage '{storage}' does not exist" },
@@ -69,7 +69,7 @@ const MessageCode message_codes[] = {
         { "HEALTH_CHECK_FAILED", "a health check has failed" },
         { "WORKERS_ABANDONED", "{count} worker processes hang in the kernel and were abandoned" },
 
-        /* files and mounts */
+        /* Messages about files and mounts. */
         { "DIRECTORY_UNUSABLE", "cannot use the directory {path}: {reason}" },
         { "DIRECTORY_NOT_CREATED", "cannot create the directory {path}: {reason}" },
         { "NOT_A_DIRECTORY", "{path} is not a directory" },
@@ -84,7 +84,7 @@ const MessageCode message_codes[] = {
         { "ERRNO_NO_SPACE", "No space left on device" },
         { "ERRNO_READ_ONLY", "Read-only file system" },
 
-        /* NFS */
+        /* Messages about NFS. */
         { "NFS_NO_EXPORT",
           "NFS server '{server}' has no export '{path}' (NFSv{version}): `pvesm scan nfs {server}` lists its exports" },
         { "NFS_DENIED", "NFS server '{server}' denies this node access to the export '{path}' (NFSv{version}): check "
@@ -101,7 +101,7 @@ const MessageCode message_codes[] = {
         { "NFS_UNRESOLVED", "cannot resolve NFS server '{server}': {reason}" },
         { "NFS_NO_HELPER", "/sbin/mount.nfs is missing: install nfs-common" },
 
-        /* Ceph */
+        /* Messages about Ceph. */
         { "CEPH_CONNECT_FAILED", "can't connect to the Ceph cluster as client.{user}: {reason}" },
         { "CEPH_READ_FAILED", "can't read pool '{pool}': {reason}" },
         { "CEPH_READ_TIMEOUT", "could not read pool '{pool}' within {seconds} s: {reason}" },
@@ -117,7 +117,7 @@ const MessageCode message_codes[] = {
         { "CEPH_DENIED", "permission denied: needs {text}: client.{user} must have a key that the cluster knows and "
                          "the caps {value}" },
 
-        /* LUNs and volume groups */
+        /* Messages about LUNs and volume groups. */
         { "LUN_PATHS_LOST", "{count} of {total} paths are usable" },
         { "STORAGE_PATHS_LOST", "node {node} has {count} of {total} paths to LUN {wwid}" },
         { "LUN_VANISHED", "this node no longer sees it" },
@@ -145,7 +145,7 @@ const MessageCode message_codes[] = {
         { "VG_IN_USE", "volume group \"{vg}\" is used by storage '{storage}'; remove the storage first" },
         { "VG_PARTIAL", "{count} of {total} devices of volume group {vg} are missing on this node" },
 
-        /* volumes and tasks */
+        /* Messages about volumes and tasks. */
         { "VOLUME_NOT_FOUND", "{type} storage \"{storage}\" has no volume \"{value}\"" },
         { "VOLUME_HELD", "volume '{volume}' is active on node '{node}' since {text}: deactivate it there, or migrate "
                          "it with `pvesm migrate`; if that node is dead, fence it and use `pvesm activate --force`" },
@@ -157,7 +157,7 @@ const MessageCode message_codes[] = {
         { "TASK_STOPPED", "received interrupt" },
         { "TASK_INTERRUPTED", "interrupted: storaged was stopped while the task ran" },
 
-        /* the cluster */
+        /* Messages about the cluster and its nodes. */
         { "NODE_OFFLINE", "node '{node}' is offline" },
         { "NODE_LATE", "node '{node}' has not answered yet" },
         { "NODE_NOT_MEMBER", "node '{node}' is not a member of the cluster" },
@@ -182,7 +182,7 @@ const MessageCode message_codes[] = {
         { "MIGRATION_EXPIRED", "the migration of '{volume}' from '{source}' to '{target}' has expired and was neither "
                                "committed nor aborted" },
 
-        /* what to do */
+        /* Advice that tells the administrator how to fix a problem. */
         { "DO_START_NODES", "start the missing nodes; check the network with corosync-cfgtool -s" },
         { "DO_START_NODE",
           "start it; if it is lost, run `pvesm fence {node}` before you take over its volumes or remove it" },
@@ -253,7 +253,7 @@ const MessageCode message_codes[] = {
         { "RECORD_DAMAGED", "{value} is damaged, or of a newer release" },
         { "DO_READ_CLUSTERFS_LOG", "see the log of the cluster file system" },
 
-        /* guests and their volumes */
+        /* Messages about guests and their volumes. */
         { "GUEST_VOLUME_UNUSABLE", "guest {value} has '{volume}' as {text}, which storaged can't activate: {reason}" },
         { "DO_RESTORE_VOLUME", "restore the volume, or correct the guest's configuration" },
         { "GUEST_VOLUME_MISSING", "guest {value} has '{volume}' as {text}, but there is no such volume" },
@@ -288,7 +288,7 @@ const MessageCode message_codes[] = {
         { "UPLOAD_NOT_WRITTEN", "can't write '{name}' to storage '{storage}' after {bytes} bytes: {reason}" },
         { "UPLOAD_NO_SPACE", "No space for {name} on storage '{storage}', which is {count} MiB short: {text}" },
 
-        /* fencing and high availability */
+        /* Messages about fencing and high availability. */
         { "HA_WOULD_NOT_RESTART", "if node '{node}' failed, {name} would not restart: {reason}" },
         { "HA_NO_TAKER", "no node can take it" },
         { "DO_SHARE_HA_DISK", "move it to a storage that these nodes share, or change the guest's HA rule" },
@@ -353,7 +353,7 @@ const MessageCode message_codes[] = {
         { "HA_MOVE_FAILED", "all tries to move it have failed: fix the cause, and migrate or relocate it" },
         { "HA_LACKS_PROOF", "{reason}: if the node is off, run ha-manager confirm-off" },
 
-        /* problems and alarms */
+        /* Messages of problems and alarms. */
         { "DO_REMOVE_COPY", "when the copy is no longer needed here, run `pvesm lun remove {wwid} --force`" },
         { "VG_COPY", "LUN {wwid} has a copy of volume group {vg}, such as a snapshot of the array: storaged does not "
                      "use it, but LVM's own commands may" },
@@ -408,7 +408,7 @@ const MessageCode message_codes[] = {
         { "ALARM_UNRESPONSIVE", "storage '{storage}' does not answer node '{node}'" },
         { "STOPPING", "storaged is stopping" },
 
-        /* setups of LUNs */
+        /* Messages about the setup of a LUN. */
         { "SETUP_UNFINISHED", "storage '{storage}' has an unfinished setup: resume it or undo it" },
         { "SETUP_FOREIGN_VG", "volume group \"{vg}\" may not be the one that this setup created, so it is left alone; "
                               "forget the setup with keep=1" },

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Finds the entry that a sentence was made from. A value ends where the text after it first occurs, so there is no
- * backtracking. If several entries fit, the one that leaves the least to its values wins.
+ * Finds the entry of message_codes[] that a sentence was formatted from. A placeholder's value ends at the first
+ * occurrence of the fixed text after it, so there is no backtracking. If several entries match, the entry whose
+ * placeholders cover the least text wins.
  */
 #include "wire/message-codes.h"
 

@@ -27,7 +27,6 @@ json_object *message_code_find(const char *sentence);
 void message_code_annotate(json_object *o, const char *key);
 /* Adds the sentence as `key`, then annotates it. NULL and "" add nothing. 0 or -ENOMEM. */
 int message_code_add(json_object *o, const char *key, const char *sentence);
-/* For the streaming writer: the result of message_code_find() as `key`, if there is one. */
 /* Writes the result of message_code_find(), if there is one, as the member `key` with the streaming writer. */
 void message_code_write(StrBuf *b, const char *key, const char *sentence);
 /* Returns all codes as a new [{"code", "text"}], or NULL if memory is short. */

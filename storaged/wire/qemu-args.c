@@ -131,7 +131,7 @@ int qemu_args_parse(const char *cmdline, size_t len, json_object **ret)
         return 0;
 }
 
-/* --- file names */
+/* --- parsing the file names that QEMU reports */
 
 /* Parses rbd:POOL/IMAGE:KEY=VALUE:…, where a backslash escapes the next character. */
 static int parse_rbd(const char *text, json_object *ret)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The member "space" of a storage, a volume or a snapshot. */
+/* Reads and writes the JSON member "space", which has the space usage of a storage, a volume or a snapshot. */
 #include <storaged/types.h>
 
 #include "wire/json.h"

@@ -34,7 +34,7 @@ static unsigned get_checksum(Header h)
         return sum;
 }
 
-/* --- reading */
+/* --- unpacking and parsing an archive */
 
 void tar_deinit(Tar *t)
 {
@@ -180,7 +180,7 @@ int tar_parse(const char *data, size_t len, size_t max, Tar *ret, struct storage
         return r < 0 ? error_oom(err) : 0;
 }
 
-/* --- writing */
+/* --- building and compressing an archive */
 
 static void add_entry(StrBuf *b, char type, const char *name, const char *data, size_t len, unsigned mode,
                       uint64_t mtime)

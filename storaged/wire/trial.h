@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the core knows about the warning of a plugin's trial. */
+/* The text by which the core recognizes a warning from a plugin's test of a storage. */
 
 /* A trial's warning begins with these words if root can use the storage, but libvirt's QEMU can't. */
 #define TRIAL_QEMU_DENIED "QEMU's user can't open files there"

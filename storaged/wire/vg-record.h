@@ -79,7 +79,10 @@ bool vg_record_equal(const VgRecord *a, const VgRecord *b);
 enum vg_match vg_record_match(const VgRecord *r, const VgFound *pv);
 /* Whether `now`, the group as LVM reports it, is the recorded one, or what vgextend and vgreduce have made of it. */
 bool vg_record_admits(const VgRecord *r, const VgRecord *now);
-/* Whether `other` is an earlier choice of another group or other LUNs, as in a backup. */
+/*
+ * Returns true if `other` was recorded before `r` and names a different group or different LUNs, as a record from a
+ * backup may.
+ */
 bool vg_record_supersedes(const VgRecord *r, const VgRecord *other);
 /* Appends the record's LUNs, separated by commas. A disk without a WWID is named by its device. */
 void vg_record_list_luns(const VgRecord *r, StrBuf *b);

@@ -99,7 +99,7 @@ static WorldGuest *find_guest(const Play *p, const char *id)
         return NULL;
 }
 
-/* --- the cluster */
+/* --- building the cluster that the scenario describes */
 
 static void read_nodes(Play *p, json_object *nodes)
 {
@@ -274,7 +274,7 @@ static void read_cluster(Play *p, json_object *scenario)
                 fail(p, -1, "%s", line->text);
 }
 
-/* --- events */
+/* --- applying the scenario's events */
 
 typedef struct Event {
         json_object *json;
@@ -362,7 +362,7 @@ static void wait_seconds(Play *p, const Event *e)
                 world_tick(p->w);
 }
 
-/* A command that is refused changes nothing, which the expectations then show. */
+/* Runs an HA command. A refused command changes nothing, which the scenario's expectations then detect. */
 static void command(Play *p, const Event *e)
 {
         AUTO(ha_decision_deinit) HaDecision d = { 0 };
@@ -460,7 +460,7 @@ static void play_event(Play *p, json_object *json, bool *is_waiting)
                 events[i].run(p, &e);
 }
 
-/* --- expectations */
+/* --- comparing the final state with the scenario's expectations */
 
 static int find_definition(const World *w, const WorldGuest *g)
 {

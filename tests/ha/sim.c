@@ -50,7 +50,7 @@ static uint64_t roll_late_end(Sim *s)
         return roll_end(s) + SECONDS(2 * s->w->watchdog_s);
 }
 
-/* --- the cluster */
+/* --- generating a random cluster */
 
 static void add_nodes_line(Sim *s, StrBuf *b)
 {
@@ -141,7 +141,7 @@ static void make_cluster(Sim *s)
         world_begin(w);
 }
 
-/* --- chaos */
+/* --- injecting random faults and commands */
 
 /* Kills a node's storaged, so that its manager may die between two writes. */
 static void kill_storaged(Sim *s, int node)
@@ -347,7 +347,10 @@ static void run_for(World *w, uint64_t usec)
                 world_tick(w);
 }
 
-/* --- lasting faults in a cluster at rest. Each returns the time that it may take until the guests are started. */
+/*
+ * --- injecting permanent faults into a stable cluster. Each function returns the time allowed until the guests are
+ * started.
+ */
 
 static uint64_t cut_power(World *w, int node)
 {

@@ -40,7 +40,7 @@ static void run_copy(World *w, WorldGuest *g, int node)
         world_note(w, "%s runs on %s", g->id, w->names[node]);
 }
 
-/* --- the guard */
+/* --- simulating a node's guard */
 
 static void thaw(World *w, int node)
 {
@@ -106,7 +106,7 @@ void world_run_guard(World *w, int node)
         }
 }
 
-/* --- starts, stops and migrations */
+/* --- simulating the starts, stops and migrations of guests */
 
 static bool passes_gate(World *w, WorldGuest *g, int node, enum ha_entry entry)
 {
@@ -318,7 +318,7 @@ bool world_move_by_hand(World *w, WorldGuest *g, int node)
         return true;
 }
 
-/* --- the node */
+/* --- simulating how a node's agent joins HA, runs and shuts down */
 
 static bool has_paused_guests(const World *w, int node)
 {

@@ -66,7 +66,7 @@ void world_check_fence(World *w, int node)
                 world_break(w, 4, "%s is fenced, although it is in the cluster", w->names[node]);
 }
 
-/* --- at rest */
+/* --- checking the guests' states and placement once the cluster is stable */
 
 static const HaBundle *get_bundle(const World *w, const WorldGuest *g)
 {

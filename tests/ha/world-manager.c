@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The manager, wired as decide.h says. It decides only after an event or at the time that it was given, and writes a
- * tick later at the earliest. Several nodes may take themselves for the manager.
+ * Simulates the HA manager, following the contract in decide.h. The manager decides only after an event or at a
+ * scheduled time, and writes its decision at least one tick later. Several nodes may each believe that they are the
+ * manager.
  */
 #include "world.h"
 
@@ -16,7 +17,7 @@ typedef struct Pending {
         uint64_t config_version;
 } Pending;
 
-/* --- the manager's view of the cluster */
+/* --- building the manager's view of the cluster */
 
 static Snapshot *snapshot_new(const World *w)
 {
@@ -145,7 +146,7 @@ static void mutate(const World *w, Snapshot *s)
                 s->facts[i].order_usec = 0;
 }
 
-/* --- the manager's writes and actions */
+/* --- writing the manager's decisions and carrying out its actions */
 
 static void write_records(World *w, const HaCluster *read, const HaDecision *d, unsigned n_writes)
 {

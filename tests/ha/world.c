@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The clock, power and Corosync. A ring is a set of nodes that all hear each other. When one of them fails, the ring
- * stands still until Corosync has formed new ones; a fault that ends before that changes no membership.
+ * Simulates the clock, the nodes' power and Corosync. A ring is a set of nodes that can all reach each other. When one
+ * of its nodes fails, the ring stalls until Corosync has formed new rings. A fault that ends before then changes no
+ * membership.
  */
 #include "world.h"
 
@@ -127,7 +128,7 @@ void world_note(World *w, const char *format, ...)
         va_end(ap);
 }
 
-/* --- power and faults */
+/* --- powering nodes on and off, and setting their faults */
 
 bool world_has_fault(const World *w, int node, enum fault fault)
 {
@@ -203,7 +204,7 @@ static void run_hardware(World *w, int node)
         }
 }
 
-/* --- Corosync */
+/* --- simulating Corosync's rings and quorum */
 
 bool world_is_quorate(const World *w, HaNodeSet set)
 {
@@ -328,7 +329,7 @@ static void run_corosync(World *w)
                 w->reform_usec = w->now + (is_broken ? w->detect_usec : MERGE_USEC);
 }
 
-/* --- time */
+/* --- advancing the virtual clock */
 
 void world_tick(World *w)
 {

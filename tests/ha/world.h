@@ -45,7 +45,7 @@ enum fault {
         FAULT_GUARD_STALLS,
         FAULT_STORAGED_STALLS,
         FAULT_STORAGED_DEAD,
-        FAULT_MANAGER_STALLS, /* between a decision and its writes */
+        FAULT_MANAGER_STALLS, /* the manager stalls between making a decision and writing it */
         FAULT_MANAGER_STOPPED,
         FAULT_EVENTS_LATE,
         FAULT_ANSWERS_LOST,
@@ -73,7 +73,7 @@ typedef struct Copy {
 } Copy;
 
 typedef struct Failing {
-        unsigned times, count; /* so many tries fail, then one succeeds, and so on */
+        unsigned times, count; /* `times` attempts fail, then one succeeds, and the pattern repeats */
 } Failing;
 
 typedef struct WorldGuest {
@@ -97,7 +97,7 @@ typedef struct WorldGuest {
         uint64_t last_start_usec;
 } WorldGuest;
 
-/* What a storaged has heard from Corosync. */
+/* The membership and quorum that Corosync has reported to a node's storaged. */
 typedef struct View {
         HaNodeSet members, undelivered; /* `undelivered` has the nodes whose loss is not reported yet */
         bool has_lost_quorum;           /* a loss of quorum is not reported yet */
@@ -108,7 +108,7 @@ typedef struct Manager {
         uint64_t since_usec; /* when the node became the manager; 0 if it is not the manager */
         uint64_t seen_changes, wake_usec;
         uint64_t numbers[WORLD_NODES], read_usec[WORLD_NODES];
-        struct Pending *pending; /* decided, and not yet written */
+        struct Pending *pending; /* the decision that has not been written yet */
 } Manager;
 
 typedef struct NodeJob {
@@ -160,7 +160,7 @@ typedef struct World {
         uint64_t detect_usec, power_agent_usec;
         bool stay_off;             /* nodes stay off after they were fenced or reset */
         bool are_watchdogs_broken; /* if set, only a storage that can fence protects the data */
-        bool is_quorum_lowered;    /* by `pvecm expected 1` on the last node */
+        bool is_quorum_lowered;    /* `pvecm expected 1` was run on the last node */
         enum mutant mutant;
         bool is_verbose;
 
@@ -187,7 +187,7 @@ typedef struct Snapshot {
         HaFacts *facts;
 } Snapshot;
 
-/* --- world.c. Running out of memory ends the program. */
+/* --- world.c: building and running the simulated cluster. Running out of memory ends the program. */
 
 /* Creates an empty world with the default timeouts. */
 World *world_new(void);
@@ -223,11 +223,11 @@ bool world_has_files(const World *w, int node);
 bool world_answers(const World *w, int node, int asker);
 void *world_alloc(size_t n, size_t size);
 
-/* --- world-agent.c */
+/* --- world-agent.c: simulating each node's guard, agent and guests */
 
 void world_run_guard(World *w, int node);
 void world_run_agent(World *w, int node);
-/* The guest's process ends by itself. */
+/* Simulates a crash of the guest's process. */
 void world_crash_guest(World *w, WorldGuest *g);
 /* Makes the node on which `victim` runs lose that guest's first storage for good. */
 void world_lose_storage(World *w, const WorldGuest *victim, enum ha_reach reach);
@@ -236,7 +236,7 @@ bool world_move_by_hand(World *w, WorldGuest *g, int node);
 /* Returns the node on which the guest executes, or HA_NONE. */
 int world_find_running(const World *w, const WorldGuest *g);
 
-/* --- world-manager.c */
+/* --- world-manager.c: simulating the HA manager */
 
 void world_run_manager(World *w, int node);
 void world_run_jobs(World *w, int node);
@@ -246,11 +246,11 @@ void world_end_manager(World *w, int node, unsigned n_writes);
 int world_find_manager(const World *w);
 /* Returns the cluster as the node sees it, for a command. The result is valid until the next call. */
 const HaCluster *world_look(World *w, int node);
-/* Writes the decision of a command about the last world_look(), and frees it. */
+/* Writes and frees a decision that a command has made from the result of the last world_look(). */
 void world_write(World *w, HaDecision *d);
 void world_free_snapshot(Snapshot *s);
 
-/* --- world-check.c */
+/* --- world-check.c: checking the invariants */
 
 __attribute__((format(printf, 3, 4))) void world_break(World *w, int invariant, const char *format, ...);
 /* Checks invariants 1 and 2: a volume has one writer, and a guest executes on one node. */

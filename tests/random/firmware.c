@@ -23,7 +23,7 @@
 #define DISKS 4
 #define FIRST_PCI_SLOT 16
 #define VIRTIO_VENDOR 0x1af4
-#define QUEUE_MAX 1024 /* QEMU's versions differ */
+#define QUEUE_MAX 1024 /* the largest virtio queue; the size differs between QEMU versions */
 #define POWER_PORT 0x600
 #define BALLAST_BEGIN 0x400000 /* memory that is not zero, so that a migration has something to copy */
 #define BALLAST_END 0x1000000
@@ -137,7 +137,7 @@ static void attach(Disk *d, unsigned index)
         out32(select_pci(FIRST_PCI_SLOT + index, 0, 0x10), d->port);
         out32(select_pci(FIRST_PCI_SLOT + index, 0, 4), 5); /* enables I/O ports and bus mastering */
         out8(d->port + PORT_STATUS, 3);
-        out32(d->port + PORT_FEATURES, 1 << 9); /* flushes; without them, QEMU would write through */
+        out32(d->port + PORT_FEATURES, 1 << 9); /* Enable the flush feature, without which QEMU would write through. */
         d->queue_size = in16(d->port + PORT_QUEUE_SIZE);
         d->table = d->descriptors + QUEUE_MAX - d->queue_size;
         out32(d->port + PORT_QUEUE_PAGE, (uintptr_t) d->table >> 12);

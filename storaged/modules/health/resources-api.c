@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What clients of Proxmox VE ask about the cluster before they do anything else. */
+/*
+ * The routes for the cluster-wide information that Proxmox VE's clients request first, such as resources, tasks and
+ * options.
+ */
 #include <errno.h>
 
 #include "access/access.h"
@@ -19,7 +22,7 @@
 #include "wire/volname.h"
 
 #define VMID_LOWER 100
-#define VMID_UPPER 1000000 /* the default end of the range for new guests; not part of it */
+#define VMID_UPPER 1000000 /* the default upper bound, exclusive, for the VMIDs of new guests */
 
 /* Everybody may see a node, but its figures are removed for those who may not audit it. */
 static bool filter_resource(const Request *r, json_object *row)
@@ -102,7 +105,7 @@ static void list_resources(Request *r)
                 resources_query(r->core, request_get(r, "type"), on_resources, r);
 }
 
-/* --- tasks */
+/* --- listing the cluster's tasks */
 
 static bool filter_task(const Request *r, json_object *row)
 {
@@ -140,7 +143,7 @@ static void list_tasks(Request *r)
         resources_query_tasks(r->core, on_tasks, r);
 }
 
-/* --- datacenter.cfg */
+/* --- reading and changing datacenter.cfg, and finding the next free VMID */
 
 static int run_options(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -294,7 +297,7 @@ static void get_next_id(Request *r)
                   r);
 }
 
-/* --- what storaged does not manage */
+/* --- empty replies for the features that storaged does not manage */
 
 static void reply_empty(Request *r)
 {

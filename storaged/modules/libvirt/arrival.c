@@ -88,7 +88,7 @@ static bool is_open(Job *j, Arrival *a)
                str_eq(v->ticket.target, a->ticket.target) && v->ticket.state != TICKET_COMMITTING;
 }
 
-/* --- watching a guest */
+/* --- watching an arriving guest and its copy on the source node */
 
 static enum arrival_source ask_source(Job *j, const Arrival *a)
 {
@@ -223,7 +223,7 @@ static const BackgroundTask guest_background_task = {
         .retry_max_usec = POLL_USEC,
 };
 
-/* --- finding the guest */
+/* --- finding the guest that a migration ticket belongs to */
 
 static int add_background_task(Core *c, const BackgroundTask *background_task, const Ticket *t, const Guest *g)
 {
@@ -258,7 +258,10 @@ static int find_guest(Job *j, Arrival *a, struct storaged_error *err)
         return r == -ENOMEM ? error_oom(err) : r;
 }
 
-/* The guest's watch ends with the ticket that started it, so one of its other disks may have to start the next. */
+/*
+ * Searches for the ticket's guest whenever no task watches that guest. A watch ends with the ticket that started it, so
+ * the ticket of another disk may have to start the next watch.
+ */
 static int search(Job *j, void *data, struct storaged_error *err)
 {
         Arrival *a = data;

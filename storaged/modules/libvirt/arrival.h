@@ -9,8 +9,10 @@
 #include "core/volume/ticket.h"
 #include "wire/guest.h"
 
-#define ARRIVAL_SILENCE_USEC (2 * USEC_PER_SEC) /* a restart of the source's storaged takes less */
-#define ARRIVAL_COMMIT_USEC (15 * USEC_PER_SEC) /* the source's hook has given up by then */
+/* how long the source may be silent; longer than a restart of its storaged */
+#define ARRIVAL_SILENCE_USEC (2 * USEC_PER_SEC)
+/* how long to wait for the source's hook to commit the ticket; the hook has given up by then */
+#define ARRIVAL_COMMIT_USEC (15 * USEC_PER_SEC)
 
 enum arrival_source {
         SOURCE_SILENT,  /* the source can't be asked, or does not know the guest's state */

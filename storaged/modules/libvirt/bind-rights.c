@@ -11,7 +11,10 @@
 #include "modules/guest/name-conflict.h"
 #include "wire/domain-xml.h"
 
-/* Reads only names and UUIDs, so neither libvirtd nor a storage has to answer. */
+/*
+ * Adds this node's libvirt domains to `guests`. Reads only their names and UUIDs, so neither libvirtd nor a storage has
+ * to answer.
+ */
 static int add_own_domains(Core *c, void *guests, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList names = STRLIST_INIT;
@@ -60,7 +63,10 @@ int job_bind_rights(Job *j, UserConfig *u, const char *caller, const char *name,
                 uuid = g->uuid;
                 r = name_conflict_check_uuid(&guests, g, name, err);
         }
-        /* Whoever has administered the former guest of that name must not help themselves to the new one. */
+        /*
+         * If the name is bound to a former guest, require the right to change the new guest's permissions. Otherwise
+         * the former guest's administrator could give themselves rights on the new guest.
+         */
         if (r >= 0 && bindings_is_taken(u, name, uuid))
                 r = access_require(job_get_core(j), caller, PRIV_PERMISSIONS_MODIFY, "/vms", uuid, err);
         if (r < 0)

@@ -8,7 +8,7 @@
 extern const BackgroundTask bind_rights_background_task;
 
 /*
- * Call this in an edit of user.cfg, before `caller` gives rights on /vms/`name`. They are then for the guest that has
- * the name now. -ENOTUNIQ: two guests have it.
+ * Binds the rights on /vms/`name` to the guest that has this name now. Call this while editing user.cfg, before the
+ * user `caller` grants such rights. Returns -ENOTUNIQ if two guests have the name.
  */
 int job_bind_rights(Job *j, UserConfig *u, const char *caller, const char *name, struct storaged_error *err);

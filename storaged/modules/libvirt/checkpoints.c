@@ -9,7 +9,10 @@
 
 #define POLL_USEC (2 * USEC_PER_SEC)
 
-/* BACKGROUND_E_AGAIN: the guest is paused, or has a backup. After a failure, the next change or start tries again. */
+/*
+ * Deletes the guest's checkpoints that have lost their dirty bitmaps. Returns BACKGROUND_E_AGAIN if the guest is paused
+ * or is being backed up. A failure is only logged; the next change or start causes another attempt.
+ */
 static int prune(Job *j, const char *name, bool is_quick, struct storaged_error *err)
 {
         AUTO_JSON *args = TEXTS("quick", is_quick ? "1" : NULL), *answer = NULL;
@@ -35,9 +38,15 @@ static const BackgroundTask prune_background_task = {
         .retry_max_usec = 30 * USEC_PER_SEC,
 };
 
-/* --- watching: a backup tool defines the deleted checkpoints again from its own copy, before its increment fails */
+/*
+ * --- watching checkpoints for changes. A backup tool redefines deleted checkpoints from its own copy, and its
+ * incremental backup then fails.
+ */
 
-/* `row` has the times of the guest's folder of checkpoints: as last "seen", and as "pruned". */
+/*
+ * Prunes the guest's checkpoints if their directory has changed. `row` holds the directory's mtime at the last check
+ * ("seen") and at the last pruning ("pruned").
+ */
 static void prune_if_changed(Job *j, const char *name, json_object *row, struct storaged_error *err)
 {
         const Core *c = job_get_core(j);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * A rollback, a conversion or a crash ends the dirty bitmaps of a disk. libvirt keeps the checkpoints that name them,
- * and can't delete those, so that even the next full backup fails. Only a running guest shows which they are.
+ * Deletes libvirt checkpoints whose dirty bitmaps were destroyed by a rollback, a conversion or a crash. libvirt keeps
+ * such checkpoints and can't delete them, so even the next full backup fails. They can be identified only while the
+ * guest runs.
  */
 #include "core/job/background-task.h"
 

@@ -127,7 +127,7 @@ static int watch_scratch(Job *j, void *export, struct storaged_error *err)
                 x->reason = *err;
         }
         job_undo(j);
-        /* By now the copy is complete, or our error discards it. */
+        /* Errors are ignored here: either the copy is complete, or it is discarded because of an earlier error. */
         (void) job_both(j, drop_scratch, end_or_defer, x, &ignored);
         return r;
 }

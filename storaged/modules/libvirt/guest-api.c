@@ -111,7 +111,10 @@ static int keep_visible_guests(const Request *r, json_object *policy, const char
         return text ? json_add_string(policy, key, text) : -ENOMEM;
 }
 
-/* Whoever may replace the lists must see them whole, or would drop guests unawares. */
+/*
+ * Replies with the guest policy, without the guests that the user may not see. A user who may replace the policy's
+ * lists gets them unfiltered, or would unknowingly drop the hidden guests.
+ */
 static void on_policy(void *request, const Reply *reply, const struct storaged_error *err)
 {
         Request *r = request;

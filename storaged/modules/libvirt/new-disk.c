@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The element is made by the code that points a disk to the target of a move. */
+/* Builds a volume's <disk> element with the same code that points a disk to the target of a move. */
 #include "modules/libvirt/new-disk.h"
 
 #include "base/macro.h"

@@ -31,7 +31,7 @@ typedef struct Recovery {
         json_object *record; /* the cluster's copy of the guest */
         Portable portable;   /* the definition in that copy */
         GuestVolumes volumes;
-        json_object *fenced;  /* core/nodes/fenced.h */
+        json_object *fenced;  /* the record of fenced nodes (core/nodes/fenced.h) */
         FsSeen published;     /* the offline node's record of definitions */
         bool is_node_off;     /* the administrator has stated that the node is off */
         bool is_defined_here; /* many sites define each guest on all nodes */
@@ -52,7 +52,7 @@ static void recovery_free(void *data)
         free(rec);
 }
 
-/* --- reading */
+/* --- finding the guest and loading its records */
 
 static int refuse_unknown(const Recovery *rec, struct storaged_error *err)
 {
@@ -90,7 +90,7 @@ static int read_guest(Job *j, Recovery *rec, struct storaged_error *err)
         return job_guest_volumes(j, &rec->portable.guest, &rec->volumes, err);
 }
 
-/* --- checks */
+/* --- checking that the guest can be recovered safely */
 
 /* A definition on this node may be replaced only if it is the same guest with the same disks. */
 static int check_name_is_free(Job *j, Recovery *rec, struct storaged_error *err)
@@ -215,7 +215,7 @@ static int check(Job *j, Recovery *rec, struct storaged_error *err)
         return m && m->is_online ? refuse_unknown(rec, err) : 0; /* the node may have returned during the search */
 }
 
-/* --- changes */
+/* --- taking over the guest and its volumes */
 
 static int take_volume(Job *j, const Recovery *rec, const char *volid, struct storaged_error *err)
 {

@@ -5,7 +5,8 @@
 #include "core/job/job.h"
 
 typedef struct RecoverOptions {
-        bool is_forced; /* the administrator states that the node is off, and that the guest has switched to no copy */
+        /* The administrator states that the node is off, and that the guest has not switched to a copy of any disk. */
+        bool is_forced;
         bool only_defines; /* the guest is not started, so that its definition can be corrected first */
 } RecoverOptions;
 

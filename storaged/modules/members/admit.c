@@ -66,7 +66,7 @@ static int match_links(Admission *a, json_object *conf, struct storaged_error *e
         return 0;
 }
 
-/* An id is never given again: lock managers and a former member may still know it. */
+/* Chooses the new node's id. An id is never reused, because lock managers and a former member may still know it. */
 static int choose_id(Job *j, Admission *a, json_object *conf, struct storaged_error *err)
 {
         AUTO(freep) char *removed = NULL;
@@ -139,7 +139,10 @@ static int spend_token(Job *j, json_object *conf, const char *secret, struct sto
         return job_token_spend(j, secret, err);
 }
 
-/* The device of a former node of this name may switch another machine off, and HA would take that as a proof. */
+/*
+ * Removes the fence device of a former node with the same name. That device might power off a different machine, which
+ * HA would take as proof that the new node is off.
+ */
 static int drop_fence_device(Job *j, Admission *a, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList nodes = STRLIST_INIT;

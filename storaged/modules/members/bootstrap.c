@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Runs the steps of a create or join. The journal is on the node's own disk, and names the step that comes next. After
- * a crash that step runs again, or the undo if the journal has a `failure`.
+ * Runs the steps that create or join a cluster. The journal is on the node's own disk, and names the next step. After a
+ * crash that step runs again, or the undo runs if the journal has a `failure`.
  *
- * Invariant: while files are exchanged, Corosync and clusterfs are disabled. So no reboot lets the old tree meet the
- * cluster, or the cluster's tree run alone.
+ * Invariant: Corosync and clusterfs are disabled while their files are replaced. So after a reboot, the node neither
+ * joins the cluster with its old /etc/pve tree, nor runs standalone with the cluster's tree.
  */
 #include "modules/members/bootstrap.h"
 
@@ -71,7 +71,7 @@ int job_bootstrap_check(Job *j, struct storaged_error *err)
         return 0;
 }
 
-/* --- the steps; their `data` is the plan */
+/* --- the steps of creating and joining a cluster. Each step gets the plan as its `data`. */
 
 static int turn_on(Job *j, const char *service, struct storaged_error *err)
 {
@@ -85,7 +85,7 @@ static int turn_off(Job *j, const char *service, struct storaged_error *err)
         return job_service(j, "stop", service, err);
 }
 
-/* A plain /etc/pve becomes a tree of clusterfs in local mode. */
+/* Converts a plain /etc/pve directory into a tree that clusterfs serves in local mode. */
 static int adopt(Job *j, void *plan, struct storaged_error *err)
 {
         if (!json_get_bool(plan, "was_plain", false))
@@ -125,7 +125,8 @@ static int install(Job *j, void *plan, struct storaged_error *err)
 {
         const char *conf = json_get_string(plan, "corosync_conf");
         TRY(job_service(j, "stop", SERVICE_COROSYNC, err)); /* after a reboot, dlm.service may have started Corosync */
-        TRY(job_ring_key_forget(j, err)); /* or a former cluster's key would be passed on to this one */
+        /* Drop any pending key, so that a former cluster's key is not distributed in the new cluster. */
+        TRY(job_ring_key_forget(j, err));
         TRY(put_bytes(j, FILE_AUTHKEY, json_get(plan, "corosync_authkey"), 0400, err));
         return job_member_write(j, FILE_OWN_CONF, conf, strlen(conf), 0644, NULL, err);
 }
@@ -218,7 +219,7 @@ static int restore_tree(Job *j, const char *backup, struct storaged_error *err)
         return member_file_rename(job_get_core(j), backup, BOOTSTRAP_STATE_DIR, err);
 }
 
-/* Once a later step has begun, the node keeps clusterfs, with its previous tree. */
+/* Undoes the step `adopt`. If a later step has already begun, the node keeps clusterfs, with its previous tree. */
 static int undo_adopt(Job *j, void *plan, struct storaged_error *err)
 {
         if (!str_eq(json_get_string(plan, "step"), "adopt") || !json_get_bool(plan, "was_plain", false))
@@ -242,7 +243,7 @@ static int restore(Job *j, void *plan, struct storaged_error *err)
         return turn_on(j, SERVICE_CLUSTERFS, err);
 }
 
-/* --- the two procedures */
+/* --- the lists of steps for creating and for joining a cluster */
 
 enum { RETRIED = 1 }; /* a step with this flag is retried until the plan's timeout */
 
@@ -300,7 +301,7 @@ static int call_step(Job *j, StepRun *run, job_part fn, struct storaged_error *e
 const Procedure create_procedure = { create_steps, .fault_after = "join.*", .save = save_step, .call = call_step };
 const Procedure join_procedure = { join_steps, .fault_after = "join.*", .save = save_step, .call = call_step };
 
-/* --- running them */
+/* --- running, resuming and rolling back the steps */
 
 static int roll_back(Job *j, StepRun *run, struct storaged_error *err)
 {

@@ -22,7 +22,7 @@
 #include "modules/members/runtime.h"
 #include "wire/json-rows.h"
 
-#define LOCK_NAME "file-corosync_conf" /* as in Proxmox VE */
+#define LOCK_NAME "file-corosync_conf" /* the same lock name that Proxmox VE uses */
 #define CONFIRM_S 30
 #define RELOAD_AGAIN_USEC (4 * USEC_PER_SEC)
 #define FILE_CANDIDATE "/run/storaged/corosync.conf.new"
@@ -213,7 +213,7 @@ int conf_check_no_device(json_object *conf, struct storaged_error *err)
         return 0;
 }
 
-/* --- votes and members */
+/* --- changing votes and removing members in corosync.conf */
 
 typedef struct Votes {
         const char *node;
@@ -315,7 +315,7 @@ int job_conf_remove_lost_node(Job *j, const char *node, struct storaged_error *e
         return job_conf_change(j, edit_remove_lost, (void *) node, err);
 }
 
-/* --- what an administrator asks for directly */
+/* --- the commands that set votes, set the expected votes and reload Corosync */
 
 static int set_votes(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {

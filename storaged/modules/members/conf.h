@@ -9,7 +9,9 @@
 /* Edits the configuration under the file's lock, and may wait. Returns 0, CONF_E_UNCHANGED or a negative errno. */
 typedef int (*conf_edit_fn)(Job *j, json_object *conf, void *data, struct storaged_error *err);
 
-/* The file in the cluster directory; new reference. -ENOENT: this node is not in a cluster. */
+/*
+ * Reads corosync.conf from the cluster directory, as a new reference. Returns -ENOENT if this node is not in a cluster.
+ */
 int job_conf_read(Job *j, json_object **ret, struct storaged_error *err);
 /* Like job_conf_read(), but succeeds without a cluster, and then leaves *ret alone. */
 int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err);
@@ -19,7 +21,10 @@ int job_conf_read_if_any(Job *j, json_object **ret, struct storaged_error *err);
  */
 int job_conf_change(Job *j, conf_edit_fn edit, void *data, struct storaged_error *err);
 
-/* Both are idempotent, and refuse if there is a quorum device or if the online nodes would lose their quorum. */
+/*
+ * The next two functions set a node's votes and remove a node. Both are idempotent, and refuse if there is a quorum
+ * device or if the online nodes would lose their quorum.
+ */
 int job_conf_set_votes(Job *j, const char *node, unsigned votes, struct storaged_error *err);
 int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err);
 /*
@@ -28,13 +33,19 @@ int job_conf_remove_node(Job *j, const char *node, struct storaged_error *err);
  */
 int job_conf_remove_lost_node(Job *j, const char *node, struct storaged_error *err);
 
-/* After a change of members or votes. -EBUSY if there is a quorum device, or the online nodes lose their quorum. */
+/*
+ * Recounts the votes in `conf` after a change of members or votes. Returns -EBUSY if there is a quorum device, or if
+ * the online nodes would lose their quorum.
+ */
 int conf_recount(const Core *c, json_object *conf, struct storaged_error *err);
-/* -EHOSTDOWN, with its name, if a node of `conf` is offline. */
+/* Returns -EHOSTDOWN if a node of `conf` is offline. The error message names that node. */
 int conf_check_online(const Core *c, json_object *conf, struct storaged_error *err);
 /* -EBUSY if there is a quorum device: members and votes can only change without one. */
 int conf_check_no_device(json_object *conf, struct storaged_error *err);
-/* Our own checks, then Corosync's. *ret is the file's text, which the caller frees. */
+/* Validates `conf` with storaged's checks and then with Corosync's. *ret is the file's text, which the caller frees. */
 int job_conf_verify(Job *j, json_object *conf, char **ret, struct storaged_error *err);
-/* two_node and expected_votes override the sum of the votes: after a change, both sides of a split could be quorate. */
+/*
+ * Turns off the options two_node and expected_votes. They override the sum of the votes, so after a change both sides
+ * of a split cluster could be quorate.
+ */
 int conf_drop_overrides(json_object *conf);

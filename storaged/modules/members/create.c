@@ -48,7 +48,7 @@ static int check_params(json_object *args, struct storaged_error *err)
         return link_set_parse(args, &links, err);
 }
 
-/* The key is always new: an existing one may be known to a former cluster. */
+/* Creates the cluster. Corosync's key is always generated anew, because a former cluster may know an existing key. */
 static int create(Job *j, json_object *args, json_object **ret, struct storaged_error *err)
 {
         AUTO_JSON *plan = json_object_new_object();

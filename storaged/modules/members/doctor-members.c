@@ -57,7 +57,7 @@ static int report_device(Doctor *d, struct storaged_error *err)
         return r;
 }
 
-/* Other checks report a Corosync or a cluster directory that fails. */
+/* Checks Corosync's links. Reports nothing if Corosync or the cluster directory fails, because other checks do. */
 void check_links(Doctor *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -92,7 +92,10 @@ static int load_fenced(Core *c, void *ret, struct storaged_error *err)
         return fenced_load(&c->paths, ret, err);
 }
 
-/* The check of fencing reports a record that can't be read. */
+/*
+ * Checks for reservations that former members have left behind. If the record of fenced nodes can't be read, the
+ * fencing check reports that.
+ */
 void check_reservations(Doctor *d)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

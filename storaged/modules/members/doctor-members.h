@@ -6,5 +6,5 @@
 void check_node_name(Doctor *d);
 void check_reservations(Doctor *d);
 void check_quorum_rules(Doctor *d);
-/* The spare links of Corosync, and the quorum device: they fail without any other sign. */
+/* Checks Corosync's redundant links and the quorum device, whose failure would otherwise go unnoticed. */
 void check_links(Doctor *d);

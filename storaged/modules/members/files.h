@@ -18,7 +18,7 @@ int member_file_rename(const Core *c, const char *from, const char *to, struct s
 
 /* Reads a file. `ret_len` may be NULL. */
 int job_member_read(Job *j, const char *file, char **ret, size_t *ret_len, struct storaged_error *err);
-/* *ret is untouched if there is no such file. */
+/* Reads a file if it exists. Otherwise *ret is unchanged. */
 int job_member_read_optional(Job *j, const char *file, char **ret, struct storaged_error *err);
 /* Reads and parses a corosync.conf. *ret is a new reference. */
 int job_member_read_conf(Job *j, const char *file, json_object **ret, struct storaged_error *err);
@@ -29,7 +29,9 @@ int job_member_write(Job *j, const char *file, const void *data, size_t len, mod
                      struct storaged_error *err);
 /* Removes a file, or a directory with its contents, if it exists. */
 int job_member_remove_dir(Job *j, const char *dir, struct storaged_error *err);
-/* The first path in the cluster directory that passes these tests of find(1), at most 12 words; else *ret is untouched.
+/*
+ * Finds the first path in the cluster directory that passes `tests`, which are at most 12 arguments for find(1). If no
+ * path matches, *ret is unchanged.
  */
 int job_member_find(Job *j, const char *const *tests, char **ret, struct storaged_error *err);
 /* Removes the record with that name and everything below it, or all records of the kind if `name` is NULL. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `pvecm add`, on the new node: checks it, asks a member to admit it, and enters the cluster with what it got. */
+/*
+ * Implements `pvecm add` on the new node: checks the node, asks a member to admit it, and joins the cluster with the
+ * configuration and key from the member's answer.
+ */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -163,7 +166,7 @@ static int describe_node(Job *j, json_object *args, StrBuf *form, struct storage
         return r;
 }
 
-/* Returns the command's parameter, or else the token's member. */
+/* Returns the command's parameter `param` if it was given, and otherwise the field `key` of the join token. */
 static const char *get_contact(json_object *args, const char *param, json_object *token, const char *key)
 {
         const char *given = json_get_string(args, param);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Both ends of POST /nodes/{node}/keys. */
+/* The client and the server side of POST /nodes/{node}/keys. */
 #include "modules/members/key-action.h"
 
 #include <errno.h>

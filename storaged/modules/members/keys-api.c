@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What nodes ask of each other while the cluster replaces its keys. */
+/* The routes that nodes call on each other while the cluster replaces its keys. */
 #include "api/request.h"
 #include "api/route.h"
 #include "modules/members/key-action.h"

@@ -61,7 +61,7 @@ static int put(Job *j, unsigned link, json_object *wanted, struct storaged_error
         return job_conf_change(j, edit, &(Change) { link, wanted }, err);
 }
 
-/* --- the steps. They have no journal: after a crash, corosync.conf shows how far they came. */
+/* --- the steps of changing a link. They need no journal, because corosync.conf shows their progress after a crash. */
 
 static int take_out(Job *j, void *data, struct storaged_error *err)
 {
@@ -118,7 +118,7 @@ static bool is_skipped(const StepRun *run)
 
 const Procedure link_procedure = { steps, .is_skipped = is_skipped };
 
-/* A link that does not connect is replaced with what was there before. */
+/* Runs the steps that change a link. If the new link does not connect, the previous configuration is restored. */
 static int replace(Job *j, Change *c, struct storaged_error *err)
 {
         struct storaged_error why;
@@ -134,7 +134,7 @@ static int replace(Job *j, Change *c, struct storaged_error *err)
         return error_set(err, -EIO, "link %u does not work, so the change was undone: %s", c->link, why.text);
 }
 
-/* --- the commands */
+/* --- the commands that add, change and remove a link */
 
 /* Sets and checks the link's addresses from a list such as "n1=10.0.0.1,n2=10.0.0.2". */
 static int set_addresses(Job *j, json_object *conf, unsigned link, const char *list, struct storaged_error *err)
@@ -232,7 +232,7 @@ const MemberCommand command_link_add = LINK_COMMAND("linkadd", add);
 const MemberCommand command_link_set = LINK_COMMAND("linkset", set);
 const MemberCommand command_link_remove = LINK_COMMAND("linkremove", remove_link);
 
-/* --- the links as this node sees them */
+/* --- checking and listing the state of the links, as seen from this node */
 
 static bool is_connected(const Core *c, json_object *stats, json_object *node, unsigned link)
 {

@@ -3,7 +3,7 @@
 /* If Corosync stops on a member of a DLM lockspace, the other members get no locks until that node is fenced. */
 #include "core/job/job.h"
 
-/* -EBUSY if that node is in one of this node's lockspaces. */
+/* Returns -EBUSY if `node` is a member of one of this node's DLM lockspaces. */
 int job_lockspaces_check_left(Job *j, const char *node, struct storaged_error *err);
 /* -EBUSY if DLM runs on this node. It keeps the addresses that Corosync's first link had when it started. */
 int job_lockspaces_check_stopped(Job *j, struct storaged_error *err);

@@ -91,7 +91,7 @@ static const ParamSpec create_params[] = {
         { 0 },
 };
 
-/* The route for root@pam skips the first row. */
+/* The parameters for admitting a node. The route for root@pam omits the first parameter, the token's secret. */
 static const ParamSpec admit_params[] = {
         { "secret", .flags = PARAM_REQUIRED, .max_length = 64, .description = "The secret in the token." },
         MEMBER(0),

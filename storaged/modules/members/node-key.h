@@ -9,5 +9,5 @@
 int job_authority_renew(Job *j, struct storaged_error *err);
 /* Gives this node a new key and certificate. Requests between nodes continue meanwhile. */
 int job_node_key_renew(Job *j, struct storaged_error *err);
-/* All tickets become invalid. The next login creates the new key. */
+/* Revokes the key of login tickets, which invalidates all tickets. The next login creates a new key. */
 int job_ticket_key_revoke(Job *j, struct storaged_error *err);

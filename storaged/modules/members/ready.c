@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a member needs besides Corosync, and `pvecm updatecerts`. */
+/*
+ * Sets up and checks the directories and certificates that a cluster member needs, and implements `pvecm updatecerts`.
+ */
 #include "modules/members/ready.h"
 
 #include <errno.h>

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * leaving/NODE announces a removal. Once that node is out of the ring, so that it can't read new keys, its line moves
- * to removed-nodes, and the file `renewal` names the next step. Every step may be repeated. Each daemon looks for these
- * files when the members change, and retries with growing pauses.
+ * Renews the cluster's keys after a node is removed. The file leaving/NODE announces the removal. Once that node has
+ * left Corosync's ring and can't read new keys, its line moves to the file removed-nodes, and the file `renewal` names
+ * the next step. Every step may be repeated. Each daemon checks for these files when the membership changes, and
+ * retries with growing pauses.
  */
 #include "modules/members/renewal.h"
 
@@ -34,7 +35,7 @@
 #define PAUSE_USEC_MAX (60 * USEC_PER_SEC)
 #define GONE_S 60
 
-/* --- the steps */
+/* --- the steps that replace the keys */
 
 typedef struct Rotation {
         const ClusterLock *lock;
@@ -65,7 +66,10 @@ static int renew_node_keys(Job *j, void *rotation, struct storaged_error *err)
         return job_key_action(j, "node-key", NULL, NULL, err);
 }
 
-/* Node keys come last: a node that has missed Corosync's new key must still recognise those who bring it. */
+/*
+ * The steps of a renewal. Node keys are replaced last, because a node that has missed Corosync's new key must still
+ * recognise the nodes that deliver that key.
+ */
 static const Step steps[] = {
         { "ticket-key", "the key of login tickets", renew_ticket_key, .is_final = true },
         { "authority", "the certificate authority", renew_authority },
@@ -116,7 +120,7 @@ static int rotate_from(Job *j, const char *name, const ClusterLock *lock, struct
         return job_record_remove(j, &renewal_record_kind, NULL, lock, err);
 }
 
-/* --- removals */
+/* --- recording the removal of a node, and starting the renewal */
 
 int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err)
 {
@@ -206,7 +210,10 @@ int job_renewal_run(Job *j, struct storaged_error *err)
         return r < 0 ? RENEWAL_E_PENDING : 0;
 }
 
-/* Whether job_record_list() would list the file. Any other file is no work, because renew() would never remove it. */
+/*
+ * Returns true if job_record_list() would list the file. Other files don't count as unfinished work, because renew()
+ * would never remove them.
+ */
 static bool is_record(const char *file)
 {
         return file[0] != '.' && !strstr(file, ".tmp.");
@@ -238,7 +245,10 @@ static int has_work(const Core *c, bool is_patient)
                 r = is_patient ? fs_look(next, &seen) : file_cache_glance(next, &seen);
         if (r >= 0)
                 return seen.inode != 0;
-        /* A busy node may not answer the brief read, so the last attempt's result decides. */
+        /*
+         * On a busy node the read may exceed its short timeout. Work is then assumed to be left if the last renewal
+         * failed.
+         */
         return members_module_state(c)->has_renewal_failed ? 1 : r;
 }
 
@@ -249,7 +259,7 @@ int renewal_check_done(const Core *c, struct storaged_error *err)
         return 0;
 }
 
-/* --- in the background */
+/* --- continuing an unfinished renewal in the background */
 
 /* Continues an unfinished renewal. Runs again after each attempt, until nothing is left. */
 static int continue_renewal(Job *j, void *data, struct storaged_error *err)

@@ -9,7 +9,10 @@
 /* The keys, in the order in which they are replaced. */
 extern const Procedure renewal_procedure;
 
-/* Call this before the node is removed from corosync.conf. It has no effect while the node is a member. */
+/*
+ * Announces the removal of a node, which triggers a key renewal once the node is no longer a member. Call this before
+ * the node is removed from corosync.conf.
+ */
 int job_renewal_announce(Job *j, const char *node, uint32_t nodeid, bool is_clean, struct storaged_error *err);
 /*
  * Renews the keys after the node was removed. Returns RENEWAL_E_PENDING if the rest follows in the background; the
@@ -21,5 +24,5 @@ int renewal_check_done(const Core *c, struct storaged_error *err);
 
 /* Completes a renewal that any node has left unfinished. */
 extern const BackgroundTask renewal_background_task;
-/* Looks for unfinished work in a moment. */
+/* Schedules a check for an unfinished renewal, after a short delay. */
 void renewal_schedule(Core *c);

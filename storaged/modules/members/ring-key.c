@@ -45,7 +45,7 @@ bool ring_key_is_pending(const Core *c)
         return record_exists(&c->paths, &ring_key_record_kind, NULL) > 0;
 }
 
-/* --- each node's part */
+/* --- installing a new key on this node */
 
 /* -EBUSY if a key other than this one is pending. */
 static int check_pending(Job *j, const char *key, struct storaged_error *err)
@@ -104,7 +104,7 @@ int job_ring_key_forget(Job *j, struct storaged_error *err)
         return job_record_remove(j, &ring_key_record_kind, NULL, NULL, err);
 }
 
-/* --- passing the key on */
+/* --- distributing a new key to all nodes */
 
 static bool is_installed_in_ring(const Core *c, const Answers *answers)
 {

@@ -19,13 +19,13 @@ bool ring_key_is_pending(const Core *c);
 /* Passes a pending key on to the other nodes. Needs no quorum. */
 int job_ring_key_resume(Job *j, struct storaged_error *err);
 
-/* --- each node's part */
+/* --- the actions that each node runs during a key change */
 
 /* -EBUSY while this node has a pending key. */
 int job_ring_key_check(Job *j, struct storaged_error *err);
 /* Notes the key as pending, and writes it to Corosync's key file. -EBUSY if another one is pending. */
 int job_ring_key_install(Job *j, const char *key, struct storaged_error *err);
-/* All nodes use the key, so it is no longer pending. -EBUSY if another one is. */
+/* Ends the key's pending state, once all nodes use the key. Returns -EBUSY if a different key is pending. */
 int job_ring_key_finish(Job *j, const char *key, struct storaged_error *err);
 /* Drops the pending key, whichever it is. */
 int job_ring_key_forget(Job *j, struct storaged_error *err);

@@ -25,7 +25,10 @@ static bool is_needed(const Inventory *guests, const char *id)
         return false;
 }
 
-/* A guest of plain QEMU has no definition, so only its disks show it. Those on a shared storage may be anybody's. */
+/*
+ * Returns true if the storage may hold disks of this node's guests. A plain QEMU guest has no definition, so only its
+ * disks reveal it. Disks on a shared storage don't count, because they may belong to any node.
+ */
 static bool may_have_disks(Job *j, const char *id)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -48,7 +51,7 @@ int job_member_list_storages(Job *j, StrBuf *ret, struct storaged_error *err)
         const Core *c = job_get_core(j);
 
         TRY(job_add_recorded_domains(j, &guests, err));
-        for (size_t i = 0; i < c->config->n_storages; i++) /* each cluster has `local` */
+        for (size_t i = 0; i < c->config->n_storages; i++) /* skip the storage `local`, which every cluster has */
                 if (!str_eq(c->config->storages[i]->id, "local"))
                         strlist_append(&ids, c->config->storages[i]->id);
         VEC_EACH (id, &ids) {

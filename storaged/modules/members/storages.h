@@ -5,5 +5,8 @@
 
 /* On the joining node: appends an entry, ending in a semicolon, for each storage that its guests need. */
 int job_member_list_storages(Job *j, StrBuf *ret, struct storaged_error *err);
-/* In the cluster: fails with -EBUSY unless each listed storage is defined for that node, in the same place. */
+/*
+ * Runs on a cluster member. Fails with -EBUSY unless the cluster's storage.cfg makes each storage in `list` available
+ * to `node`, at the same location.
+ */
 int member_check_storages(const Core *c, const char *node, const char *list, struct storaged_error *err);

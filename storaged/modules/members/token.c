@@ -108,7 +108,7 @@ static int remove_expired(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* How to reach this node's HTTPS port. */
+/* Adds the details for reaching this node's HTTPS port to the token. */
 static int add_contact(Job *j, json_object *token, struct storaged_error *err)
 {
         AUTO(freep) char *https_port = NULL;

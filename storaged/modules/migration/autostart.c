@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The record is in /run, so it lasts as long as the boot. */
+/* Autostart keeps its progress in a record below /run, so the record lasts until the next reboot. */
 #include "modules/migration/autostart.h"
 
 #include "base/alloc.h"
@@ -27,7 +27,7 @@ typedef struct Autostart {
         char *current;       /* the guest whose start has begun */
         bool is_postponed;   /* the current start has met a temporary obstacle */
         StrList tried;
-        StrList queued; /* the UUIDs of the guests whose start has lacked quorum */
+        StrList queued; /* the UUIDs of the guests whose start was refused for lack of quorum */
 } Autostart;
 
 static const JsonField fields[] = {
@@ -263,7 +263,7 @@ static int compare_guests(const void *a, const void *b, void *policy)
         return policy_compare(policy, a, b);
 }
 
-/* -EAGAIN names the first guest that has to wait. */
+/* Starts all guests that are due. Returns -EAGAIN if a guest has to wait; `err` names the first such guest. */
 static int start_all(Job *j, Autostart *a, const StrList *links, struct storaged_error *err)
 {
         const InventoryQuery q = { .depth = INVENTORY_ALL };

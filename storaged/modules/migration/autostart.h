@@ -18,5 +18,8 @@ void autostart_note_refusal(const Core *c, const char *name, int code);
  * only once.
  */
 int autostart_enqueue(Core *c, const char *uuid, struct storaged_error *err);
-/* Takes a guest, by its name or UUID, out of that queue: it has started, or is told to stop. */
+/*
+ * Removes a guest, given by name or UUID, from the queue of starts that wait for quorum. Called when the guest has
+ * started or is told to stop.
+ */
 void autostart_cancel(const Core *c, const char *guest);

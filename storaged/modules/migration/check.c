@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the source finds out by itself before a migration. It changes nothing. */
+/* The checks that the source node makes locally before a migration. They change nothing. */
 #include "base/alloc.h"
 #include "base/try.h"
 #include "cluster/membership.h"

@@ -50,7 +50,7 @@ static Command *command_new(const MigrationRequest *request, unsigned max_worker
         return c;
 }
 
-/* What is wrong with the request itself is refused without a task. */
+/* Validates the request and starts its task. An invalid request is refused without creating a task. */
 static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsigned max_workers,
                   migration_permit_fn permit, reply_fn fn, void *userdata)
 {
@@ -70,7 +70,7 @@ static void start(Core *c, JobSpec spec, const MigrationRequest *request, unsign
                 job_begin(c, &spec, fn, userdata);
 }
 
-/* --- one guest */
+/* --- migrating one guest */
 
 static int migrate_one(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -104,7 +104,7 @@ void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void
               userdata);
 }
 
-/* --- all guests of the node */
+/* --- migrating all guests of this node */
 
 static int compare_guests(const void *a, const void *b, void *policy)
 {
@@ -119,7 +119,10 @@ static bool is_named(const StrList *names, const Guest *g)
         return false;
 }
 
-/* A row for each guest that is meant. Without a list, these are the guests that the user may migrate. */
+/*
+ * Adds a row to `rows` for each guest to migrate. If the request lists no guests, all guests that the user may migrate
+ * are chosen.
+ */
 static int choose_guests(Job *j, const Command *c, json_object *rows, struct storaged_error *err)
 {
         const char *list = c->request.guest;

@@ -9,8 +9,9 @@ typedef int (*migration_permit_fn)(Core *c, const char *user, const Guest *guest
 /* Starts the task that migrates one guest, and replies with its UPID. Copies the request. */
 void migration_start(Core *c, const MigrationRequest *request, reply_fn fn, void *userdata);
 /*
- * A task for each guest, in the order of `guest policy`. request->guest is a list with commas, or NULL for all libvirt
- * guests. `max_workers` at a time; 0: as datacenter.cfg says, else one. The result: [{"guest", "upid"?, "error"?}].
+ * Starts a migration task for each guest, in the order of `guest policy`. request->guest is a comma-separated list, or
+ * NULL for all libvirt guests. At most `max_workers` tasks run at a time; 0 means the limit in datacenter.cfg, or else
+ * one. The result is [{"guest", "upid"?, "error"?}].
  */
 void migration_start_all(Core *c, const MigrationRequest *request, unsigned max_workers, migration_permit_fn permit,
                          reply_fn fn, void *userdata);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What each of the two nodes has done of a migration. A state is stored before its work begins, and that work can be
- * repeated. docs/decisions/0065-guest-migration.md has the table.
+ * The journal in which the source and the target each record their progress in a migration. A state is stored before
+ * its work begins, and that work can be repeated. docs/decisions/0065-guest-migration.md has the table of states.
  */
 #include "base/vec.h"
 #include "core/job/job.h"
@@ -11,17 +11,21 @@
 #define MIGRATION_ID_SIZE 17
 
 enum migration_state {
-        /* on the source */
+        /* The states of the source node. */
         MIGRATION_SENDING,
         MIGRATION_HANDING, /* the source's copy has ended in this migration, and the source confirms that */
         MIGRATION_ABORTING,
-        MIGRATION_RESTORING, /* the disks are back */
-        /* on the target */
+        MIGRATION_RESTORING, /* the source holds the disks again */
+        /* The states of the target node. */
         MIGRATION_WAITING,
         MIGRATION_RESUMING, /* the source has confirmed that its copy has ended */
         MIGRATION_COMMITTING,
-        MIGRATION_SETTLING, /* the disks are here */
-        MIGRATION_TAKEN,    /* kept until the source has learned it, since a missing journal means "never resumed" */
+        MIGRATION_SETTLING, /* the target now holds the disks */
+        /*
+         * The target has taken the guest. This state is kept until the source knows it, because a missing journal means
+         * "never resumed".
+         */
+        MIGRATION_TAKEN,
         MIGRATION_STATE_MAX,
 };
 
@@ -30,7 +34,7 @@ typedef struct LocalDisk {
         char *slot, *format;
         uint64_t vmid, size, needed;
         char *storage;          /* the storage on the target */
-        char *from, *from_path; /* a file that is no volume has its path in both */
+        char *from, *from_path; /* the source volume and its path; for a file that is not a volume, both are its path */
         char *to, *to_path;     /* the new volume and its path; set only on the target */
 } LocalDisk;
 
@@ -48,7 +52,9 @@ typedef struct Migration {
         char source[NODE_NAME_MAX], target[NODE_NAME_MAX];
         char *upid;
         bool is_online, was_running;
-        /* the source defines a transient guest meanwhile, or libvirt would forget why it has ended */
+        /*
+         * The guest is transient. The source defines it during the migration, or libvirt would forget why it has ended.
+         */
         bool is_transient;
         bool has_autostart;
         char *xml;                /* the guest's definition */
@@ -68,7 +74,10 @@ int migration_from_json(json_object *o, Migration *ret, struct storaged_error *e
 /* Returns the journal as new JSON, or NULL if memory is short. */
 json_object *migration_to_json(const Migration *m);
 bool migration_is_outgoing(const Migration *m);
-/* Whether the guest and its tickets are the migration's, so that nobody else may start it or decide them. */
+/*
+ * Returns true if the migration controls the guest, so that nobody else may start the guest, or commit or abort its
+ * tickets.
+ */
 bool migration_has_guest(const Migration *m);
 
 /* Loads all journals. This and the following functions block, but only on the node's own disk. */
@@ -80,5 +89,5 @@ int migration_find(const Core *c, const char *name, Migration *ret, struct stora
 int migration_enter(const Core *c, Migration *m, enum migration_state state, struct storaged_error *err);
 int migration_forget(const Core *c, const Migration *m, struct storaged_error *err);
 
-/* Whoever works on a journal holds this lock of the node. -EBUSY after `wait_usec`. */
+/* Takes the node-local lock that is needed to work on the journal `id`. Returns -EBUSY after waiting `wait_usec`. */
 int job_migration_lock(Job *j, const char *id, uint64_t wait_usec, ClusterLock **ret, struct storaged_error *err);

@@ -247,7 +247,7 @@ int job_local_disks_check(Job *j, const Migration *m, struct storaged_error *err
         return 0;
 }
 
-/* Refuses a new volume whose name another guest still has, for a disk that was freed. */
+/* Refuses a new volume if another guest still refers to a freed disk of the same name. */
 static int check_unclaimed(Job *j, const char *volid, struct storaged_error *err)
 {
         AUTO(inventory_deinit) Inventory guests = { 0 };
@@ -355,8 +355,8 @@ int local_disks_rewrite(Migration *m, struct storaged_error *err)
 }
 
 /*
- * Frees a copy unless it has snapshots. The source may have got one, since a restart of storaged ends the operation
- * lock.
+ * Frees a copy of a disk unless it has snapshots. The source volume may have gained a snapshot during the migration,
+ * because a restart of storaged releases the operation lock.
  */
 static int free_copy(Job *j, const char *volid, bool is_source, struct storaged_error *err)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The disks that a running guest takes along. The target allocates each on the storage of the same id, and libvirt
- * mirrors it through the relay. The node that does not keep the guest frees its own copies. A file that is no
- * volume becomes one, and stays behind as after a move.
+ * Copies the local disks of a running guest during its migration. The target allocates each disk on the storage with
+ * the same id, and libvirt mirrors the data through the relay. The node that does not keep the guest frees its own
+ * copies. A file that is not a volume becomes a volume on the target, and the old file is kept, as after a move.
  */
 #include "core/volume/operation-lock.h"
 #include "modules/migration/journal.h"
@@ -14,7 +14,7 @@ int job_local_disks_collect(Job *j, const Guest *g, const char *target, Migratio
                             struct storaged_error *err);
 /* Adds the guest's local ISO images, and the local backing files of its shared disks, as media. */
 int local_disks_collect_media(const Core *c, const Guest *g, Migration *m, struct storaged_error *err);
-/* Reads the media, which job_local_disks_compare() repeats on the target. */
+/* Computes the fingerprints of the guest's media, which job_local_disks_compare() checks on the target. */
 int job_local_disks_fingerprint(Job *j, Migration *m, struct storaged_error *err);
 typedef VEC(OpLock *) LocalOpLocks;
 /* Takes operation locks on the local disks, which keep snapshots and resizes away during the copy. */
@@ -27,9 +27,12 @@ int job_local_disks_compare(Job *j, const Migration *m, json_object *warnings, s
 int job_local_disks_allocate(Job *j, Migration *m, struct storaged_error *err);
 /* Lets the guest's QEMU open the new volumes. Call this once the guest is defined on the target. */
 int job_local_disks_grant(Job *j, const Migration *m, struct storaged_error *err);
-/* Turns the source's definition into the target's. -EXDEV: it lacks a disk; the others are changed all the same. */
+/*
+ * Replaces the source's disk paths in the guest's definition with the target's. Returns -EXDEV if the definition lacks
+ * a disk; the other disks are still rewritten.
+ */
 int local_disks_rewrite(Migration *m, struct storaged_error *err);
-/* For storaged-libvirt: [{"slot", "to"}]. NULL: out of memory. */
+/* Describes the local disks for storaged-libvirt as [{"slot", "to"}]. Returns NULL if out of memory. */
 json_object *local_disks_describe(const Migration *m);
 /*
  * Frees this node's copies. Call this only once the journal is gone: a second attempt might find another volume under

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The journals of this node as others see them, and the background task that works on each one until it is gone. */
+/*
+ * Lets other modules query this node's migration journals, and continues each migration in the background until its
+ * journal is gone.
+ */
 #include "modules/migration/migration.h"
 
 #include "base/log.h"
@@ -14,7 +17,9 @@
 #define PAUSE_USEC USEC_PER_SEC
 #define LOCK_USEC (5 * USEC_PER_SEC)
 
-/* A journal that can't be read may be that of any guest. */
+/*
+ * If the journals can't be read, every guest counts as leaving, because an unreadable journal may belong to any guest.
+ */
 enum migration_role migration_get_role(Core *c, const char *name)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -60,7 +65,10 @@ int migration_list(Core *c, json_object **ret, struct storaged_error *err)
         return 0;
 }
 
-/* A copy that runs is the guest, even if a crash or a full disk has kept that out of the journal. */
+/*
+ * Abandons an incoming migration, unless the copy on this node was resumed. A running copy is the real guest, even if a
+ * crash or a full disk has kept the resume out of the journal.
+ */
 static int abandon_incoming(Job *j, Migration *m, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -104,7 +112,7 @@ int job_migration_abandon(Job *j, const char *name, struct storaged_error *err)
         return 0;
 }
 
-/* --- the background tasks */
+/* --- continuing unfinished migrations in the background */
 
 /*
  * Continues one journal. The source is asked before the lock is taken, or its confirmation would have to wait while the

@@ -22,7 +22,7 @@ typedef struct MigrationRequest {
         bool with_local_disks;
         bool restores_snapshots; /* the caller restores snapshots that are too large to send, from the cluster's copy */
         bool has_bwlimit;
-        uint64_t bwlimit_kib; /* 0: none */
+        uint64_t bwlimit_kib; /* the bandwidth limit; 0 means unlimited */
         /*
          * Called when the target has the guest, before libvirt on this node cleans up and may hang. May be NULL, and
          * may be called again.
@@ -51,13 +51,15 @@ enum migration_role {
 };
 
 /*
- * This node's part in an unfinished migration of the guest with that name, also one of an earlier storaged. Once that
- * is MIGRATION_NONE on the source, libvirt tells the outcome: the guest has moved if it is no longer defined.
+ * Returns this node's role in an unfinished migration of the named guest, including a migration from before storaged
+ * was restarted. Once the role on the source is MIGRATION_NONE, libvirt shows the outcome: the guest has moved if it is
+ * no longer defined.
  */
 enum migration_role migration_get_role(Core *c, const char *name);
 /*
- * For whoever has decided the guest's place by other evidence: ends this node's part without asking the other node. On
- * the target, a copy that was not resumed is killed. -EBUSY: a task or the background task is still working on it.
+ * Ends this node's part in the guest's migration without asking the other node. The caller must know from other
+ * evidence on which node the guest belongs. On the target, a copy that was not resumed is killed. Returns -EBUSY if a
+ * task or the background task is still working on the migration.
  */
 int job_migration_abandon(Job *j, const char *name, struct storaged_error *err);
 

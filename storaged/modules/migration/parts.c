@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the source and the target both do. */
+/* Functions that both the source and the target of a migration use. */
 #include "modules/migration/parts.h"
 
 #include "base/log.h"
@@ -85,7 +85,10 @@ static int decide_one(Job *j, const Migration *m, const MigrateCall *what, struc
         AUTO(freep) VolumeRecords *v = NULL;
 
         TRY(job_read_records(j, what->volume, &v, err));
-        /* While this node was down, the guest may have been recovered, and be on its way to that target again. */
+        /*
+         * Leave a ticket from another source alone. While this node was down, the guest may have been recovered
+         * elsewhere, and may be migrating to the same target again.
+         */
         if (what->op != MIGRATE_PREPARE && v->ticket.state != TICKET_NONE && !str_eq(v->ticket.source, m->source))
                 return 0;
         return job_migrate_volume(j, what, err);

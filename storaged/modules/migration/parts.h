@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* What the files of this module share. */
+/* Declarations that only the files of the module `migration` share. */
 #include "core/volume/migrate.h"
 #include "core/volume/volume.h"
 #include "modules/guest/inventory.h"
@@ -8,7 +8,7 @@
 #include "modules/migration/migration.h"
 #include "wire/guest.h"
 
-/* --- parts.c */
+/* --- parts.c: functions for both the source and the target */
 
 /* Returns HA's functions, or else a manager that has no guest and admits all. */
 const GuestManager *migration_get_manager(void);
@@ -16,7 +16,10 @@ const GuestManager *migration_get_manager(void);
 int migration_check_alone(const Core *c, const char *name, struct storaged_error *err);
 /* Whether the migration's other node was removed from the cluster. */
 bool migration_has_lost_peer(const Core *c, const Migration *m);
-/* A step of receive.h on the target. `more` (borrowed) and `ret` may be NULL. */
+/*
+ * Asks the target to run the step `op` (see receive.h). `more` has additional arguments, and is borrowed. `more` and
+ * `ret` may be NULL.
+ */
 int job_migration_ask(Job *j, const Migration *m, const char *op, json_object *more, json_object **ret,
                       struct storaged_error *err);
 /*
@@ -37,19 +40,21 @@ int job_migration_on_volume(Job *j, const char *volid, bool is_activation, struc
  */
 int job_migration_revive(Job *j, const Migration *m, bool *ret_is_active, struct storaged_error *err);
 
-/* --- check.c */
+/* --- check.c: the source's checks before a migration */
 
 int migration_check_target(const Core *c, const char *target, struct storaged_error *err);
 /* Reads the guests of this node; *ret is one of them. */
 int job_migration_find(Job *j, const char *name, Inventory *guests, const Guest **ret, struct storaged_error *err);
-/* Fills a zeroed journal if nothing on this node stands in the way. */
+/* Checks that nothing on this node prevents the guest's migration, and fills the zeroed journal *ret. */
 int job_migration_check_guest(Job *j, const Guest *g, const MigrationRequest *request, Migration *ret,
                               struct storaged_error *err);
 /* Calls job_migration_find() and job_migration_check_guest(). */
 int job_migration_check(Job *j, const MigrationRequest *request, Migration *ret, struct storaged_error *err);
 
-/* --- send.c, receive.c. For the background task, under the journal's lock: 0 once it is gone, else BACKGROUND_E_AGAIN
- * or an error. */
+/*
+ * --- send.c, receive.c: continuing a migration from the background task, under the journal's lock. The result is 0
+ * once the journal is gone, and otherwise BACKGROUND_E_AGAIN or an error.
+ */
 
 int job_send_continue(Job *j, Migration *m, struct storaged_error *err);
 int job_receive_continue(Job *j, Migration *m, struct storaged_error *err);
@@ -58,7 +63,7 @@ bool job_receive_is_over(Job *j, const Migration *m);
 /* Ends the target's part without asking the source. */
 int job_receive_end(Job *j, Migration *m, struct storaged_error *err);
 
-/* --- migration.c */
+/* --- migration.c: scheduling the background task */
 
 /* Has the background task work on that journal, whenever nobody else does. */
 void migration_watch(Core *c, const char *id);

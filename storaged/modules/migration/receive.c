@@ -39,7 +39,7 @@ typedef struct Receiver {
         json_object *args;
 } Receiver;
 
-/* --- before the memory comes */
+/* --- checking and preparing the target before the guest's memory is sent */
 
 static int list_addresses(StrList *ret)
 {
@@ -77,7 +77,10 @@ static int add_address(const Core *c, const char *network, json_object *answer, 
         return json_add_string(answer, "address", address) < 0 ? error_oom(err) : 0;
 }
 
-/* *ret: {"uid", "gid", "address"?, "warnings"?, "takes-disks"}. A source of 0.4.0 insists on the last one. */
+/*
+ * Checks that this node can take the guest. *ret is {"uid", "gid", "address"?, "warnings"?, "takes-disks"}. A source
+ * that runs release 0.4.0 requires "takes-disks".
+ */
 static int check(Job *j, const Receiver *v, json_object **ret, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -143,7 +146,7 @@ static int prepare(Job *j, Receiver *v, json_object **ret, struct storaged_error
         return json_add_uint(*ret, "port", port) < 0 || json_add_string(*ret, "cert", cert) < 0 ? error_oom(err) : 0;
 }
 
-/* --- giving up */
+/* --- discarding an incoming guest after a failed migration */
 
 /* Removes this node's copy and its journal. Aborting the tickets is left to the source. */
 static int discard(Job *j, const Migration *m, struct storaged_error *err)
@@ -173,9 +176,9 @@ int job_receive_end(Job *j, Migration *m, struct storaged_error *err)
         return m->state == MIGRATION_TAKEN ? migration_forget(job_get_core(j), m, err) : 0;
 }
 
-/* --- taking the guest over */
+/* --- resuming the guest on the target and committing its tickets */
 
-/* The disks must not have changed hands since the source stopped its copy. */
+/* Checks that no other node has taken the disks since the source stopped its copy of the guest. */
 static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
 {
         for (size_t i = 0; i < m->volumes.n; i++) {
@@ -188,14 +191,20 @@ static int check_disks(Job *j, const Migration *m, struct storaged_error *err)
         return 0;
 }
 
-/* The guest is paused, and the source's copy is gone. -EPERM: it must never be resumed. Other errors are retried. */
+/*
+ * Makes the last checks before the resume, while the guest is paused and the source's copy is gone. -EPERM means that
+ * the guest must never be resumed. Other errors are retried.
+ */
 static int before_resume(Job *j, const Migration *m, struct storaged_error *err)
 {
         TRY(check_disks(j, m, err));
         return migration_get_manager()->admit(j, m->name, err);
 }
 
-/* The guest runs as well without its checkpoints, so a libvirt that refuses them does not fail the migration. */
+/*
+ * Defines the guest's checkpoints on this node. A refusal by libvirt does not fail the migration, because the guest can
+ * run without them.
+ */
 static void set_checkpoints(Job *j, const Migration *m)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -345,7 +354,7 @@ static int take_confirmation(Job *j, Receiver *v, json_object *answer, struct st
         return 0;
 }
 
-/* --- without a call */
+/* --- continuing in the background, without a request from the source */
 
 /* Whether the source still needs the target's part. A silent source may need it, until it counts as gone. */
 static bool is_awaited(Job *j, const Migration *m)
@@ -382,7 +391,7 @@ bool job_receive_is_over(Job *j, const Migration *m)
         return (m->state == MIGRATION_WAITING || m->state == MIGRATION_TAKEN) && !is_awaited(j, m);
 }
 
-/* --- the calls */
+/* --- handling the source's requests */
 
 static int receive_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {

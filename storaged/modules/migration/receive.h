@@ -11,5 +11,5 @@
  */
 extern const char *const receive_ops[]; /* ends with NULL */
 
-/* `migration`, the source's journal, and `args` (may be NULL) are JSON text. */
+/* Runs the step `op` on the target. `migration` is the source's journal as JSON text. `args` is JSON text or NULL. */
 void receive_call(Core *c, const char *op, const char *migration, const char *args, reply_fn fn, void *userdata);

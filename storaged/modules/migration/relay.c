@@ -31,7 +31,7 @@ int relay_get_certificate(Core *c, const char **ret, struct storaged_error *err)
         return *ret ? 0 : error_set(err, -EAGAIN, "node %s has no certificate yet: try again", c->node);
 }
 
-/* QEMU's user may reach its own socket, and nothing else. */
+/* Creates the relay's directory, with permissions that let QEMU's user reach only its own socket. */
 static int make_directory(const Core *c, const Migration *m, const RelaySpec *spec)
 {
         AUTO(freep) char *top = relay_get_path(c, m, "/.."), *own = relay_get_path(c, m, "");

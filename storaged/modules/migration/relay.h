@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Starts and ends a migration's storaged-relay. It works in RELAY_DIRECTORY/ID, which has its sockets for libvirt and
- * for the memory, and runs while the file `running` exists there. That has the guest's UUID, for the hook of 0.3.0.
+ * Starts and stops a migration's storaged-relay. The relay works in RELAY_DIRECTORY/ID, which holds its sockets for
+ * libvirt and for the guest's memory. It runs while the file `running` exists there. That file contains the guest's
+ * UUID, for the hook of release 0.3.0.
  */
 #include "modules/migration/journal.h"
 

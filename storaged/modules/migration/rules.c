@@ -7,8 +7,9 @@
 #include "wire/network.h"
 
 /*
- * It is not enough that the source's copy is gone. libvirt resumes that copy if the target's last answer is lost, and
- * the copy may then have written to its disks before it ended. The memory on the target would not match them.
+ * Decides whether the source may hand the guest over. It is not enough that the source's copy is gone. libvirt resumes
+ * that copy if the target's last answer is lost, and the copy may then have written to its disks before it ended. The
+ * memory on the target would not match those disks.
  */
 enum source_verdict migration_judge(const SourceFacts *f)
 {
@@ -34,8 +35,8 @@ size_t migration_count_host_devices(const char *xml)
 }
 
 /*
- * libvirt's AppArmor profile for a guest allows a name that ends like this anywhere below /run/libvirt, and only to
- * that guest. Other characters would change the meaning of a URI.
+ * The socket's name gets an ending that libvirt's AppArmor profile allows anywhere below /run/libvirt, and only for
+ * this guest. Characters that would change the meaning of a URI are kept out of the name.
  */
 void migration_name_socket(const char *guest, const char *use, char ret[static MIGRATION_SOCKET_SIZE])
 {

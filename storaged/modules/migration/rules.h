@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* The decisions of a migration. Pure. */
+/* Decides the outcome of a migration, its network and the names of its sockets. Does no I/O. */
 #include "modules/guest/domain/domain.h"
 #include "modules/migration/migration.h"
 
@@ -18,13 +18,13 @@ enum source_verdict migration_judge(const SourceFacts *f);
 /* Whether a guest that ran before its migration is started afresh, now that it is not active. */
 bool migration_restarts(enum domain_end end);
 
-/* How many devices of its node a definition, as libvirt prints it, passes through. */
+/* Counts the host devices that a guest's definition passes through. `xml` must be formatted as libvirt prints it. */
 size_t migration_count_host_devices(const char *xml);
 
 /* A socket's name of this size fits into a sockaddr_un, after RELAY_DIRECTORY and the migration's id. */
 #define MIGRATION_SOCKET_SIZE 68
 
-/* The socket for the guest's "memory" or "disks", in the relay's directory. */
+/* Builds the name of a socket in the relay's directory. `use` says what the socket carries: "memory" or "disks". */
 void migration_name_socket(const char *guest, const char *use, char ret[static MIGRATION_SOCKET_SIZE]);
 
 typedef struct MigrationRoute {
@@ -35,6 +35,9 @@ typedef struct MigrationRoute {
 /* Chooses the network and the encryption. `options` is datacenter.cfg. Fails with -EINVAL. */
 int migration_choose_route(const MigrationRequest *request, json_object *options, MigrationRoute *ret,
                            struct storaged_error *err);
-/* The only one of a node's addresses that is in the network; borrowed. -EADDRNOTAVAIL. */
+/*
+ * Finds the one address in `addresses` that belongs to `network`; *ret is borrowed. Returns -EADDRNOTAVAIL unless
+ * exactly one address does.
+ */
 int migration_choose_address(const StrList *addresses, const char *network, const char **ret,
                              struct storaged_error *err);

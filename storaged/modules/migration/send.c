@@ -71,9 +71,12 @@ static int ask_libvirt(Job *j, Sender *s, const char *op, json_object *args, jso
         return job_agent_held(j, &s->hold, AGENT_LIBVIRT, op, NULL, all, ret, err);
 }
 
-/* --- the beginning */
+/* --- checking and starting the migration */
 
-/* The storages' own limits are for copies of disks, so only that of datacenter.cfg and the request count. */
+/*
+ * Sets up the bandwidth limit from datacenter.cfg and the request. The storages' own limits are ignored, because they
+ * apply to disk copies.
+ */
 static int begin_limit(Job *j, Sender *s, const MigrationRequest *request, struct storaged_error *err)
 {
         const LimitSpec spec = { .operation = "migration",
@@ -124,7 +127,10 @@ static int send_memory(Job *j, Sender *s, json_object *far, bool is_secure, stru
         return ask_libvirt(j, s, "migrate-begin", args, NULL, err);
 }
 
-/* A stopped guest has leases only if its volumes were activated by hand. The journal now keeps it from starting. */
+/*
+ * Deactivates the volumes of a stopped guest, which have leases only if they were activated by hand. By now the journal
+ * keeps the guest from starting.
+ */
 static int release_stopped(Job *j, const Migration *m, const StrList *volumes, struct storaged_error *err)
 {
         AUTO(domain_deinit) Domain d = { 0 };
@@ -213,7 +219,7 @@ static int begin(Job *j, Sender *s, const MigrationRequest *request, ClusterLock
         return 0;
 }
 
-/* --- while libvirt works */
+/* --- monitoring the migration while libvirt copies the guest */
 
 static void steer(Job *j, Sender *s, json_object *news)
 {
@@ -355,7 +361,7 @@ static int watch(Job *j, Sender *s, struct storaged_error *err)
                                            : enter_handing(j, s, err);
 }
 
-/* --- the end */
+/* --- finishing the migration: handing the guest over or taking it back */
 
 /* Tells the target that the migration has ended. If the message is lost, the target finds out by asking. */
 static void report_end(Job *j, const Migration *m)
@@ -494,7 +500,8 @@ static int follow(Job *j, Sender *s, struct storaged_error *err)
                 else if (now_usec() >= worked_usec + PATIENCE_USEC)
                         return r;
                 else
-                        (void) job_sleep(j, PAUSE_USEC, &stop); /* the next round sees a stop */
+                        /* if the task is stopped, the next iteration notices that */
+                        (void) job_sleep(j, PAUSE_USEC, &stop);
         }
         return 0;
 }

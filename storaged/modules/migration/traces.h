@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What libvirt's files and its hook show about a migration, even while libvirtd hangs. The questions answer false if
- * they can't tell.
+ * Reads the state of a migration from libvirt's files and hook events, which works even while libvirtd hangs. The
+ * traces_show_*() functions return false if they can't tell.
  */
 #include "modules/migration/journal.h"
 
@@ -23,8 +23,10 @@ void traces_read_definition(const Core *c, Migration *m);
  * why the guest has ended.
  */
 int traces_note_departure(const Core *c, const Migration *m, struct storaged_error *err);
-/* On the target, these tell the start of the incoming copy from that of an old definition, which the ticket admits,
- * too. */
+/*
+ * The next two functions record and check the guest's arrival on the target. That distinguishes the start of the
+ * incoming copy from the start of an old definition, which the ticket would also admit.
+ */
 int traces_note_arrival(const Core *c, const Migration *m, struct storaged_error *err);
 bool traces_show_arrival(const Core *c, const Migration *m);
 void traces_forget_arrival(const Core *c, const Migration *m);

@@ -46,7 +46,7 @@ const StorageConfig *move_find_storage(const Job *j, const char *volid, struct s
         return core_find_usable(job_get_core(j), id, err);
 }
 
-/* --- progress */
+/* --- reporting the progress of a move */
 
 static const char *const steps[] = { "prepare", "copy", "verify", "switch", "clean up", NULL };
 static const char *const phases[] = { "preparing", "copying", "verifying", "switching", "finishing" };

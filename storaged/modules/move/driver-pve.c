@@ -94,7 +94,7 @@ static int list_new_volumes(Job *j, const MoveDisk *d, StrList *ret, struct stor
         return 0;
 }
 
-/* --- qm */
+/* --- running Proxmox VE's command `qm` */
 
 static int call_qm(Job *j, const MoveDisk *d, const char *op, json_object *argv, json_object **ret,
                    struct storaged_error *err)
@@ -169,7 +169,7 @@ static int start_disk(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
         return run_qm(j, d, err);
 }
 
-/* --- qm's block job */
+/* --- finding, cancelling and cleaning up the block job that qm starts in QEMU */
 
 typedef struct QmJob {
         BlockJob job;
@@ -274,7 +274,7 @@ static int close_volume(Job *j, const MoveDisk *d, const char *volid, struct sto
         return n_nodes;
 }
 
-/* --- the driver */
+/* --- the MirrorDriver callbacks for Proxmox VE */
 
 static int set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error *err)
 {

@@ -104,7 +104,7 @@ static int wait_to_retry(Session *s, uint64_t begun)
         return job_block_job_linger(s->job, MIRROR(s, s->move->disks[0]), begun, s->err);
 }
 
-/* --- copying */
+/* --- starting and monitoring the mirror jobs */
 
 static json_object *find_image(json_object *devices, const char *node)
 {
@@ -350,7 +350,7 @@ static int qmp_set_speed(Job *j, Move *m, uint64_t speed, struct storaged_error 
         return 0;
 }
 
-/* --- switching */
+/* --- pausing the guest and switching it to the targets */
 
 static int note_pause(Job *j, void *session, struct storaged_error *err)
 {

@@ -71,7 +71,7 @@ static int run_tool(Job *j, const char *const *argv, const char *name, ProcResul
         return 0;
 }
 
-/* --- appliances */
+/* --- finding and verifying the disks in an OVA appliance */
 
 static int fail_without_disk(const char *name, struct storaged_error *err)
 {

@@ -211,7 +211,7 @@ bool move_is_running(const char *volid)
         return m && m->spec;
 }
 
-/* --- JSON */
+/* --- converting a move to and from JSON */
 
 static int disk_from_json(json_object *o, MoveDisk *d)
 {
@@ -260,7 +260,7 @@ json_object *move_to_json(const Move *m)
         return TAKE(o);
 }
 
-/* --- the journal's file */
+/* --- writing, removing and loading journal files */
 
 int move_save(Job *j, Move *m, struct storaged_error *err)
 {

@@ -136,7 +136,7 @@ int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side sid
         return file_remove(j, &f, err);
 }
 
-/* --- functions for the routes and for other modules */
+/* --- listing moves, deleting old volumes and removing move states */
 
 static int list_states(Job *j, const RecordKind *kind, json_object *rows, struct storaged_error *err)
 {

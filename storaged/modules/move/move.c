@@ -32,7 +32,7 @@ static void batch_deinit(Batch *b)
         VEC_DEINIT(&b->disks);
 }
 
-/* --- planning */
+/* --- planning the moves of all requested volumes */
 
 static int wait_for_recovery(Job *j, const char *volid, struct storaged_error *err)
 {
@@ -141,7 +141,7 @@ static void warn_of_settings(Job *j, const char *volid)
                         json_get_string(answer, "settings"));
 }
 
-/* --- one move */
+/* --- running one move: copying, switching and reconciling */
 
 static void log_plan(Job *j, const Move *m, const MoveDisk *d)
 {
@@ -280,7 +280,7 @@ static int move_group(Job *j, Batch *b, const MoveDisk *first, struct storaged_e
         return job_both(j, run_move, run_nothing, &m, err);
 }
 
-/* --- all moves of a request */
+/* --- running all moves of a request, and deleting their sources */
 
 static int plan_again(Job *j, Batch *b, size_t i, struct storaged_error *err)
 {

@@ -96,7 +96,10 @@ int name_choose(const NameSpec *s, char ret[static DISK_NAME_SIZE])
         if (translate_name(s, own, label, ret)) {
                 bool is_own = str_eq(ret, own), is_cloudinit = str_eq(label, "cloudinit");
                 bool is_exact = is_own && s->naming == STORAGED_NAMING_FILE && !is_cloudinit;
-                /* If more than the extension changes, yield the name to an awaited volume of any format. */
+                /*
+                 * If the new name differs from the old one in more than its extension, leave it to a volume of that
+                 * name, in any format, that may move here later.
+                 */
                 bool is_new =
                         strncmp(skip_prefix(ret), skip_prefix(own), (size_t) length_of_stem(skip_prefix(own))) != 0;
                 bool is_reserved = !is_own && !is_cloudinit && has_name(s->awaited, ret, is_new);

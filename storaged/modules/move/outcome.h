@@ -21,7 +21,7 @@ enum move_side outcome_of_copy(const Move *m, enum guest_names names, struct sto
 enum move_side outcome_without_journal(enum volume_move_phase source, enum guest_owner of_source,
                                        enum guest_owner of_target);
 
-/* --- plain QEMU */
+/* --- deciding which copy is live for a plain QEMU guest */
 
 /* Returns true if the guest's configuration, and not the journal, says whether the switch is committed. */
 bool outcome_is_in_config(const Move *m, const MoveDisk *d);
@@ -33,7 +33,7 @@ enum move_side outcome_of_qemu(enum guest_names commit, bool has_target_node, bo
 enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, bool is_source_in_use,
                                     struct storaged_error *err);
 
-/* --- libvirt */
+/* --- deciding which copy is live for a libvirt guest */
 
 /*
  * Returns the live side once libvirt has no block job for the disk. `from` and `to` are the domain's drives on the
@@ -42,7 +42,7 @@ enum move_side outcome_without_qemu(const MoveDisk *d, enum guest_names commit, 
 enum move_side outcome_of_libvirt(const MoveDisk *d, const DiskRef *from, const DiskRef *to,
                                   struct storaged_error *err);
 
-/* --- Proxmox VE */
+/* --- deciding which copy is live for a Proxmox VE guest */
 
 typedef struct QmOutcome {
         enum move_side side;
@@ -58,7 +58,7 @@ bool outcome_was_there_before(const MoveDisk *d, const char *volid);
  */
 QmOutcome outcome_of_qm(const MoveDisk *d, const char *live, const char *configured, struct storaged_error *err);
 
-/* --- leases and move states */
+/* --- deciding how leases and move states change after a move */
 
 enum lease_outcome {
         LEASE_STAYS,

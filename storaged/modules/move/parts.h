@@ -12,7 +12,7 @@
 #include "wire/json.h"
 #include "wire/traits.h"
 
-/* --- calls.c */
+/* --- calls.c: running volume operations and reporting progress */
 /* Turns a negative result of fault_point() into an error with a message. */
 int move_check_fault(int r, struct storaged_error *err);
 /* Runs an operation on a volume, or on a storage if `volid` is a storage id. Takes the reference to `args`. */
@@ -36,7 +36,7 @@ void move_report_progress(const Job *j, const Move *m, uint64_t done, uint64_t t
 /* Counts the current pass as finished. Without this call, the next pass covers the same bytes of the progress again. */
 void move_finish_pass(const Move *m);
 
-/* --- guests.c */
+/* --- guests.c: moving all disks of a guest */
 /*
  * Moves the disks of one guest or all guests, and returns the rows of job_move(). A dry run returns the rows of
  * job_move_plan(), with "guest" and "source" added.
@@ -62,11 +62,11 @@ bool move_states_knows_copy(Job *j, const VolumeMoveState *move_state);
 int move_states_set(Job *j, const Move *m, const MoveDisk *d, enum move_side side, enum volume_move_phase state,
                     struct storaged_error *err);
 
-/* --- lost.c */
+/* --- lost.c: recovering the moves of a removed node */
 /* Finds the live side of a move whose node is lost, from the source's move state. *ret may be SIDE_UNKNOWN. */
 int lost_find_live(Job *j, const VolumeMoveState *source, enum move_side *ret, struct storaged_error *err);
 
-/* --- target.c */
+/* --- target.c: creating, naming and removing the target volume */
 /* Chooses d->temporary, the volume id under which the target will be created, and writes the journal. */
 int target_announce(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Renames the volume d->temporary to its final name, and gives it the move state "incomplete". */
@@ -84,7 +84,7 @@ int target_remove(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Deletes the volume d->to if its move state proves that this move created it. */
 int target_remove_if_ours(Job *j, const Move *m, const MoveDisk *d, struct storaged_error *err);
 
-/* --- copy.c */
+/* --- copy.c: copying data and snapshots to the target */
 /* Returns what is left of the disk's share of the progress after its snapshots were copied. */
 uint64_t copy_get_last_share(const MoveDisk *d);
 /* Creates the target of a mirror, with all that the mirror does not copy: snapshots and attributes. */
@@ -94,7 +94,7 @@ int copy_first_pass(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 /* Creates the target of a volume that nobody writes to, fills it and verifies it. */
 int copy_volume(Job *j, Move *m, MoveDisk *d, struct storaged_error *err);
 
-/* --- free-space.c */
+/* --- free-space.c: extending a thin target */
 /* Extends the device of a thin target to at least `bytes`, or else to its full size. */
 int free_space_ensure(Job *j, MoveDisk *d, uint64_t bytes, struct storaged_error *err);
 /* Extends a thin target that is full by one step. */
@@ -106,13 +106,13 @@ int free_space_add_for_guest(Job *j, MoveDisk *d, struct storaged_error *err);
 /* Reads the offset at which the image on a thin target ends, as of QEMU's last flush. */
 int free_space_read_end(Job *j, const MoveDisk *d, uint64_t *ret, struct storaged_error *err);
 
-/* --- mirror.c */
+/* --- mirror.c: moving the disks of a running guest */
 /* Copies and switches the disks of a running guest. */
 int mirror_run(Job *j, Move *m, struct storaged_error *err);
 /* Ends the mirror, and sets the live side of each disk. */
 int mirror_reconcile(Job *j, Move *m, struct storaged_error *err);
 
-/* --- reconcile.c */
+/* --- reconcile.c: switching to the target, and finishing or undoing a move */
 /* Returns the change that makes a guest's configuration name the given side. The strings are borrowed from the disk. */
 GuestSwitch move_disk_switch_to(const MoveDisk *d, enum move_side side);
 /* Records the intent to switch, in the move states of the sources and in the journal. */

@@ -15,7 +15,7 @@
 #include "modules/move/outcome.h"
 #include "wire/json-literal.h"
 
-/* --- the switch */
+/* --- announcing the switch, and switching a stopped guest to the target */
 
 GuestSwitch move_disk_switch_to(const MoveDisk *d, enum move_side side)
 {
@@ -132,7 +132,7 @@ int move_run_stopped(Job *j, Move *m, struct storaged_error *err)
         return switch_stopped(j, m, lock >= 0, err);
 }
 
-/* --- which copy is live */
+/* --- finding out whether the source or the target is the live copy */
 
 int move_read_config(Job *j, const GuestUse *use, const MoveDisk *d, enum guest_names *ret, struct storaged_error *err)
 {
@@ -154,7 +154,10 @@ static int reconcile_stopped(Job *j, Move *m, struct storaged_error *err)
         return d->live == SIDE_UNKNOWN ? err->code : 0;
 }
 
-/* --- leases and move states. A volume without this move's state is done, or the administrator has taken it over. */
+/*
+ * --- updating leases and move states. A volume without this move's state was already updated, or the administrator has
+ * taken it over.
+ */
 
 /*
  * Leaves the live copy active if the source was active. On a storage that is not managed, Proxmox VE would never end a
@@ -289,7 +292,7 @@ int move_reconcile(Job *j, Move *m, struct storaged_error *err)
         return move_remove_journal(j, m, err);
 }
 
-/* --- recovery in the background */
+/* --- recovering interrupted moves in the background */
 
 /* Returns true if the administrator has ended the move with `pvesm unmark` on all its volumes. */
 static bool is_abandoned(Job *j, const Move *m)

@@ -59,7 +59,7 @@ int guest_use_read(json_object *o, GuestUse *ret)
         AUTO(guest_use_deinit) GuestUse old = *ret;
 
         *ret = (GuestUse) { .json = json_object_get(o),
-                            .guest.owner = GUEST_NONE, /* stays if the owner is unknown to this release */
+                            .guest.owner = GUEST_NONE, /* the default, if this release does not know the owner */
                             .has_disk = json_get(o, "disk"),
                             .needs_file = json_get(o, "needs_file"),
                             .rules_out_chains = json_get(o, "no_chains"),
@@ -114,7 +114,7 @@ int move_find_use(Job *j, const char *volid, GuestUse *ret, struct storaged_erro
         return guest_use_read(use, ret) < 0 ? error_oom(err) : 0;
 }
 
-/* --- the source */
+/* --- reading the source volume's snapshots, lease holder and guest */
 
 void source_deinit(Source *s)
 {

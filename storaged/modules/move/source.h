@@ -70,7 +70,7 @@ typedef struct Source {
  */
 void volume_name_read(json_object *o, VolumeName *ret);
 void volume_stat_read(json_object *o, VolumeStat *ret);
-/* Returns 0 or -ENOMEM. */
+/* Parses the answer of guest_find_use() into *ret. Returns 0 or -ENOMEM. */
 int guest_use_read(json_object *o, GuestUse *ret);
 
 void volume_stat_deinit(VolumeStat *s);

@@ -359,8 +359,8 @@ static int claim_clone(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 }
 
 /*
- * Gives a move state to a target that so far only its name proves to be this move's. The move state disappears with the
- * volume, so the removal can then be repeated safely.
+ * Gives the target a move state, where so far only its name shows that this move created it. The move state disappears
+ * with the volume, so the removal can then be repeated safely.
  */
 static int claim_target(Job *j, Move *m, MoveDisk *d, struct storaged_error *err)
 {

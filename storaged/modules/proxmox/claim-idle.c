@@ -150,7 +150,7 @@ const BackgroundTask claim_idle_background_task = {
         .failure = "can't release the unused leases",
 };
 
-/* --- when storaged stops */
+/* --- releasing idle leases when storaged stops */
 
 static int run_at_stop(Job *j, void *data, struct storaged_error *err)
 {

@@ -5,7 +5,10 @@
 
 extern const BackgroundTask claim_idle_background_task;
 
-/* The machine is shutting down, so the next stop of storaged is no restart. */
+/* Records that the machine is shutting down, so that the next stop of storaged is not treated as a restart. */
 void claim_idle_note_shutdown(void);
-/* For a stop of storaged, after its tasks have ended: runs the event loop for some seconds at most. Not for jobs. */
+/*
+ * Releases idle leases while storaged stops, after its tasks have ended. Runs the event loop for a few seconds at most,
+ * so a job must not call this.
+ */
 void claim_idle_release_at_stop(Core *c);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Proxmox VE's HA chooses a node without looking at the disks. Each node checks its own guests. */
+/*
+ * Checks that this node's HA guests would find their disks on other nodes, because Proxmox VE's HA chooses a node
+ * without considering disks.
+ */
 #include "base/macro.h"
 #include "base/try.h"
 #include "cluster/membership.h"

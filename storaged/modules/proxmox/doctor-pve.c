@@ -88,7 +88,7 @@ static bool check_storage(Doctor *d, const StorageConfig *s, bool is_managed)
         return locking != NULL;
 }
 
-/* --- units */
+/* --- checking the properties of systemd units */
 
 typedef struct UnitRule {
         const char *unit, *property, *words; /* the property must have one of these words */
@@ -111,7 +111,7 @@ static const UnitRule unit_rules[] = {
           "the lockspaces are not stopped at the next shutdown", "systemctl start lvmlocks" },
 };
 
-/* 1 if the rule holds. */
+/* Returns 1 if the unit's property has one of the words that the rule requires. */
 static int check_rule(Doctor *d, const char *systemctl, const UnitRule *rule, struct storaged_error *err)
 {
         const char *const argv[] = { systemctl, "show", "--value", "--property", rule->property, rule->unit, NULL };

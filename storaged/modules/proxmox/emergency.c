@@ -96,7 +96,7 @@ static int reconcile_storages(Job *j, void *data, struct storaged_error *err)
         if (result < 0)
                 return error_set(err, result, "can't read " FOLDER ": %s", c->paths.root, strerror(-result));
 
-        /* The disks of a guest that is about to start would be taken for unused, and deactivated. */
+        /* Wait while a guest is starting, because its disks would be mistaken for unused disks and deactivated. */
         if (storages.n > 0 && is_start_under_way(c))
                 return BACKGROUND_E_AGAIN;
         for (size_t i = 0; i < storages.n; i++) {

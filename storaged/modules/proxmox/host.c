@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The plugin takes the place of built-in classes, which Proxmox VE does not document. So an installed package proves
- * nothing: pve-check loads Proxmox VE's library and looks. That takes a second, so a good answer is kept until that
- * library or a plugin changes, for some minutes at most. A bad one is never kept, so that a repair counts at once.
+ * Checks that Proxmox VE has loaded storaged's plugin. The plugin replaces built-in classes in a way that Proxmox VE
+ * does not document, so an installed package proves nothing. The program pve-check therefore loads Proxmox VE's library
+ * and inspects it. That takes a second, so a successful result is cached until the library or a plugin changes, for a
+ * few minutes at most. A failure is never cached, so that a repair takes effect at once.
  */
 #include "modules/proxmox/host.h"
 
@@ -31,7 +32,7 @@ bool pve_has_package(const Core *c)
         return core_has_file(c, PVE_CHECK);
 }
 
-/* --- this node */
+/* --- checking the plugin on this node */
 
 /*
  * Returns a text that changes when the answer of pve-check may change, or NULL if memory is short. The caller frees it.
@@ -132,7 +133,7 @@ int pve_judge(json_object *state, const char *node, const char *type, struct sto
         return 0;
 }
 
-/* --- all nodes */
+/* --- requiring the plugin on all nodes */
 
 static int judge_answer(const NodeAnswer *a, const char *type, const char *too_old, struct storaged_error *err)
 {

@@ -25,5 +25,8 @@ int job_pve_require(Job *j, const char *type, const char *too_old, StrList *offl
  */
 int job_pve_require_for_locks(Job *j, const char *vg, const char *locking, struct storaged_error *err);
 
-/* Pure: fails if that state of a node shows that the plugin doesn't serve the type. `type` NULL: any. */
+/*
+ * Fails if `state`, a node's result of job_pve_probe(), shows that the plugin does not serve the storage type. A NULL
+ * `type` means any type. Does no I/O.
+ */
 int pve_judge(json_object *state, const char *node, const char *type, struct storaged_error *err);

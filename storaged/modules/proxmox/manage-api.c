@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* /storage/{storage}/managed: whether Proxmox VE asks storaged for a storage. /nodes/{node}/pve: its plugin. */
+/*
+ * The route /storage/{storage}/managed controls whether Proxmox VE uses a storage through storaged. The route
+ * /nodes/{node}/pve reports the state of a node's Proxmox VE plugin.
+ */
 #include "access/access.h"
 #include "api/request.h"
 #include "api/route.h"
@@ -35,7 +38,7 @@ static void show_plugin(Request *r)
         pve_probe(r->core, request_on_reply, r);
 }
 
-/* An ACL further down may take away what /storage gives. */
+/* Requires Datastore.Allocate on the storage itself, because its ACL may remove a right that is granted on /storage. */
 static int permit_storage(const Request *r, struct storaged_error *err)
 {
         return access_require(r->core, r->user, PRIV_DATASTORE_ALLOCATE, "/storage", request_get(r, "storage"), err);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Definitions on Proxmox VE. A new storage is managed if all nodes have the plugin. Without it, what Proxmox VE would
- * break or delete is refused. The switch is set before storage.cfg is written, so that no guest ever starts unmanaged.
+ * Handles changes of storage definitions on Proxmox VE. A new storage becomes managed if all nodes have the plugin.
+ * Without the plugin, a definition that Proxmox VE would break or delete is refused. The storage is marked as managed
+ * before storage.cfg is written, so that no guest ever starts on it unmanaged.
  */
 #include <errno.h>
 
@@ -30,7 +31,9 @@ static void warn(Defining *d, const char *fmt, ...)
         strlist_append(&d->warnings, text);
 }
 
-/* Why the change can't do without the plugin, as an error; 0 if it can. */
+/*
+ * Returns 0 if the change works without the plugin. Otherwise returns an error, and *ret says why the plugin is needed.
+ */
 static int find_need(const Defining *d, struct storaged_error *ret)
 {
         if (d->is_new && storage_is_added_type(d->storage))
@@ -100,7 +103,7 @@ int manage_on_defining(Job *j, Defining *d, struct storaged_error *err)
         is_managed = TRY(check_plugin(j, d, err)) > 0;
         if (!d->is_new || d->is_dry_run)
                 return 0;
-        /* Also clears the switch that an earlier storage of this name has left. */
+        /* This also clears the managed flag that an earlier storage with this name may have left. */
         return job_managed_set(j, d->id, is_managed, err);
 }
 

@@ -73,7 +73,7 @@ static int call(Job *j, const Reconciliation *s, VolumeCall c, const char *flag,
         return job_volume(j, &c, ret, err);
 }
 
-/* --- the check before manage */
+/* --- checking the guests' volumes before a storage becomes managed */
 
 bool manage_covers(const Guest *g, const DiskRef *n)
 {
@@ -94,7 +94,10 @@ const char *manage_get_remedy(int code)
                                : "make the volume available on that node";
 }
 
-/* A missing volume is no obstacle: its guest does not start either way. */
+/*
+ * Checks that storaged could activate the guests' volumes. A missing volume is accepted, because its guest can't start
+ * in either case.
+ */
 static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error *err)
 {
         struct storaged_error refusal = STORAGED_ERROR_INIT;
@@ -123,7 +126,7 @@ static int check_volumes(Job *j, const Reconciliation *s, struct storaged_error 
         return job_check_stop(j, err);
 }
 
-/* --- manage */
+/* --- `manage`: taking leases and deactivating unused volumes */
 
 /* Activates a volume as the plugin does when a guest starts. */
 static int activate(Job *j, const Reconciliation *s, const char *volname, struct storaged_error *err)
@@ -227,7 +230,7 @@ static int deactivate_leftovers(Job *j, const Reconciliation *s, struct storaged
         return 0;
 }
 
-/* --- unmanage */
+/* --- `unmanage`: dropping this node's leases */
 
 static int note_lease(void *reconciliation, const char *node, const char *volid)
 {
@@ -252,7 +255,10 @@ static int read_leases(Core *c, void *data, struct storaged_error *err)
         return r == -EBADMSG ? 0 : r;
 }
 
-/* A guest of another owner keeps its lease: that owner still asks storaged. */
+/*
+ * Drops a volume's lease. A guest that does not belong to Proxmox VE keeps its lease, because its manager still uses
+ * storaged.
+ */
 static void drop_lease(Job *j, const Reconciliation *s, const char *volid)
 {
         VolumeCall deactivate = { .op = VOLUME_DEACTIVATE, .volname = name_of(s, volid) };
@@ -268,7 +274,7 @@ static void drop_lease(Job *j, const Reconciliation *s, const char *volid)
                 note(s, "failed", "%s", why.text);
 }
 
-/* --- both */
+/* --- the job that runs this node's part of `manage` or `unmanage` */
 
 static int reconcile_run(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {

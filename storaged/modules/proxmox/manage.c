@@ -53,7 +53,7 @@ int job_manage_prepare_hosts(Job *j, const StorageConfig *s, struct storaged_err
         return r;
 }
 
-/* --- the nodes' parts */
+/* --- asking each node to do its part, and logging the results */
 
 static void log_rows(const Job *j, const NodeAnswer *a, const char *key, const char *prefix)
 {
@@ -133,7 +133,7 @@ int job_manage_reconcile(Job *j, const char *storage, bool is_managed, struct st
         return r;
 }
 
-/* --- the task */
+/* --- the task that runs `manage` or `unmanage` for the cluster */
 
 static int check_nodes(Job *j, const Manage *m, struct storaged_error *err)
 {

@@ -8,19 +8,22 @@
 typedef struct ManageCall {
         const char *storage, *user;
         bool is_managed;
-        bool is_forced; /* passes over offline nodes, or thin disks */
+        bool is_forced; /* continue despite offline nodes or thin disks */
 } ManageCall;
 
 /* Starts the task of `manage` or `unmanage`, and replies with its UPID. Copies the call. */
 void manage_begin(Core *c, const ManageCall *call, reply_fn fn, void *userdata);
-/* Reply: {"managed"}. */
+/* Replies with {"managed"}, which says whether the storage is managed. */
 void manage_query(Core *c, const char *storage, reply_fn fn, void *userdata);
 /*
- * manage-node.c: this node's part, after the switch has changed. Reply: {"done": [text], "kept": [text], "failed":
- * [text]}, with a sentence for each volume.
+ * Takes or drops this node's leases after the storage has become managed or unmanaged (manage-node.c). Replies with
+ * {"done": [text], "kept": [text], "failed": [text]}, with a sentence for each volume.
  */
 void manage_reconcile_here(Core *c, const char *storage, bool is_managed, reply_fn fn, void *userdata);
-/* Before the switch is set: "failed" has the volumes of this node's guests that storaged could not activate. */
+/*
+ * Checks this node before the storage becomes managed. In the reply, "failed" lists the volumes of this node's guests
+ * that storaged could not activate.
+ */
 void manage_check_here(Core *c, const char *storage, reply_fn fn, void *userdata);
 /* Whether Proxmox VE asks storaged to activate this volume, if its storage is managed. */
 bool manage_covers(const Guest *g, const DiskRef *n);

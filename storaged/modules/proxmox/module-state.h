@@ -4,9 +4,9 @@
 #include "core/module.h"
 
 typedef struct ProxmoxModuleState {
-        json_object *pve_state;         /* host.c */
-        json_object *pve_findings;      /* plugin-watch.c */
-        json_object *pve_lost_settings; /* settings.c */
+        json_object *pve_state;         /* host.c: the cached result of pve-check */
+        json_object *pve_findings;      /* plugin-watch.c: the problems that the last check of the plugin has found */
+        json_object *pve_lost_settings; /* settings.c: the settings that have vanished from storage.cfg */
 } ProxmoxModuleState;
 
 ProxmoxModuleState *proxmox_module_state(const Core *c);

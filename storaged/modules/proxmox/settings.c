@@ -79,7 +79,9 @@ static int job_compare(Job *j, Comparison *comparison, struct storaged_error *er
         TRY(job_record_list(j, &pve_settings_record_kind, &copies, err));
         TRY(job_read_config(j, err));
 
-        /* A file that is no storage.cfg says nothing about the storages. */
+        /*
+         * Skip the comparison if the file is not a valid storage.cfg, because it then says nothing about the storages.
+         */
         config = job_get_core(j)->config;
         if (config->foreign)
                 return error_set(err, -EBADMSG, "%s", config->foreign);

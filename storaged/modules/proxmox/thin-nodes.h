@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Nodes that would not grow a thin disk. The disks refuse such a node by themselves; this tells the administrator. */
+/*
+ * Finds the nodes that can't extend a thin disk, to tell the administrator. Such a node is unable to use thin disks
+ * even without this check.
+ */
 #include "core/storage/definition.h"
 
 /* 1 if the storage is thin, or `node` (NULL: any) still sees thin disks on it; 0 if not. */

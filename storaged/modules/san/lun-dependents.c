@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node without active volumes would log out at once, and the next migration or failover to it would fail. */
+/*
+ * Refuses to log out of a target whose LUNs another storage uses. A node without active volumes would log out at once,
+ * and the next migration or failover to that node would fail.
+ */
 #include "modules/san/lun-dependents.h"
 
 #include "base/alloc.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The SAN at a glance. Each node summarizes its own inventory. */
+/* Builds an overview of the SAN from the summaries that each node makes of its own LUNs. */
 #include <errno.h>
 
 #include "base/try.h"

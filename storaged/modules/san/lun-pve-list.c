@@ -75,7 +75,7 @@ static int copy_texts(json_object *to, json_object *from, const char *const *nam
 
 static int add_path(json_object *list, json_object *path)
 {
-        /* The state in the map replaces that of the device. */
+        /* "dm_state", the path's state in the multipath map, overrides the device's "state". */
         static const char *const all[] = { "dev",     "device",        "state",  "state",   "dm_state", "state",
                                            "checker", "checker-state", "portal", "address", NULL };
         static const char *const of_fc[] = { "initiator", "host-wwpn", "target", "target-wwpn", NULL };

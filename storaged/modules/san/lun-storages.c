@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A storage is on the LUNs of its group's record, and on the one that it names as its base. Without a record, every
- * group of that name counts, unless another node's record shows that it is a lookalike.
+ * Finds the LUNs that a storage uses: the LUNs in the record of its volume group, and the LUN that its `base` names.
+ * Without a record, every volume group with the right name counts, unless another node's record shows that the group is
+ * a copy or only shares the name.
  */
 #include "modules/san/lun-storages.h"
 
@@ -159,7 +160,7 @@ int luns_mark_storages(const Core *c, json_object *luns)
         return r;
 }
 
-/* --- all nodes */
+/* --- merging the storages that all nodes report for a LUN */
 
 static bool has_text(json_object *list, const char *wanted)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* Which storages are on a LUN, and which ones it only resembles. */
+/* Finds the storages that are on a LUN, and the storages whose volume group has only a copy or a namesake there. */
 #include "core/core.h"
 #include "wire/vg-record.h"
 

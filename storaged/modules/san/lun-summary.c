@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The "since" of a LUN or a link is that of the path that it lost first. */
+/* In a summary, the field "since" of a LUN or a link is the time at which it lost its first path. */
 #include "modules/san/lun-summary.h"
 
 #include <errno.h>

@@ -53,7 +53,7 @@ static void warn(Allow *a, const char *fmt, ...)
         (void) json_object_array_add(a->warnings, json_object_new_string(text));
 }
 
-/* --- the change */
+/* --- editing and checking multipath.cfg */
 
 /* Refuses an alias that another LUN has, because multipathd would ignore one of the two. */
 static int check_alias_is_free(const Allow *a, const MultipathEntries *entries, struct storaged_error *err)
@@ -239,7 +239,7 @@ static int change(Job *j, Allow *a, struct storaged_error *err)
         return 1;
 }
 
-/* --- the result on the nodes */
+/* --- checking that the nodes have applied the change and see the LUN */
 
 static void check_applied(Job *j, Allow *a)
 {

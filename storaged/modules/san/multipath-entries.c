@@ -39,7 +39,7 @@ void multipath_entries_deinit(MultipathEntries *e)
         strlist_deinit(&e->comments);
 }
 
-/* --- entries and keys */
+/* --- finding and changing entries and their keys */
 
 static bool is_defaults(const MultipathEntry *entry)
 {
@@ -144,7 +144,7 @@ bool multipath_is_pve_wwid(const char *wwid)
         return n > 0 && n <= PVE_WWID_MAX && wwid[n] == '\0' && wwid[0] != '-' && !is_device_number && !is_nvme;
 }
 
-/* --- text */
+/* --- parsing and formatting the file's text */
 
 /* Finds `typed`, in any spelling, among the WWIDs that storaged used to apply. Returns that WWID, or NULL. */
 static const char *find_old_lun(const Parser *p, const char *typed)
@@ -248,7 +248,7 @@ char *multipath_entries_to_text(const MultipathEntries *e)
         return strbuf_take(&b);
 }
 
-/* --- storaged's own keys */
+/* --- copying and removing the keys that only storaged understands */
 
 static bool is_own_line(const MultipathEntry *entry, const char *line)
 {

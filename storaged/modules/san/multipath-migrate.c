@@ -48,7 +48,7 @@ static void plan_deinit(Plan *p)
         multipath_entries_deinit(&p->extras);
 }
 
-/* --- what the nodes have kept */
+/* --- reading the no-path-retry values that the nodes have kept */
 
 static const char *find_kept_retry(json_object *state, const char *wwid)
 {
@@ -88,7 +88,7 @@ static int ask_nodes(Job *j, Migration *m, struct storaged_error *err)
         return job_check_stop(j, err);
 }
 
-/* --- the new files */
+/* --- building and writing the converted files */
 
 static int add_retries(const Migration *m, Plan *p)
 {
@@ -170,7 +170,7 @@ static int change_files(Job *j, const Migration *m, struct storaged_error *err)
         return 0;
 }
 
-/* --- the background task */
+/* --- the background task that runs the conversion */
 
 static int read_state(const Core *c, Migration *m)
 {

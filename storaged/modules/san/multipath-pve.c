@@ -20,7 +20,7 @@ typedef struct FileCall {
         Fence fence;
 } FileCall;
 
-/* --- which nodes have the feature */
+/* --- finding the nodes on which Proxmox VE manages multipath */
 
 /* Whether there is another member on which Proxmox VE manages multipath (`is_able`), or on which it does not. */
 static bool has_other_node(const Core *c, bool is_able)
@@ -45,7 +45,7 @@ bool multipath_pve_is_everywhere(const Core *c)
         return pve_manages_multipath(c) && membership_is_settled(c->members) && !has_other_node(c, false);
 }
 
-/* --- the files */
+/* --- reading and writing the cluster's multipath files */
 
 static int read_file(Core *c, void *data, struct storaged_error *err)
 {
@@ -112,7 +112,7 @@ int job_multipath_write(Job *j, const char *name, const char *text, size_t len, 
         return r;
 }
 
-/* --- work on a LUN */
+/* --- coordinating changes of a LUN with Proxmox VE */
 
 /* The lock is taken on every version of Proxmox VE, because another node may already run a version that uses it. */
 int job_lock_lun_with_pve(Job *j, const char *wwid, ClusterLock **ret, struct storaged_error *err)

@@ -59,7 +59,7 @@ static bool names(const TextLine *l, const char *wwid)
         return get_wwid(l, text, &at) && wwid_is_same(text, wwid);
 }
 
-/* --- read */
+/* --- decoding and checking the file */
 
 /* In a file of unknown encoding, only comments may have bytes that are not ASCII. */
 static bool is_readable(const TextLine *l)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The checks of a setup without its changes, with an answer for each field and each node. */
+/* The dry run of a LUN's setup. It changes nothing, and reports a result for each field and each node. */
 #include <errno.h>
 
 #include "base/try.h"

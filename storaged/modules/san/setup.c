@@ -43,7 +43,7 @@ static const char *vg_of(json_object *plan)
         return json_get_string(plan, "vgname");
 }
 
-/* --- the journal */
+/* --- reading, writing and listing the journals of setups */
 
 static int read_journal(Job *j, const char *storage, json_object **ret, struct storaged_error *err)
 {
@@ -108,7 +108,7 @@ void setup_list(Core *c, reply_fn fn, void *userdata)
         job_begin(c, &(JobSpec) { .name = "list", .id = "setups", .run = list_run }, fn, userdata);
 }
 
-/* --- the volume group */
+/* --- checking the LUN, and creating or removing its volume group */
 
 /*
  * Lists the nodes of the new storage. This node comes first if it is one of them, because the first node is asked about
@@ -193,7 +193,7 @@ static int check_lun(Job *j, Setup *s, struct storaged_error *err)
         if (!s->vg)
                 return error_oom(err);
         TRY(job_vg_check_new(j, s->vg, err));
-        TRY(job_check_stop(j, err)); /* the last moment at which a stop counts */
+        TRY(job_check_stop(j, err)); /* the last point at which the task can be stopped */
         job_undo(j);
         json_object_object_del(s->plan, "vg_uuid");
         return 0;
@@ -261,7 +261,7 @@ static int remove_group(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* --- the storage */
+/* --- defining the storage on the new volume group */
 
 static int define_storage(Job *j, void *data, struct storaged_error *err)
 {
@@ -285,7 +285,7 @@ static int define_storage(Job *j, void *data, struct storaged_error *err)
         return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
 }
 
-/* --- the steps */
+/* --- running the steps of a setup in order */
 
 static const Step steps[] = {
         { "vg", .run = create_group, .undo = remove_group },
@@ -334,7 +334,7 @@ static int run_rest(Job *j, json_object *plan, struct storaged_error *err)
         return job_steps_run(j, &run, err);
 }
 
-/* --- the tasks */
+/* --- the tasks that begin, resume and undo a setup */
 
 /* Ends a setup whose steps have returned `r`: removes the journal after a success, and else records the error in it. */
 static int finish(Job *j, json_object *plan, int r, json_object **ret, struct storaged_error *err)

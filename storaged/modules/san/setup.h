@@ -23,7 +23,7 @@ void setup_list(Core *c, reply_fn fn, void *userdata);
 /* Fails if the storage has an unfinished setup. */
 int job_check_no_setup(Job *j, const char *storage, struct storaged_error *err);
 
-/* --- setup-check.c */
+/* --- setup-check.c: validating the plan of a setup */
 
 /*
  * Checks a plan without changing anything. Replies with a dry run's result (storage/dry-run-result.h) that also has

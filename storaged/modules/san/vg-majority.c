@@ -23,7 +23,10 @@ bool vg_majority_excludes(const MissingNode *node, const LoneSide *side)
         return node->has_stopped && !side->has_own_stop_record && !side->may_be_outvoted;
 }
 
-/* --- the check. It runs on the event loop, so it waits only briefly for a file, and an unread file proves nothing. */
+/*
+ * --- checking whether this node may change a volume group. The check runs on the event loop, so it waits only briefly
+ * for a file, and a file that was not read proves nothing.
+ */
 
 /* Returns 1 if the node has recorded a clean stop, else 0; or a negative errno. */
 static int has_stop_record(const Core *c, const char *node)
@@ -118,7 +121,7 @@ int vg_majority_check(void *core, const char *group, struct storaged_error *err)
         return check_missing_nodes(c, group, err);
 }
 
-/* --- the record of a clean stop */
+/* --- writing and withdrawing the record of this node's clean stop */
 
 /* A node without a majority records nothing: no other side would see that, and the node may only be restarting. */
 void vg_majority_record_stop(Core *c)
@@ -143,7 +146,9 @@ static int withdraw_stop_record(Job *j, void *data, struct storaged_error *err)
         TRY(job_record_remove(j, &stopped_node_record_kind, c->node, NULL, err));
         if (membership_is_majority(c->members))
                 return 0;
-        /* The cluster has split meanwhile, so the other side may still have the record. */
+        /*
+         * Write the stop record again: the cluster has split during its removal, so the other side may still have it.
+         */
         return job_record_write_text(j, &stopped_node_record_kind, c->node, "", NULL, err);
 }
 

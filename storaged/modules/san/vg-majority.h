@@ -17,13 +17,16 @@ typedef struct LoneSide {
         bool may_be_outvoted;     /* the missing votes are a majority, in which their nodes can start again unseen */
 } LoneSide;
 
-/* Pure. Whether the node can't change the group. */
+/* Returns true if the missing node certainly can't change the volume group. Does no I/O. */
 bool vg_majority_excludes(const MissingNode *node, const LoneSide *side);
 
 /* Answers a worker that is about to change the group: 0, or -EROFS with the remedy. `core` is the Core. */
 int vg_majority_check(void *core, const char *group, struct storaged_error *err);
 
-/* Records a clean stop. Call it when no worker gets an answer any more. Blocks. */
+/*
+ * Records that storaged has stopped cleanly on this node. Call this only once storaged no longer answers its workers.
+ * Blocks.
+ */
 void vg_majority_record_stop(Core *c);
 /* Removes the record of a clean stop once this node is part of a majority again. */
 extern const BackgroundTask vg_majority_background_task;

@@ -81,8 +81,9 @@ static int record_for_new_disks(Job *j, const char *storage, const char *vg, str
 }
 
 /*
- * For a storage that was just added or has become managed: its future disks get the flag, if they may. A failure is
- * only logged, because `doctor` reports the result. Uses `s` only before it waits.
+ * Enables the activation-skip flag for the future disks of a storage that was just added or has become managed, if the
+ * storage allows the flag. A failure is only logged, because `doctor` reports the result. Uses `s` only before it
+ * waits.
  */
 void vg_protect_new_disks(Job *j, const StorageConfig *s)
 {
@@ -248,7 +249,10 @@ int job_vg_unprotect(Job *j, const char *vg, const StrList *nodes, struct storag
         return 0;
 }
 
-/* Proxmox VE's own code can't activate a disk that has the flag. */
+/*
+ * Clears the activation-skip flags before `unmanage`, because Proxmox VE's own code can't activate a disk with that
+ * flag.
+ */
 int vg_protect_clear_for_unmanage(Job *j, const char *storage, bool is_forced, struct storaged_error *err)
 {
         const char *group = storage_get_volume_group(config_find(job_get_core(j)->config, storage));

@@ -7,7 +7,10 @@
 
 /* Whether the group's disks may have the flag: 0, or -EOPNOTSUPP with the reason. */
 int job_vg_check_protectable(Job *j, const char *vg, struct storaged_error *err);
-/* On Proxmox VE, the disks have the flag only while their storage is managed. */
+/*
+ * Enables the activation-skip flag for the storage's future disks. On Proxmox VE, disks have the flag only while their
+ * storage is managed.
+ */
 void vg_protect_new_disks(Job *j, const StorageConfig *s);
 int vg_protect_clear_for_unmanage(Job *j, const char *storage, bool is_forced, struct storaged_error *err);
 /* Gives the flag to the future disks of a new storage, and drops the record of a removed one. */

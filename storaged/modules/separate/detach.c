@@ -171,7 +171,10 @@ static int keeps_same_cluster(Job *j, const Separation *s, const SeparateStorage
         return r;
 }
 
-/* A failure does not end the step: the administrator can revoke the access by hand, and only `verify` decides. */
+/*
+ * Makes a storage refuse the leaving node. A failure does not end the step, because the administrator can revoke the
+ * access by hand, and `verify` checks the result.
+ */
 static int cut_off(Job *j, Separation *s, SeparateStorage *row, struct storaged_error *err)
 {
         CutoffProof proof = { 0 };

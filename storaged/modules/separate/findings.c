@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a plan can object to, and the remedy for each. */
+/* The blockers and warnings that a separation's plan can report, and the remedy for each. */
 #include <assert.h>
 
 #include "base/alloc.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Where the journal is kept: see separation_record_kind and separation_copy_record_kind. */
+/*
+ * Loads and stores the journal of a separation. separation_record_kind and separation_copy_record_kind define where it
+ * is kept.
+ */
 #include <time.h>
 
 #include "base/alloc.h"
@@ -36,7 +39,7 @@ int separation_found(Separation *s, const char *fmt, ...)
         return 0;
 }
 
-/* --- reading */
+/* --- loading and listing journals */
 
 static int parse(const Core *c, const RecordKind *kind, const char *name, json_object *journal, Separation *ret,
                  struct storaged_error *err)
@@ -92,7 +95,7 @@ int journal_list(Job *j, Separations *ret, struct storaged_error *err)
         return 0;
 }
 
-/* --- writing */
+/* --- saving and removing a journal, and sending it to the leaving node */
 
 int journal_remove(Job *j, const char *node, struct storaged_error *err)
 {

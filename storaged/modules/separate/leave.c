@@ -21,7 +21,7 @@ static bool is_online(const Job *j, const char *node)
         return m && m->is_online;
 }
 
-/* The node must have the journal, or it could not finish its side. */
+/* Sends the journal to the leaving node, which needs it to finish its own steps. */
 static int hand_over(Job *j, Separation *s, struct storaged_error *err)
 {
         int r = membership_find(job_get_core(j)->members, s->node) ? journal_send(j, s, WORK_LEAVE, err) : 0;
@@ -55,7 +55,7 @@ int leave_order(Job *j, void *separation, struct storaged_error *err)
         return separation_found(s, "node %s is offline; if it has not left by itself, run isolate there, too", s->node);
 }
 
-/* --- on the node */
+/* --- running the last steps on the leaving node */
 
 /*
  * Whether this node was down when it was told to leave, so that the administrator may tell it by hand. That is so if
@@ -142,7 +142,10 @@ int leave_work(Job *j, void *journal, json_object **ret, struct storaged_error *
         return r;
 }
 
-/* --- the way back. The node withdraws its commit only when it is back, and the cluster only after the node */
+/*
+ * --- rejoining the cluster. The node withdraws its commit only once it has rejoined, and the cluster withdraws its own
+ * commit after that.
+ */
 
 bool rejoin_is_possible(const Core *c)
 {

@@ -21,7 +21,7 @@ static int ask_action(Job *j, const JobAction *action, json_object **ret, struct
         return 0;
 }
 
-/* `view` is a LUN as one node sees it. */
+/* Returns true if the LUN belongs to the volume group `vg`. `view` is the LUN as one node sees it. */
 static bool is_in_group(json_object *view, const char *vg)
 {
         return vg && str_eq(json_get_string(view, "vg"), vg);
@@ -35,7 +35,10 @@ static bool has_group(json_object *lun, const char *vg, const char *node, bool i
         return false;
 }
 
-/* Only the side that owns the group counts: the other one may have a group of the same name. */
+/*
+ * Takes the group's LUNs only from the side that owns the group, because the other side may have a group of the same
+ * name.
+ */
 int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList wwids = STRLIST_INIT;

@@ -14,7 +14,7 @@
 typedef int step_fn(Job *j, void *separation, struct storaged_error *err);
 typedef int work_fn(Job *j, void *args, json_object **ret, struct storaged_error *err);
 
-/* --- separate.c */
+/* --- separate.c: starting jobs, and asking other nodes for their part of a step */
 
 enum separate_work {
         WORK_READY,      /* fails unless the node can control its services; answers with {"revision"} */
@@ -24,13 +24,13 @@ enum separate_work {
         WORK_MEDIA,      /* {"from", "to"}: makes the guests use the copy of a file */
         WORK_ATTRIBUTES, /* {"from", "to"}: gives the copy the mode of the original */
         WORK_DELETE,     /* {"from"}: deletes a volume that has moved */
-        WORK_DEACTIVATE, /* a SeparateStorage */
-        WORK_LEAVE,      /* the journal, with the commit */
+        WORK_DEACTIVATE, /* takes a SeparateStorage, and deactivates that storage */
+        WORK_LEAVE,      /* takes the committed journal, and makes the node leave */
         WORK_REJOINED,   /* fails unless the node has rejoined */
         WORK_RETURN,     /* {"from", "storage"}: answers with {"reason"} if that volume could not move there */
 };
 
-/* Makes any node do that work. `args` and `ret` may be NULL. */
+/* Asks `node`, which may be any node, to run `work`. `args` and `ret` may be NULL. */
 int ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
              struct storaged_error *err);
 /* Begins a job whose data is the SeparateRequest; `spec` has the rest. */
@@ -59,22 +59,25 @@ int journal_send(Job *j, const Separation *s, enum separate_work work, struct st
 int journal_remove(Job *j, const char *node, struct storaged_error *err);
 /* Saves the journal now. Call it after noting what an undo needs, before changing it. */
 int separation_save(Job *j, Separation *s, struct storaged_error *err);
-/* A line for the task and the journal. */
+/* Appends a line to the task's log and to the log in the journal. */
 void separation_log(const Job *j, Separation *s, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /* Says in one sentence what the running step has found. Returns 0. */
 int separation_found(Separation *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 work_fn keep_work;
 
-/* --- steps.c */
+/* --- steps.c: running the steps of a command */
 
-/* Runs the steps of that command on this side, and notes how it has ended. */
+/* Runs this side's steps of the command `phase`, and records the command's result in the journal. */
 int separation_run(Job *j, Separation *s, enum separate_phase phase, struct storaged_error *err);
 
-/* --- plan.c. The caller frees *ret, also after a failure. */
+/* --- plan.c: planning a separation. The caller frees *ret, also after a failure. */
 
 /* Makes the whole plan. */
 int plan_separation(Job *j, const SeparateRequest *request, SeparatePlan *ret, struct storaged_error *err);
-/* Makes the plan without trying the target. `target` is NULL once the disks have moved; their copies are tried then. */
+/*
+ * Makes the plan without probing the target storage. `target` is NULL once the disks have moved; the plan then checks
+ * that their copies can be opened.
+ */
 int plan_scan(Job *j, const char *node, const StorageConfig *target, SeparatePlan *ret, struct storaged_error *err);
 work_fn ready_work;
 
@@ -84,12 +87,15 @@ work_fn ready_work;
 bool scan_guest_has(const Guest *g, const char *volid);
 work_fn scan_work;
 
-/* --- reach.c */
+/* --- reach.c: finding the files that the node's guests would lose */
 
-/* Adds a blocker for each of the guests' needs that a cut-off would reach, unless the plan takes it along. */
+/*
+ * Adds a blocker for each file that a guest would lose when the node is cut off from the cluster's storages, unless the
+ * plan moves or copies that file.
+ */
 int reach_check(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err);
 
-/* --- target.c: the dedicated storage */
+/* --- target.c: checking and defining the leaving node's dedicated storage */
 
 /* Parses storage.cfg as it would be with the target. The caller frees *ret, also after a failure. */
 int target_preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err);
@@ -97,7 +103,7 @@ int target_preview(const Core *c, const SeparateRequest *request, Config **ret, 
 int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, struct storaged_error *err);
 step_fn target_define, target_undefine;
 
-/* --- volumes.c */
+/* --- volumes.c: moving volumes to the dedicated storage, and back */
 
 step_fn volumes_move, volumes_return, volumes_check_moved, volumes_delete_old;
 /* Finds a volume's path on this node. The caller frees *ret. */
@@ -116,24 +122,27 @@ bool side_is_node(const StorageConfig *s, const char *node);
 bool side_is_cluster(const StorageConfig *s, const char *node);
 /* Whether the storage's `nodes` allow the node. */
 bool side_lists(const StorageConfig *s, const char *node);
-/* Whether access to the storage can be tried. False for NULL. */
+/* Returns true if a probe can test whether a node has access to the storage. Returns false for NULL. */
 bool side_is_provable(const StorageConfig *s);
 bool side_has_sessions(const Job *j, const SeparateStorage *row);
 int side_set_listed(Job *j, const Separation *s, const char *id, bool is_listed, struct storaged_error *err);
 /* Waits until the node knows that it may use the storage: it reads our change of storage.cfg a moment later. */
 int side_wait_listed(Job *j, const char *node, const char *id, struct storaged_error *err);
-/* The members other than `node` that the storage (NULL: any) is for. */
+/* Lists the members, except `node`, that may use the storage. If `s` is NULL, lists all members except `node`. */
 int side_get_others(const Core *c, const StorageConfig *s, const char *node, StrList *ret, struct storaged_error *err);
 /* Rereads storage.cfg, and appends each wanted storage (is_wanted NULL: all) that `rows` lacks. */
 int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *node), const char *node,
                  SeparateStorages *rows, struct storaged_error *err);
-/* Removes the definition. */
+/* Removes the storage's definition from storage.cfg. */
 int side_remove_storage(Job *j, const char *id, struct storaged_error *err);
 step_fn sides_split, sides_join, sides_clean;
 
 /* --- luns.c: the LUNs of a storage's volume group, on one node */
 
-/* Sets row->wwids, if it has a group. is_own: the group is that of `node`; else that of the other nodes. */
+/*
+ * Sets row->wwids to the LUNs of the storage's volume group, if it has one. `is_own` says that the group belongs to
+ * `node`, and not to the other nodes.
+ */
 int luns_note(Job *j, const char *node, bool is_own, SeparateStorage *row, struct storaged_error *err);
 /* Removes the multipath maps and devices of the storage's LUNs from the node. */
 int luns_release(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
@@ -143,16 +152,19 @@ int luns_rescan(Job *j, const char *node, const SeparateStorage *row, struct sto
 int luns_restore(Job *j, const char *node, const SeparateStorage *row, struct storaged_error *err);
 /* Starts or stops the group's locks, if it has any. Returns whether the node sees the group. */
 int luns_switch_locks(Job *j, const char *node, const SeparateStorage *row, bool is_on, struct storaged_error *err);
-/* Creates a group on that LUN, or destroys it, unless that is done. */
+/*
+ * Creates the volume group on the LUN if `is_wanted` is set, and otherwise destroys it. Does nothing if that is already
+ * done.
+ */
 int luns_set_group(Job *j, const char *node, const char *wwid, const char *vg, bool is_wanted,
                    struct storaged_error *err);
 
-/* --- detach.c */
+/* --- detach.c: ending and restoring the node's access to shared storages */
 
 step_fn detach_release, detach_attach, detach_cut_off, detach_let_in;
 work_fn deactivate_work;
 
-/* --- verify.c */
+/* --- verify.c: testing which nodes can access each storage */
 
 /*
  * Has a node try a storage. `mark` is what to do with the probe file `name` (may be NULL): "none", "write", "look" or
@@ -163,14 +175,14 @@ int probe_storage(Job *j, const char *node, const char *storage, const char *mar
 step_fn verify_own, verify_all;
 work_fn probe_work;
 
-/* --- reservations.c */
+/* --- reservations.c: releasing the LUN reservations against the node that has left */
 
 /* Releases the reservations of the LUNs that the last proof has found unmapped. A failure is only logged. */
 void reservations_release_unmapped(Job *j, Separation *s);
 /* Appends the storages whose LUNs are still reserved against the node. */
 int reservations_list(Job *j, const char *node, StrList *ret, struct storaged_error *err);
 
-/* --- leave.c */
+/* --- leave.c: leaving and rejoining the cluster */
 
 /* In the cluster: withdraws the order to leave if the node has rejoined. */
 void rejoin_notice(Job *j, Separation *s);

@@ -18,7 +18,8 @@
 
 #define ASSUMED_RATE (100u << 20) /* bytes a second, for the estimate */
 #define FILE_MAX (1u << 20)
-#define REVISION 1 /* the revision of the node's part, which a node of 0.4.0 that runs the command insists on */
+/* The protocol revision that the leaving node reports. A node that runs the command with release 0.4.0 requires it. */
+#define REVISION 1
 
 /* --- entries of Proxmox VE's HA and replication that name the node or one of its guests */
 
@@ -122,7 +123,10 @@ static int check_pve_recovery(Job *j, SeparatePlan *plan, struct storaged_error 
         return 0;
 }
 
-/* A resource of our own HA has no VMID: its record says where it is. */
+/*
+ * Reports the node's resources in storaged's own HA. Such a resource has no VMID, so its record tells which node has
+ * it.
+ */
 static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList owned = STRLIST_INIT;
@@ -144,7 +148,7 @@ static int add_ha_resources(Job *j, enum finding_code fencing, SeparatePlan *pla
         return r;
 }
 
-/* --- the cluster */
+/* --- checking the cluster's members, votes and storages */
 
 int ready_work(Job *j, void *args, json_object **ret, struct storaged_error *err)
 {
@@ -304,7 +308,7 @@ static int check_unshared(Job *j, SeparatePlan *plan, struct storaged_error *err
         return 0;
 }
 
-/* --- the whole plan */
+/* --- combining the node's scan and the cluster's checks into the plan */
 
 /* Replaces the plan with the node's part of it. */
 static int ask_scan(Job *j, const char *node, json_object *target, SeparatePlan *plan, struct storaged_error *err)

@@ -76,7 +76,7 @@ static const SeparateVolume *find_volume(const SeparateVolumes *rows, const char
         return NULL;
 }
 
-/* --- the volumes of one storage */
+/* --- scanning the volumes of one shared storage */
 
 /* The id of a linked clone is that of its base, a slash, and its own name. */
 static bool is_clone_of(const SeparateVolume *clone, const SeparateVolume *base)
@@ -247,7 +247,10 @@ static int check_lease(void *scan, const char *node, const char *volid)
         return 0;
 }
 
-/* The records are read directly, because this must also work after the node has left the storage. */
+/*
+ * Checks the leases on the storage. Reads their records directly, because this must also work after the node was
+ * detached from the storage.
+ */
 static int check_leases(Core *c, void *scan, struct storaged_error *err)
 {
         return held_each_on(&c->paths, ((Scan *) scan)->storage, false, check_lease, scan, err);
@@ -296,7 +299,7 @@ static int add_storage(Job *j, Scan *v, struct storaged_error *err)
         return job_in_io_thread(j, check_leases, v, err);
 }
 
-/* --- the node */
+/* --- scanning the node's guests, migration tickets and Ceph daemons */
 
 static int check_tickets(Core *c, void *plan, struct storaged_error *err)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The commands, and the parts of them that other nodes ask for. */
+/* Runs the commands of a separation, and the parts of those commands that other nodes request. */
 #include "modules/separate/separate.h"
 
 #include <time.h>
@@ -130,7 +130,7 @@ const char *separate_find_runner(const Core *c)
         return NULL;
 }
 
-/* --- work for the tasks of other nodes */
+/* --- sending and handling requests for one node's part of a step */
 
 static const struct {
         const char *name;

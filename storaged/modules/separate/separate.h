@@ -21,7 +21,10 @@ extern const Procedure separate_procedure;
 /* Resumes this node's own last steps when storaged starts, if they were interrupted. */
 extern const BackgroundTask separate_background_task;
 
-/* `request` is borrowed: {"node", "user", "storage"?, "type"?, "wwid"?, "bwlimit"?, "properties", "secrets"}. */
+/*
+ * Replies with the plan of a separation. `request` is borrowed: {"node", "user", "storage"?, "type"?, "wwid"?,
+ * "bwlimit"?, "properties", "secrets"}.
+ */
 void separate_plan(Core *c, json_object *request, reply_fn fn, void *userdata);
 /* Runs a command; replies with a UPID. */
 void separate_begin(Core *c, enum separate_phase phase, json_object *request, reply_fn fn, void *userdata);
@@ -32,7 +35,7 @@ void separate_status(Core *c, const char *node, reply_fn fn, void *userdata);
 /* Another member that is online, to run a command about this node; or NULL. */
 const char *separate_find_runner(const Core *c);
 
-/* A part that the task of another node asks for. `args` is borrowed. */
+/* Runs the part of a step that another node's task has requested. `work` names that part. `args` is borrowed. */
 void separate_work(Core *c, const char *work, json_object *args, reply_fn fn, void *userdata);
 /* Resumes this node's own last steps; replies with a UPID. */
 void separate_leave(Core *c, reply_fn fn, void *userdata);

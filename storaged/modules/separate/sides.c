@@ -83,7 +83,7 @@ int side_collect(Job *j, bool (*is_wanted)(const StorageConfig *s, const char *n
         return 0;
 }
 
-/* --- changes of storage.cfg */
+/* --- removing storages and changing their node lists in storage.cfg */
 
 int side_remove_storage(Job *j, const char *id, struct storaged_error *err)
 {
@@ -95,7 +95,7 @@ int side_remove_storage(Job *j, const char *id, struct storaged_error *err)
         return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
 }
 
-/* An empty list means all nodes. */
+/* Sets the storage's option `nodes`. An empty list means all nodes. */
 static int set_nodes(Job *j, const char *id, const StrList *nodes, struct storaged_error *err)
 {
         AUTO(strlist_deinit) StrList remove = STRLIST_INIT;
@@ -117,7 +117,7 @@ static int set_nodes(Job *j, const char *id, const StrList *nodes, struct storag
         return job_call_wait(call, job_stop_at_end, NULL, NULL, err);
 }
 
-/* The nodes of the storage, with or without `node`. */
+/* Lists the nodes that may use the storage. `is_with` says whether `node` is included or left out. */
 static int list_nodes(const Core *c, const StorageConfig *s, const char *node, bool is_with, StrList *ret,
                       struct storaged_error *err)
 {

@@ -79,7 +79,7 @@ const JsonField separate_probe_fields[] = {
         { 0 },
 };
 
-/* --- the plan */
+/* --- the JSON fields of a plan */
 
 static const JsonField finding_fields[] = {
         JSON_STRING(SeparateFinding, code, "code", JSON_REQUIRED),
@@ -128,7 +128,7 @@ const JsonField separate_plan_fields[] = {
         { 0 },
 };
 
-/* --- the journal */
+/* --- converting the journal to and from JSON */
 
 static const JsonField outcome_fields[] = {
         JSON_ENUM(StepOutcome, state, "state", step_states, JSON_REQUIRED),
@@ -206,7 +206,7 @@ static int copy_object(json_object *from, json_object **ret)
         return 0;
 }
 
-/* Leaves only the steps of a later release in s->other_steps. */
+/* Parses the outcomes of the known steps into s->steps. Unknown steps, from a later release, stay in s->other_steps. */
 static int read_steps(Separation *s)
 {
         AUTO_JSON *all = TAKE(s->other_steps);
@@ -283,7 +283,7 @@ json_object *separation_steps_to_json(const Separation *s)
         return TAKE(rows);
 }
 
-/* --- freeing */
+/* --- freeing the structs of state.h */
 
 void separate_volume_deinit(SeparateVolume *v)
 {

@@ -21,7 +21,7 @@ static bool is_of_this_side(const Separation *s, enum separate_step step)
         return ((separate_step_get(step)->flags & STEP_ON_NODE) != 0) == s->is_alone;
 }
 
-/* --- steps and commands */
+/* --- deciding which step and which command come next */
 
 bool separation_is_committed(const Separation *s)
 {
@@ -119,7 +119,7 @@ void separation_withdraw_commit(Separation *s)
                 separation_forget_step(s, step);
 }
 
-/* --- volumes and storages */
+/* --- counting, updating and finding the journal's volumes and storages */
 
 uint64_t separation_count_bytes(const Separation *s)
 {
@@ -173,7 +173,7 @@ const SeparateStorage *separate_storages_find(const SeparateStorages *rows, cons
         return NULL;
 }
 
-/* --- the proof */
+/* --- evaluating the probes that test access to storages */
 
 const SeparateProof *separation_find_failed_proof(const Separation *s)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * What a separation knows: its request, its plan and its journal. All of it is pure. The members are explained in
- * modules/separate/separate.answers. A zeroed struct is empty, texts that are not known are NULL, and `rest` keeps the
- * members that another release has written.
+ * The data of a separation: its request, its plan and its journal. The functions here do no I/O. The members are
+ * explained in modules/separate/separate.answers. A zeroed struct is empty, unknown strings are NULL, and `rest` keeps
+ * the JSON members that another release has written.
  */
 #include "core/config/traits.h"
 #include "core/job/steps.h"
@@ -18,9 +18,10 @@ typedef struct SeparateVolume {
         enum { ACTION_STAY, ACTION_MOVE, ACTION_COPY } action;
         bool has_vmid;
         bool is_live;             /* a running guest has the volume open */
-        json_object *shared_with; /* only shown: the VMIDs of guests that stay, and use it or a clone of it */
-        char *target;             /* its id once it has moved, or once its copy has begun */
-        char *returned;           /* its id once it has moved back */
+        /* For display only: the VMIDs of the guests that stay in the cluster and use the volume or a clone of it. */
+        json_object *shared_with;
+        char *target;             /* the volume's new id, set once it has moved or its copy has begun */
+        char *returned;           /* the volume's id after it has moved back */
         bool has_kept, is_kept;   /* is_kept: the outdated volume was not deleted; has_kept: that is decided */
         json_object *rest;
 } SeparateVolume;
@@ -31,9 +32,9 @@ typedef VEC(SeparateVolume) SeparateVolumes;
 typedef struct SeparateStorage {
         char *id, *type, *vg;
         char *nodes;    /* separated by commas; "" means all nodes */
-        bool is_listed; /* the storage was defined for the leaving node */
+        bool is_listed; /* storage.cfg allowed the leaving node to use the storage */
         bool has_shared_with, has_wwids;
-        StrList shared_with;      /* only in a plan: the other nodes that it is for */
+        StrList shared_with;      /* the other nodes that may use the storage; set only in a plan */
         StrList wwids;            /* the LUNs of `vg` */
         char *released, *cut_off; /* how the storage was released and cut off, as text for people */
         json_object *rest;
@@ -53,12 +54,12 @@ typedef struct SeparateRequest {
         enum separate_phase phase;
         char *node, *user;
         SeparateTarget target; /* only for `plan` and `prepare` */
-        json_object *secrets;  /* {key: text} */
+        json_object *secrets;  /* the new storage's secret properties, as {key: text} */
         bool has_bwlimit;
-        uint64_t bwlimit; /* KiB/s; 0: none */
+        uint64_t bwlimit; /* the bandwidth limit in KiB/s; 0 means unlimited */
 } SeparateRequest;
 
-/* --- the plan */
+/* --- the plan of a separation, with its blockers and warnings */
 
 enum finding_code {
         FINDING_NO_QUORUM,
@@ -97,7 +98,10 @@ enum finding_code {
         FINDING_CODE_MAX,
 };
 
-/* The code is a text, because a node of a later release may know more of them. */
+/*
+ * A blocker or warning in a plan. Its code is a string, because a node with a later release may send codes that are
+ * unknown here.
+ */
 typedef struct SeparateFinding {
         char *code, *text, *remedy;
 } SeparateFinding;
@@ -121,7 +125,7 @@ typedef struct SeparatePlan {
         StrList ha, replication;
         VEC(SeparateFinding) blockers, warnings;
         uint64_t bytes;   /* the bytes to move or copy */
-        uint64_t needed;  /* the space that they need on the target; 0 if the node has not said */
+        uint64_t needed;  /* the space that the volumes need on the target; 0 if the node has not reported it */
         bool has_domains; /* disks of libvirt's guests are among the volumes */
         bool has_votes;   /* false if the cluster's state ended the planning early */
         SeparateVotes votes;
@@ -132,7 +136,10 @@ typedef struct SeparatePlan {
         json_object *rest;
 } SeparatePlan;
 
-/* What a node reaches under the definition of a storage: the reply of the worker's "try", or why that has failed. */
+/*
+ * The result of testing a node's access to a storage: the reply to the worker's call "try", or the reason why that call
+ * failed.
+ */
 typedef struct SeparateProbe {
         char *kind, *id;
         enum { PROBE_UNMARKED, PROBE_FILE_WRITTEN, PROBE_FILE_FOUND } mark;
@@ -142,9 +149,9 @@ typedef struct SeparateProbe {
         char *reason, *warning;
 } SeparateProbe;
 
-/* --- the journal */
+/* --- the journal, which records the progress of a separation */
 
-/* In the order in which they run; steps.c has the table. */
+/* The steps of a separation, in the order in which they run. steps.c has their table. */
 enum separate_step {
         STEP_CHECK,
         STEP_STORAGE,
@@ -171,7 +178,7 @@ enum separate_step {
         STEP_MAX,
 };
 
-/* Step.flags */
+/* The bits of Step.flags for the steps of a separation. */
 enum {
         STEP_PHASE_MASK = 0xff, /* the enum separate_phase of the command that runs the step */
         STEP_REPEATED = 1 << 8, /* the command runs the step again even if it is done, as its result may be outdated */
@@ -190,7 +197,7 @@ typedef struct StepOutcome {
 #define SEPARATION_VERSION 1
 #define PROOF_UNMAPPED "the LUN is not mapped"
 
-/* One trial of a storage on a node. */
+/* The result of one test of whether a node can access a storage. */
 typedef struct SeparateProof {
         char *storage, *node;
         enum { SIDE_CLUSTER, SIDE_NODE } side;
@@ -216,13 +223,13 @@ typedef struct Separation {
         uint32_t version;
         char *node; /* the node that leaves */
 
-        /* What `prepare` was given, and has found. */
+        /* The following members hold the parameters and findings of the command `prepare`. */
         SeparateTarget target;
         bool has_secrets, has_bwlimit;
         uint64_t bwlimit, n_guests, bytes;
         int64_t started;
 
-        /* The last command. */
+        /* The following members describe the command that ran last. */
         enum separate_phase phase;
         enum { SEPARATION_NEW, SEPARATION_RUNNING, SEPARATION_FAILED, SEPARATION_WAITING, SEPARATION_DONE } state;
         char *error, *runner, *upid;
@@ -234,7 +241,7 @@ typedef struct Separation {
         VEC(SeparateProof) proof;  /* the trials of the last verification */
         VEC(SeparateLogLine) log;
         SeparateNotes notes;
-        bool has_rejoined; /* only in the node's copy */
+        bool has_rejoined; /* the node has rejoined the cluster; set only in the node's copy of the journal */
         json_object *other_steps, *rest;
 
         /* The following members are not stored. */
@@ -244,7 +251,7 @@ typedef struct Separation {
         char found[512];                /* what the running step has found */
 } Separation;
 
-/* --- findings.c */
+/* --- findings.c: adding blockers and warnings to a plan */
 
 /* Adds a blocker or a warning, with its remedy. */
 void finding_add(SeparatePlan *plan, enum finding_code code, const char *fmt, ...)
@@ -256,7 +263,7 @@ void finding_put_first(SeparatePlan *plan);
 /* -EBUSY with the first blocker, if there is one. */
 int findings_check(const SeparatePlan *plan, struct storaged_error *err);
 
-/* --- state.c: decisions */
+/* --- state.c: querying and updating the state of a separation, without I/O */
 
 /* The step's row in the table. */
 const Step *separate_step_get(enum separate_step step);
@@ -286,11 +293,14 @@ uint64_t separation_count_done(const Separation *s, const SeparateVolume *curren
 
 /* Makes the step pending. */
 void separation_forget_step(Separation *s, enum separate_step step);
-/* The step's result is outdated, so its command is the next one. It can still be undone. */
+/* Marks the step's result as outdated, so that the step's command has to run next. The step can still be undone. */
 void separation_repeat_step(Separation *s, enum separate_step step);
 /* The node has rejoined: forgets the commit and all steps after it. */
 void separation_withdraw_commit(Separation *s);
-/* Replaces the volumes that have no target yet with those of a new plan, which it takes from there. 0 or -ENOMEM. */
+/*
+ * Replaces the volumes that have no target yet with the volumes of a new plan, which are moved out of `planned`.
+ * Returns 0 or -ENOMEM.
+ */
 int separation_update_volumes(Separation *s, SeparateVolumes *planned);
 
 /* The row of that storage, or NULL. */
@@ -302,7 +312,7 @@ bool probe_is_conclusive(const SeparateProbe *probe);
 /* Whether root was denied a directory that the node has mounted by itself. Other users may still get in. */
 bool probe_is_squashed(const SeparateProbe *probe, const struct storaged_traits *traits);
 
-/* --- state-json.c */
+/* --- state-json.c: converting the structs to and from JSON, and freeing them */
 
 extern const char *const separate_phases[SEPARATE_ABORT + 1];
 extern const JsonField separate_request_fields[], separate_plan_fields[], separate_storage_fields[],
@@ -326,5 +336,8 @@ void separation_shorten_log(Separation *s);
 int separation_from_json(json_object *journal, Separation *ret);
 /* The journal; a new reference, or NULL: out of memory. */
 json_object *separation_to_json(const Separation *s);
-/* The steps as the API shows them; `s` NULL: for a plan. A new reference, or NULL: out of memory. */
+/*
+ * Returns the steps as the API shows them, as a new reference, or NULL if out of memory. Pass NULL as `s` to list the
+ * steps for a plan.
+ */
 json_object *separation_steps_to_json(const Separation *s);

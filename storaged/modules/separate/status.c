@@ -4,7 +4,10 @@
 #include "modules/separate/parts.h"
 #include "wire/json-literal.h"
 
-/* Once the node has left, its own copy counts, until it is a member of a cluster again. */
+/*
+ * Loads this node's own copy of the journal, and returns true if that copy applies. It applies from the time the node
+ * has left until it is a member of a cluster again.
+ */
 static bool load_own(const Core *c, Separation *ret)
 {
         const bool has_left = journal_load_copy(c, ret, NULL) >= 0 && separation_is_committed(ret);
@@ -16,7 +19,10 @@ static bool load_own(const Core *c, Separation *ret)
         return ret->is_alone;
 }
 
-/* A task that has just succeeded counts as running: the journal was read before its end. */
+/*
+ * Returns true if the journal says that a command is running, but its task has failed or can't be queried. A task that
+ * has just succeeded counts as running, because the journal was read before the task ended.
+ */
 static bool is_interrupted(Job *j, const Separation *s)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;

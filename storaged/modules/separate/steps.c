@@ -18,7 +18,10 @@ static int note_plan(Job *j, void *separation, struct storaged_error *err)
                                 (unsigned long long) s->bytes >> 20);
 }
 
-/* Also releases the reservations. A new step for that would make finished journals look unfinished. */
+/*
+ * Removes the other side's storages, and releases the LUN reservations. A separate step for the reservations would make
+ * finished journals look unfinished.
+ */
 static int forget_storages(Job *j, void *s, struct storaged_error *err)
 {
         TRY(sides_clean(j, s, err));
@@ -91,7 +94,7 @@ static const Step steps[STEP_MAX + 1] = {
         [STEP_OLD_VOLUMES] = { "old-volumes", "Delete the old volumes", volumes_delete_old, FINAL },
 };
 
-/* --- one step */
+/* --- running one step and recording its result */
 
 static enum separate_step get_step(const StepRun *run)
 {
@@ -169,7 +172,7 @@ const Procedure separate_procedure = {
         .ended = note_end,
 };
 
-/* --- a command */
+/* --- running or undoing all steps of a command */
 
 static int undo_all(Job *j, StepRun *run, struct storaged_error *err)
 {

@@ -62,7 +62,7 @@ static int define(Job *j, define_fn fn, const SeparateTarget *t, const SeparateR
         return job_call_wait(call, job_stop_at_end, NULL, ret, err);
 }
 
-/* --- the plan */
+/* --- checking the dedicated storage for the plan */
 
 int target_preview(const Core *c, const SeparateRequest *request, Config **ret, struct storaged_error *err)
 {
@@ -85,7 +85,10 @@ int target_preview(const Core *c, const SeparateRequest *request, Config **ret, 
         return 0;
 }
 
-/* An overlap is found by the text of the definitions here; verify.c finds aliases by trying. */
+/*
+ * Reports a target that is shared, or that overlaps another storage. Only the definitions are compared here; verify.c
+ * finds aliases by probing.
+ */
 static void check_definition(const Config *config, const StorageConfig *target, SeparatePlan *plan)
 {
         if (side_is_cluster(target, plan->node))
@@ -142,7 +145,10 @@ static int try_lun(Job *j, const SeparateRequest *request, SeparatePlan *plan, s
         return 0;
 }
 
-/* *ret stays empty if the dry run has not got to the node. */
+/*
+ * Probes a new storage on the leaving node with a dry run. *ret stays empty if the dry run ends before it reaches that
+ * node.
+ */
 static int try_new(Job *j, const SeparateRequest *request, SeparatePlan *plan, SeparateProbe *ret,
                    struct storaged_error *err)
 {
@@ -216,9 +222,12 @@ int target_plan(Job *j, const SeparateRequest *request, SeparatePlan *plan, stru
         return r;
 }
 
-/* --- the step */
+/* --- defining the dedicated storage, and undoing that */
 
-/* The LUN was empty when the journal began, so a group of our name on it is ours. Neither action erases data. */
+/*
+ * Creates or destroys the target's volume group, according to `is_wanted`. The LUN was empty when the separation began,
+ * so a group with our name on it is ours. Neither action erases data.
+ */
 static int set_group(Job *j, const Separation *s, bool is_wanted, struct storaged_error *err)
 {
         return s->target.wwid ? luns_set_group(j, s->node, s->target.wwid, vg_of(&s->target), is_wanted, err) : 0;

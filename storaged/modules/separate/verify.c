@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Proves by trying that each storage belongs to one side only. Its owners must reach it, and the other side must be
- * refused: without the first, a dead server would pass. A timeout is not a refusal.
+ * Verifies with real accesses that each storage belongs either to the leaving node or to the cluster. The owning side
+ * must reach the storage, or a dead server would pass the test. The other side must be refused, and a timeout does not
+ * count as a refusal.
  */
 #include "base/alloc.h"
 #include "base/clock.h"
@@ -67,7 +68,10 @@ static int note_uncertainty(const Trial *t, const char *node, const char *tried,
         return note(t, node, tried, reason, false, "this proves nothing: make the storage answer that node", err);
 }
 
-/* The owners of a library of ISO images may be unable to write, too. A read then shows that the server works. */
+/*
+ * Returns true if a successful read is enough to show that the storage's server works. That applies to a library of ISO
+ * images, which even its owners may be unable to write to.
+ */
 static bool is_read_enough(const Job *j, const Trial *t)
 {
         const StorageConfig *s = config_find(job_get_core(j)->config, t->storage->id);
@@ -108,7 +112,9 @@ static int try_mark(Job *j, const Trial *t, const char *node, bool is_owner, str
         return note(t, node, tried, seen.code != 0 ? seen.reason : "not found", !is_owner, NULL, err);
 }
 
-/* That the node has removed a LUN proves nothing, because a reboot brings it back. So we bring it back for the trial.
+/*
+ * Tests the node's access to the storage's LUNs, after restoring the LUNs that the node has removed. Their removal
+ * proves nothing, because a reboot would bring them back.
  */
 static int try_luns(Job *j, const Trial *t, const char *node, struct storaged_error *err)
 {
@@ -148,7 +154,10 @@ static int try_node(Job *j, const Trial *t, const char *node, struct storaged_er
         return (has_trial_write(t) ? try_write : try_mark)(j, t, node, is_owner, err);
 }
 
-/* Another definition may lead to the same data by another name of the server, or by a link. */
+/*
+ * Tests whether the node reaches the storage's data through another storage, which may use another name of the server,
+ * or a link.
+ */
 static int try_definitions(Job *j, const Trial *t, const char *node, struct storaged_error *err)
 {
         AUTO(separate_storages_deinit) SeparateStorages rows = { 0 };
@@ -267,7 +276,7 @@ int verify_all(Job *j, void *s, struct storaged_error *err)
         return separation_found(s, "neither side can write to the other's enabled storages");
 }
 
-/* --- which data a node reaches under the definition of a storage, even one that is not meant for it */
+/* --- probing which data this node reaches through a storage's definition, even if the definition excludes this node */
 
 /* The storage's failure is returned as an answer, since the errno of an error would not reach the asking node. */
 int probe_work(Job *j, void *given, json_object **ret, struct storaged_error *err)

@@ -102,7 +102,7 @@ static int transfer(Job *j, const Separation *s, const SeparateVolume *v, const 
         return r;
 }
 
-/* --- disks */
+/* --- moving disks, and waiting for their moves */
 
 /* Moves a disk to the dedicated storage, or back if it has moved already. */
 static int move_disk(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
@@ -124,7 +124,10 @@ static int move_disk(Job *j, Separation *s, SeparateVolume *v, struct storaged_e
         return separation_save(j, s, err);
 }
 
-/* Notes the moves that have ended without us. *ret_busy: a volume whose move has not ended. */
+/*
+ * Records the moves that have ended while no task was waiting for them. *ret_busy gets a volume whose move is
+ * unfinished.
+ */
 static int note_moves(Separation *s, json_object *moves, const char **ret_busy)
 {
         VEC_EACH (v, &s->volumes) {
@@ -170,7 +173,7 @@ static int wait_for_moves(Job *j, Separation *s, struct storaged_error *err)
         }
 }
 
-/* --- ISO images and snippets are copied, because other guests may need them */
+/* --- copying ISO images and snippets. They are not moved, because other guests may need them. */
 
 int volumes_find_path(Job *j, const char *volid, char **ret, struct storaged_error *err)
 {
@@ -239,7 +242,10 @@ int media_work(Job *j, void *args, json_object **ret, struct storaged_error *err
         return r;
 }
 
-/* The target is noted before the copy begins, which tells our copy from a file that was there before. */
+/*
+ * Copies an ISO image or snippet. The target is journaled before the copy begins, which distinguishes our copy from a
+ * file that existed before.
+ */
 static int copy_media(Job *j, Separation *s, SeparateVolume *v, struct storaged_error *err)
 {
         AUTO(freep) char *target = xasprintf("%s%s", s->target.storage, v->volid + strcspn(v->volid, ":"));
@@ -272,7 +278,7 @@ static int return_media(Job *j, const Separation *s, const SeparateVolume *v, st
         return r < 0 || !upid ? r : follow(j, s, json_object_get_string(upid), &(TaskShare) { 0 }, NULL, err);
 }
 
-/* --- weeks may lie between a move and the deletion of its old volume */
+/* --- checking the copies before the old volumes are deleted, which may be weeks after the move */
 
 static int open_copy(Job *j, const Guest *g, const DiskRef *n, const char *volid, struct storaged_error *err)
 {
@@ -302,7 +308,7 @@ static void check_copy(Job *j, const Inventory *guests, const char *volid, Separ
         }
 }
 
-/* The node's own journal tells which copies there are. */
+/* The copies to check are taken from this node's own copy of the journal. */
 int volumes_check_copies(Job *j, const Inventory *guests, SeparatePlan *plan, struct storaged_error *err)
 {
         AUTO(separation_deinit) Separation s = { 0 };
@@ -330,7 +336,7 @@ static int note_lost_copy(Job *j, Separation *s, SeparateVolume *v, struct stora
         return v->is_kept ? 0 : r;
 }
 
-/* --- the steps */
+/* --- the steps that move the volumes, delete the old ones, or move them back */
 
 static int scan_node(Job *j, const Separation *s, SeparatePlan *ret, struct storaged_error *err)
 {
@@ -416,7 +422,10 @@ int return_work(Job *j, void *args, json_object **ret, struct storaged_error *er
         return r;
 }
 
-/* If the node can't tell, the abort is tried: its steps have their own checks. */
+/*
+ * Checks that the volumes could move back. If the node can't tell, the abort proceeds, because its steps make their own
+ * checks.
+ */
 int volumes_check_return(Job *j, const Separation *s, struct storaged_error *err)
 {
         VEC_EACH (v, &s->volumes) {

@@ -127,7 +127,7 @@ int change_lock_volumes(Core *core, Change *c, struct storaged_error *err)
         return 0;
 }
 
-/* --- the journal */
+/* --- writing and removing the journal of a change */
 
 static char *make_journal_name(const Change *c)
 {
@@ -177,7 +177,7 @@ int change_remove_journal(Job *j, const Change *c, struct storaged_error *err)
         return job_record_remove(j, &snapshot_record_kind, name, NULL, err);
 }
 
-/* --- the storage */
+/* --- running operations on the disks' storages */
 
 bool change_can_be_live(const Core *core, const char *volid)
 {
@@ -239,7 +239,7 @@ int change_read_layers(Job *j, const Change *c, ChangeDisk *d, struct storaged_e
         return change_read_open(j, c, d, err);
 }
 
-/* --- the guest */
+/* --- controlling the guest: pausing it, freezing it and reopening its images */
 
 int change_call_guest(Job *j, const Change *c, const ChangeDisk *d, const char *op, json_object *args,
                       json_object **ret, struct storaged_error *err)

@@ -50,7 +50,7 @@ typedef struct Change {
 
 #define CHANGE_EACH_DISK(d, c) for (ChangeDisk *d = (c)->disks.items; d && d < (c)->disks.items + (c)->disks.n; d++)
 
-/* --- change.c */
+/* --- change.c: the journal of a change, and calls to the storage and the guest */
 int change_new(const SnapshotRequest *request, const Guest *g, Change **ret, struct storaged_error *err);
 int change_from_json(json_object *journal, Change **ret, struct storaged_error *err);
 Change *change_free(Change *c);
@@ -102,7 +102,7 @@ int change_resume(Job *j, Change *c, struct storaged_error *err);
 int change_reopen(Job *j, Change *c, ChangeDisk *d, enum layers_match wanted, json_object *args,
                   struct storaged_error *err);
 
-/* --- live.c */
+/* --- live.c: adding and removing snapshots in the image chains of a running guest */
 /* Adds or removes the snapshot under the running guest. Takes ownership of `change`. A removal has only one disk. */
 int live_run(Job *j, Change *change, Limit *limit, struct storaged_error *err);
 
@@ -121,19 +121,19 @@ int in_place_add(Job *j, Change *change, struct storaged_error *err);
 void in_place_drop_partial(Job *j, Change *c);
 int in_place_remove(Job *j, Change *c, const ChangeDisk *d, struct storaged_error *err);
 
-/* --- merge.c */
+/* --- merge.c: merging layers to delete a running guest's snapshot */
 /* Makes QEMU merge the layer above the snapshot into the snapshot's image. reconcile_change() finishes the removal. */
 int merge_run(Job *j, Change *c, Limit *limit, struct storaged_error *err);
 
-/* --- resize.c */
+/* --- resize.c: enlarging a running guest's disk */
 /* Enlarges the change's only disk under its running guest. */
 int resize_run(Job *j, Change *c, const SnapshotRequest *request, struct storaged_error *err);
 
-/* --- rollback.c */
+/* --- rollback.c: rolling a guest's disks back to a snapshot */
 /* Rolls all disks back. The disks must have their operation locks, and must have passed their checks. */
 int rollback_run(Job *j, Change *c, struct storaged_error *err);
 
-/* --- reconcile.c */
+/* --- reconcile.c: finishing a change after success, a failure or a crash */
 /* Frees the layers that were replaced, and the spare space of the snapshot `image`. A failure is only logged. */
 void reconcile_space(Job *j, Change *c, const char *image);
 /*

@@ -219,7 +219,7 @@ int reconcile_change(Job *j, Change *c, struct storaged_error *err)
         return reconcile_finish(j, c, err);
 }
 
-/* --- recovery in the background */
+/* --- recovering interrupted changes in the background */
 
 static int recover_change(Job *j, void *change, struct storaged_error *err)
 {

@@ -145,7 +145,7 @@ int rollback_run(Job *j, Change *c, struct storaged_error *err)
         return 0;
 }
 
-/* --- after a crash */
+/* --- finishing the rollbacks that a crash has interrupted */
 
 typedef VEC(VolumeMoveState) RollbackStates;
 

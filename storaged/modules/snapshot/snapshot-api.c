@@ -39,7 +39,7 @@ static void start(Request *r, enum snapshot_action action, const char *guest, co
         snapshot_start(r->core, &request, request_on_reply, r);
 }
 
-/* --- snapshots of one volume */
+/* --- handling snapshot requests for one volume */
 
 /* Returns the request's volume id, which the caller frees. Returns NULL for an invalid name, which the core reports. */
 static char *make_volid(Request *r)
@@ -80,7 +80,7 @@ void volume_handle_live(Request *r)
                 volume_handle_without_guest(r);
 }
 
-/* --- snapshots of a whole guest */
+/* --- handling snapshot requests for a whole guest */
 
 static Privileges get_privilege(const Request *r)
 {

@@ -59,7 +59,7 @@ static void command_begin(Core *core, const SnapshotRequest *r, JobSpec spec, re
         job_begin(core, &spec, fn, userdata);
 }
 
-/* --- the guest and its disks */
+/* --- finding and checking the guest, and choosing its disks */
 
 static int find_guest(Job *j, Command *c, struct storaged_error *err)
 {
@@ -207,7 +207,7 @@ static int choose_disks(Job *j, Command *c, struct storaged_error *err)
         return check_other_guests(j, c, err);
 }
 
-/* --- the guest's existing snapshots */
+/* --- reading the guest's existing snapshots */
 
 static void add_row(Command *c, const char *volid, json_object *snapshot)
 {
@@ -265,7 +265,7 @@ static int check_name(const Command *c, struct storaged_error *err)
         return 0;
 }
 
-/* --- the actions */
+/* --- taking, removing and rolling back to snapshots */
 
 static int call_disk(Job *j, Command *c, size_t i, enum volume_op op, struct storaged_error *err)
 {
@@ -471,7 +471,7 @@ void snapshot_start(Core *c, const SnapshotRequest *request, reply_fn fn, void *
                 command_begin(c, request, spec, fn, userdata);
 }
 
-/* --- queries that change nothing */
+/* --- finding a guest's node, and whether a guest runs on a volume */
 
 /* Returns true if libvirt can give the running guest a new size of the volume. */
 static bool can_resize_in_libvirt(const Guest *g, const char *volid)

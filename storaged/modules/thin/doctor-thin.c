@@ -11,7 +11,10 @@
 #include "modules/proxmox/thin-nodes.h"
 #include "wire/volname.h"
 
-/* Of two nodes, the survivor has no majority, so it would fence nobody. */
+/*
+ * Returns advice on how to enable fencing. A two-node cluster first needs a third vote, because a lone survivor has no
+ * majority and would fence nobody.
+ */
 static const char *advise_on_fencing(const Core *c, const FencingState *fencing_state)
 {
         if (pve_is_host(c))

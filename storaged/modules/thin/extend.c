@@ -143,7 +143,10 @@ typedef struct Extension {
         uint64_t bytes; /* the wanted size; after each node's extension, the size that it has reached */
 } Extension;
 
-/* The plugin's parameter that says how much of the free space a guest may take. A node of 0.4.0 lacks "early". */
+/*
+ * Returns the name of the plugin parameter that says how much of the free space a guest may take. "early" is used only
+ * locally, because a node with release 0.4.0 does not know it.
+ */
 static const char *get_purpose(const ThinCall *call, bool is_local)
 {
         if (call->is_for_merge)

@@ -24,7 +24,7 @@ int job_thin_act(Job *j, const ThinCall *call, const JobAction *a, ClusterLock *
                  struct storaged_error *err);
 /* Waits until the storage's LUNs answer. Call this before taking the storage's lock. */
 int job_thin_await(Job *j, const ThinCall *call, struct storaged_error *err);
-/* An action that only reads. `volname` may be NULL. */
+/* Runs a read-only action of the plugin. call->volname may be NULL. */
 int job_thin_ask(Job *j, const ThinCall *call, const char *action, json_object **ret, struct storaged_error *err);
 /* Extends the volume. *ret is the new size of this node's device, which for a guest may be less than `bytes`. */
 int job_thin_extend(Job *j, const ThinCall *call, uint64_t bytes, uint64_t *ret, struct storaged_error *err);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One process listens to libvirt, and one to all QEMUs that have a monitor for our events. A call to them returns with
- * the first event, or after some seconds. Events only save time: one that is lost is made up for by watch.c.
+ * Listens for the guests' write threshold events. One helper process listens to libvirt, and another to all QEMUs that
+ * have a monitor for our events. A call to a helper returns with the first event, or after a few seconds. Events only
+ * speed up the reaction: the polling in watch.c covers any lost event.
  */
 #include <sys/param.h>
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Guests are asked one after another, by one process. Another lane opens only when questions are overdue, so a guest
- * that hangs delays the others little, and many busy guests need few processes.
+ * Asks guests how far they have written to their thin disks. A lane is a job with one helper process, which polls
+ * guests one after another. Another lane is started only when polls are overdue. So a hung guest hardly delays the
+ * others, and many busy guests need few processes.
  */
 #include <inttypes.h>
 #include <sys/param.h>
@@ -42,7 +43,7 @@ void thin_poll_guest(ThinGuest *g, uint64_t usec)
         g->due_usec = g->due_usec > 0 ? MIN(g->due_usec, usec) : usec;
 }
 
-/* --- who has the disks */
+/* --- finding the guests that have thin disks open */
 
 /* Finds or adds the guest of a process. Returns NULL if memory is short. */
 static ThinGuest *note_guest(ThinWatch *w, json_object *row)
@@ -141,7 +142,7 @@ void thin_search_guests(Core *c)
                                                            now_usec() - thin_module_state(c)->watch->searched_usec));
 }
 
-/* --- asking one guest */
+/* --- polling one guest, and acting on its answer */
 
 /* Returns the question for a guest: {DEVICE: {"threshold", and the counters so far}}. */
 static json_object *make_question(const ThinWatch *w, const ThinGuest *g)
@@ -306,7 +307,7 @@ static void ask(Job *j, QmpHold *lane, ThinGuest *g)
         g->is_being_asked = false;
 }
 
-/* --- the lanes */
+/* --- scheduling the polls on lanes, each of which has one helper process */
 
 static ThinGuest *next_guest(const ThinWatch *w, enum guest_agent agent)
 {

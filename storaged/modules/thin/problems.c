@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What keeps the thin disks of this node from growing. */
+/* Reports the problems that keep this node's thin disks from growing. */
 #include <inttypes.h>
 #include <sys/param.h>
 #include <sys/stat.h>

@@ -9,26 +9,33 @@
 #define RATE_MEMORY_USEC (60 * USEC_PER_SEC)
 #define DELAY_MAX_USEC (10 * USEC_PER_SEC) /* anything longer is an outage, for which no margin is enough */
 
-/* Without QEMU's answer, each write since the last measurement may have been to new clusters. */
+/*
+ * Estimates the bytes that the image uses. If QEMU does not answer, each write since the last measurement is assumed to
+ * have allocated new clusters.
+ */
 static uint64_t get_used(const ThinFill *f)
 {
         return f->above + (f->is_blind ? MAX(f->end, MIN(f->end + f->written, f->size)) : f->end);
 }
 
-/* The room that the guest may fill before an extension has ended. */
+/* Returns the bytes that the guest may fill during the time that an extension takes. */
 static uint64_t get_urgent_margin(const ThinFill *f, const ThinPace *p)
 {
         uint64_t meanwhile = f->rate * ((p->delay_usec + THIN_POLL_USEC) / USEC_PER_MSEC) / 1000;
-        /* A burst into a nearly empty image says little about what follows. */
+        /*
+         * Limit the estimate by the image's size, because a burst of writes to a nearly empty image does not predict
+         * later writes.
+         */
         uint64_t by_rate = 2 * MIN(meanwhile, f->end + f->written) + MIN(IN_FLIGHT, p->step / 4);
 
         return MAX(p->step / 2, MIN(by_rate, get_used(f) / 4 + p->step));
 }
 
 /*
- * Returns the room for ten minutes. An extension only adds what the bound leaves beyond that room, and each one costs
- * a segment. So the room comes close to the bound only if that gives a steadily growing image its full ten minutes:
- * the extensions then get larger by half each time. Any other disk stays an eighth of its data further away.
+ * Returns the free space to keep for ten minutes of writes. The device's size has an upper bound. An extension adds
+ * only the space between this headroom and that bound, and costs an LVM segment. So the headroom comes close to the
+ * bound only if that gives a steadily growing image its full ten minutes; each extension is then half as large again as
+ * the last. For any other disk, the headroom is smaller by an eighth of the disk's data.
  */
 static uint64_t get_headroom(const ThinFill *f, const ThinPace *p)
 {
@@ -78,8 +85,8 @@ uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p)
 }
 
 /*
- * The volume keeps a quarter of its image's size, or the disk of a guest that trims all the time would grow by single
- * steps.
+ * The volume keeps a quarter of its image's size as spare space. Otherwise the disk of a guest that trims all the time
+ * would grow by single steps.
  */
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end)
 {

@@ -13,7 +13,8 @@
 /* How a storage's thin disks grow on this node. */
 typedef struct ThinPace {
         uint64_t step;       /* the property thin-step, in bytes */
-        uint64_t delay_usec; /* the time from a disk's need to its larger device, including the wait for other disks */
+        /* The time from when a disk needs space until its device is extended, including the wait for other disks. */
+        uint64_t delay_usec;
         uint64_t extent;     /* the unit of a volume's size */
 } ThinPace;
 
@@ -32,7 +33,7 @@ typedef struct ThinFill {
         uint64_t rate;              /* the recent peak of the writes, in bytes a second */
         uint64_t written, n_writes; /* the bytes and writes since QEMU or the kernel's trace was last asked */
         ThinTrend trend;
-        bool is_exact;       /* QEMU has written at `end`, so no earlier guest has got further */
+        bool is_exact;       /* QEMU has written at `end`, so no earlier run of a guest has written beyond it */
         bool is_blind;       /* QEMU does not answer, or does not report this device */
         bool is_space_short; /* the group has no space for growth that is not urgent */
 } ThinFill;
@@ -49,8 +50,9 @@ bool thin_is_urgent(const ThinFill *f, const ThinPace *p);
 /* Returns the size to extend the device to now, or 0 if it has enough free space. */
 uint64_t thin_get_wanted(const ThinFill *f, const ThinPace *p);
 /*
- * Returns the offset behind which a volume keeps only two steps, or 0 if the volume stays as it is. Only a volume that
- * takes more than 1.5 times its image plus two steps is cut. The cut is never below f->highest, which no trim lowers.
+ * Returns the offset at which to shrink a volume, which keeps only two growth steps after that offset. Returns 0 if the
+ * volume should not shrink. Only a volume larger than 1.5 times its image plus two steps is shrunk. The offset is never
+ * below f->highest, which a trim does not lower.
  */
 uint64_t thin_get_cut(const ThinFill *f, const ThinPace *p, uint64_t image_end);
 /* Estimates the time until the guest would be paused. */

@@ -23,7 +23,7 @@
 #define RETRY_USEC USEC_PER_SEC
 #define REST_FACTOR 4 /* early growth takes at most a fifth of the time, so that other changes get the group's lock */
 
-/* --- which disks there are */
+/* --- listing the storage's active thin disks */
 
 static int insert_disk(ThinWatch *w, uint64_t device)
 {
@@ -116,7 +116,7 @@ static void list_disks(Job *j, ThinStorage *s)
                 s->worker = worker_free(s->worker);
 }
 
-/* --- one disk; `was` is a copy */
+/* --- measuring and extending one disk. The parameter `was` is a copy of the disk's state. */
 
 bool thin_disk_is_for_guest(const ThinDisk *d)
 {
@@ -268,7 +268,7 @@ static const ThinDisk *confirm_need(Job *j, const ThinDisk *wanting)
         return d && d->wanted_usec > 0 ? d : NULL;
 }
 
-/* --- the order */
+/* --- choosing which disk to extend or measure next */
 
 static bool is_more_urgent(const ThinDisk *a, const ThinDisk *b)
 {

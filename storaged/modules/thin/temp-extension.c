@@ -82,7 +82,10 @@ static int save(TempExtension *l, const Guest *paused)
         return job_record_write(l->job, &temp_extension_record_kind, l->volid, record, NULL, l->err);
 }
 
-/* -ESTALE: another node has the volume now. -EAGAIN: somebody is working on it. */
+/*
+ * Checks the volume's lease. Returns -ESTALE if another node holds the volume now, and -EAGAIN if another operation on
+ * it is in progress.
+ */
 static int check_lease(TempExtension *l)
 {
         const char *here = job_get_core(l->job)->node;
@@ -129,7 +132,7 @@ static int act(TempExtension *l, const char *name, const char *key, const char *
         return r;
 }
 
-/* --- under a running guest */
+/* --- shrinking a volume while its guest runs */
 
 static bool is_libvirt(const TempExtension *l)
 {
@@ -340,7 +343,10 @@ static int extend(TempExtension *l, json_object **ret)
         return r < 0 || l->is_short == was_short ? r : save(l, NULL);
 }
 
-/* Whether the copy may go on, although no process stands for it: in pvedaemon, or into a guest that is arriving. */
+/*
+ * Returns true if a copy to the volume may still be running although it has no process of its own: a copy inside
+ * pvedaemon, or into an incoming guest.
+ */
 static bool is_being_filled(const TempExtension *l)
 {
         return l->guest ? str_eq(l->guest->state, "inmigrate") : l->is_of_daemon && !volume_is_free(l->records);
@@ -398,7 +404,7 @@ static int collect_all(Job *j, void *data, struct storaged_error *err)
         return result;
 }
 
-/* --- surplus space after a trim */
+/* --- returning the surplus space of a disk that its guest has trimmed */
 
 typedef struct Surplus {
         char *volid;
@@ -621,7 +627,7 @@ const BackgroundTask temp_extension_background_task = {
         .failure = "can't return the unused room of a thin disk",
 };
 
-/* --- requests */
+/* --- handling the requests that begin and end a temporary extension */
 
 static int describe(const TempExtension *l, json_object *answer, json_object **ret)
 {

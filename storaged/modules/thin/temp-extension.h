@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * Space that a thin disk has only for a while: for a job of Proxmox VE, which fails at the end of the device instead of
- * waiting, or for data that its guest has trimmed since.
+ * Manages space that a thin disk needs only temporarily. A disk is extended for a Proxmox VE job, because such a job
+ * fails at the end of the device instead of waiting. A disk is reduced after that job, and after its guest has trimmed
+ * data.
  */
 #include "core/job/background-task.h"
 #include "modules/thin/rules.h"

@@ -21,9 +21,11 @@
 #define PAGE 4096
 #define FIRST_DELAY_USEC USEC_PER_SEC        /* assumed until an extension was measured */
 #define BUSY_USEC (10 * USEC_PER_SEC)        /* polling is fast for this long after a disk was written to */
-#define SLOW_SPACING_USEC (2 * USEC_PER_SEC) /* between questions to a guest that sends events, or fails */
+/* the interval between polls of a guest that sends events, or whose polls fail */
+#define SLOW_SPACING_USEC (2 * USEC_PER_SEC)
 #define OVERLAY_POLL_USEC (4 * USEC_PER_SEC)
-#define TRIM_SPACING_USEC USEC_PER_SEC /* times the number of disks, which bounds the cost of looking for trims */
+/* Multiplied by the number of disks, this spaces out the checks for trims, which bounds their cost. */
+#define TRIM_SPACING_USEC USEC_PER_SEC
 #define OVERFLOW_SPACING_USEC (10 * USEC_PER_SEC)
 #define LATE_ANSWER_USEC (2 * USEC_PER_SEC)
 
@@ -56,11 +58,14 @@ bool thin_note_failure(char **failure, const struct storaged_error *err)
         return is_new;
 }
 
-/* --- the kernel's counters */
+/* --- reading the kernel's I/O counters */
 
 enum { STAT_READS, STAT_WRITES = 4, STAT_SECTORS_WRITTEN = 6, STAT_MAX };
 
-/* The device sees cached writes too late. Each page that the process has written may be a new cluster of this disk. */
+/*
+ * Counts the writes to a disk that uses the page cache, which reach the device too late. Each page that the guest's
+ * process has written may be a new cluster of this disk.
+ */
 static void count_cached(ThinWatch *w, ThinDisk *d, uint64_t now)
 {
         uint64_t n_pages = guest_process_get_written((pid_t) d->guest->process.pid) / PAGE;
@@ -149,7 +154,7 @@ static int count_all(Core *c, uint64_t now, struct storaged_error *err)
         return 0;
 }
 
-/* --- what is due */
+/* --- deciding which polls, extensions and reductions are due */
 
 /*
  * Whether to read the kernel's trace of writes, because QEMU does not say how far it has written. The image itself
@@ -165,8 +170,8 @@ static bool needs_trace(const ThinDisk *d, uint64_t now)
 }
 
 /*
- * No counter shows a trim if the array ignores discards, so the image is read again. Its end also lags behind writes
- * that are not flushed, so it counts only if it has fallen.
+ * Schedules the return of a disk's surplus space. No counter shows a trim if the array ignores discards, so the image
+ * is measured again. The measured end lags behind unflushed writes, so it is used only if it has decreased.
  */
 static void plan_reduction(Core *c, ThinDisk *d, uint64_t now)
 {
@@ -274,7 +279,7 @@ static int tick(Job *j, void *data, struct storaged_error *err)
         return r;
 }
 
-/* --- which storages to watch */
+/* --- choosing the storages to watch */
 
 /*
  * Whether /dev has active qcow2 volumes of the storage. The property `thin` does not decide, as disks stay thin without

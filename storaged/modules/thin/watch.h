@@ -33,7 +33,7 @@ typedef struct ThinStorage {
 } ThinStorage;
 
 typedef struct ThinGuest {
-        Guest process;                  /* without its disk references */
+        Guest process;                  /* the guest's process, without its disk references */
         char *events;                   /* the socket of a monitor that is ours alone; or NULL */
         uint64_t due_usec;              /* when to ask the guest; 0 if no question is due */
         uint64_t asked_usec;            /* when the last question began */
@@ -41,7 +41,11 @@ typedef struct ThinGuest {
         uint64_t written, counted_usec; /* the process's written bytes at the last question; when they were last read */
         bool has_disks, is_being_asked, is_heard;
         bool is_arriving;
-        bool is_admitted; /* the guest ran before storaged could refuse it, or was refused once */
+        /*
+         * The guest is not paused for unsafe disks: it ran before storaged could refuse it, or was already refused
+         * once.
+         */
+        bool is_admitted;
         bool has_grown;   /* one of the guest's disks has grown since the last question */
         char *failure;    /* why the guest did not answer; or NULL */
         bool is_stalled;  /* paused by an I/O error, although its drives have free space */
@@ -69,7 +73,7 @@ typedef struct ThinDisk {
         bool is_written; /* the guest writes to the disk, or may do so at any time */
         bool is_drive;   /* the guest has reported the disk as a drive, unlike the target of a mirror */
         bool is_cached;  /* its guest writes through the page cache */
-        bool is_raw;     /* its guest has the image itself as a disk, header and all */
+        bool is_raw;     /* the guest uses the image as a raw disk, including the qcow2 header */
         bool is_policy_known, never_pauses; /* see DiskRef.never_pauses */
         bool is_behind;                     /* the device is suspended, or shorter than its volume */
         char *failure;                      /* why the disk could not grow; or NULL */
@@ -91,7 +95,7 @@ typedef struct ThinWatch {
         unsigned n_changes; /* the number of changes that workers are making */
 } ThinWatch;
 
-/* --- watch.c */
+/* --- watch.c: tracking the disks and scheduling work */
 ThinDisk *thin_find_disk(const ThinWatch *w, uint64_t device);
 /* Computes fill.limit again, after a change of the limits or of the image's end. */
 void thin_update_limit(ThinDisk *d);
@@ -102,15 +106,15 @@ static inline bool thin_disk_is_unsafe(const ThinDisk *d)
 }
 /* Replaces *failure with the error's text, or clears it if `err` is NULL. Returns whether the failure is new. */
 bool thin_note_failure(char **failure, const struct storaged_error *err);
-/* Something has changed: start whatever is due. */
+/* Starts all work that is due. Call this after the watcher's state has changed. */
 void thin_plan(Core *c);
 
-/* --- serve.c */
+/* --- serve.c: listing and extending the thin disks of a storage */
 void thin_serve(Core *c, ThinStorage *s);
 /* Whether a guest would wait for the disk's growth, which may then take the group's reserve. */
 bool thin_disk_is_for_guest(const ThinDisk *d);
 
-/* --- poll.c */
+/* --- poll.c: finding guests, and asking how far they have written */
 enum guest_agent thin_guest_get_agent(const ThinGuest *g);
 void thin_guest_free(ThinGuest *g);
 /* Schedules a question to the guest for that time, unless one is due earlier. */
@@ -119,5 +123,5 @@ void thin_poll(Core *c);
 /* Finds out which guests have the disks open. */
 void thin_search_guests(Core *c);
 
-/* --- listen.c */
+/* --- listen.c: receiving the guests' write threshold events */
 void thin_listen(Core *c);

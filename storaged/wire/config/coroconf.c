@@ -172,7 +172,7 @@ uint64_t coroconf_scan_version(const char *text, size_t len)
         return 0;
 }
 
-/* --- writing */
+/* --- formatting the configuration as text */
 
 static const char *sort_key(json_object *o)
 {
@@ -225,7 +225,7 @@ char *coroconf_format(json_object *conf)
         return strbuf_take(&b);
 }
 
-/* --- parts */
+/* --- accessing the nodes, links and values of a configuration */
 
 size_t coroconf_count_nodes(json_object *conf)
 {

@@ -158,7 +158,7 @@ static const char *check_datacenter(const char *key, const char *value)
 /* Proxmox VE reads indented lines, too. */
 const OptionsFormat datacenter_format = { .allows_indent = true, .check = check_datacenter };
 
-/* --- writing */
+/* --- validating options and writing them to the file */
 
 static bool is_migration(const char *value)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * One table of keys serves both the files and the commands that change them. In a file, a mistake costs its line, or
- * its section if that makes no sense or is unsafe without the line. In a command it is an error.
+ * One table of keys serves both the files and the commands that change them. In a file, an invalid line is ignored; its
+ * whole section is ignored if the section is meaningless or unsafe without that line. In a command, an invalid value is
+ * an error.
  */
 #include "wire/config/ha-config.h"
 
@@ -103,7 +104,7 @@ int ha_shutdown_policy_parse(const char *text, enum ha_shutdown_policy *ret)
         return 0;
 }
 
-/* --- values: each returns 0, -EINVAL or -ENOMEM */
+/* --- parsing the value of each key. Each parser returns 0, -EINVAL or -ENOMEM. */
 
 static int read_state(HaSection *s, const char *value)
 {
@@ -272,7 +273,10 @@ static int read_resources(HaSection *s, const char *value)
                 AUTO(freep) char *id = NULL;
                 const char *container = str_skip(words.items[i], "ct:");
 
-                /* A container of Proxmox VE is merely an unknown resource: the rule still holds for the others. */
+                /*
+                 * Accept a Proxmox VE container as an unknown resource, so that the rule still applies to its other
+                 * resources.
+                 */
                 if (container && is_resource_name(container)) {
                         TRY(strlist_adds(&s->resources, words.items[i]));
                 } else {
@@ -283,7 +287,7 @@ static int read_resources(HaSection *s, const char *value)
         return words.n == 0 || has_duplicate(&s->resources) ? -EINVAL : 0;
 }
 
-/* --- sections */
+/* --- parsing and validating one section */
 
 /*
  * The consequence of a mistake in a file. A resource with any mistake is left alone: a misspelt `stopped` would start
@@ -444,7 +448,7 @@ int ha_section_check(enum ha_file file, const Section *s, struct storaged_error 
         return r == -ENOMEM ? error_oom(err) : r;
 }
 
-/* --- files */
+/* --- parsing a whole file, and looking up its sections */
 
 static int compare_lines(const void *a, const void *b)
 {

@@ -68,7 +68,7 @@ void section_edit_deinit(SectionEdit *e)
         textfile_deinit(&e->text);
 }
 
-/* --- edits */
+/* --- recording edits to lines and sections */
 
 void section_edit_drop(SectionEdit *e, unsigned line)
 {
@@ -125,7 +125,7 @@ void section_edit_remove(SectionEdit *e, const Section *s)
         }
 }
 
-/* --- the result */
+/* --- applying the edits to produce the new text */
 
 typedef struct Output {
         StrBuf text;

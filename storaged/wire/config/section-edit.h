@@ -39,13 +39,13 @@ void section_edit_deinit(SectionEdit *e);
 /* Appends the edited file to `ret`. 0 or -ENOMEM. */
 int section_edit_finish(const SectionEdit *e, StrBuf *ret);
 
-/* --- lines */
+/* --- dropping and inserting single lines */
 
 void section_edit_drop(SectionEdit *e, unsigned line);
 /* Returns a buffer for whole lines, ending in LF, to insert after `line`. They stay if `line` is dropped. */
 StrBuf *section_edit_after(SectionEdit *e, unsigned line);
 
-/* --- sections, borrowed from e->file */
+/* --- editing whole sections. Each Section must come from e->file. */
 
 /* Drops the section's lines with this key. */
 void section_edit_unset(SectionEdit *e, const Section *s, const char *key);

@@ -8,7 +8,8 @@
 #include "base/str.h"
 
 #define LAYER_LINKS "/dev/storaged/layers"
-#define LAYER_PARKING "/var/lib/libvirt/images/storaged-" /* the empty overlays on which a guest gets its links */
+/* The path prefix of the empty overlays that a guest uses temporarily while it switches to the links. */
+#define LAYER_PARKING "/var/lib/libvirt/images/storaged-"
 #define LAYER_DETOUR "/."                                 /* a prefix that gives a path another spelling */
 
 /* Returns whether the path is a link or a parking overlay, which a guest has only during a snapshot or merge. */

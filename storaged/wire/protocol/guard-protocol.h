@@ -12,7 +12,7 @@
 #define GUARD_STATE GUARD_DIRECTORY "/state.json"
 #define GUARD_QUORUM_CHECK GUARD_DIRECTORY "/pulse" /* the file with HaGuard.quorum_check_usec */
 #define GUARD_NOTE "disks-%s.json"                  /* the note of a domain, by UUID, in GUARD_DIRECTORY */
-/* the suffix after a note's name which says that the note's sender has not been seen to end */
+/* This suffix on a note's file name means that the guard that sent the note is not known to have ended. */
 #define GUARD_CURRENT ".current"
 #define GUARD_STATE_SIZE_MAX (16u << 20)
 
@@ -28,7 +28,10 @@ typedef struct GuardGuest {
         uint64_t held_usec; /* since when the guest is frozen to wait for its note's delivery, or 0 */
 } GuardGuest;
 
-/* A note, by which a guard tells all guards where a domain writes whenever that changes. Each keeps the last note. */
+/*
+ * A note is the message by which a guard tells all guards which disks a domain writes to, whenever those disks change.
+ * Each guard keeps the last note.
+ */
 typedef struct GuardNote {
         DomainDisks domain;
         uint64_t status_ns; /* the time of the status file that the note was read from, or 0 without a note */
@@ -47,7 +50,7 @@ typedef struct GuardState {
 enum guard_op {
         GUARD_OP_NONE,
         GUARD_OP_PING,
-        GUARD_OP_ARM, /* may carry the open watchdog */
+        GUARD_OP_ARM, /* this request may pass the watchdog's open file descriptor */
         GUARD_OP_RETIRE,
         GUARD_OP_SET_FENCEABLE,
         GUARD_OP_RESUME,

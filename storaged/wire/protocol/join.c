@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Tokens and keys as text. */
+/* Converts join tokens and Corosync keys to and from text. */
 #include "wire/protocol/join.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which of two daemons beside a quorum device may write alone. */
+/* Tests which of two clusterfs daemons in a cluster with a quorum device may write without the other. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -28,7 +28,7 @@
 #include "wire/json.h"
 
 enum play_cut {
-        PLAY_WHOLE,   /* nobody interferes */
+        PLAY_WHOLE,   /* the job runs without interruption */
         PLAY_STOPPED, /* the job's task is stopped */
         PLAY_END,     /* storaged ends */
 };
@@ -50,7 +50,7 @@ typedef struct Play {
 
 static Play *play; /* the state of the current test */
 
-/* --- the job is cut off */
+/* --- interrupting the job at a chosen wait */
 
 static void play_cut_off(void)
 {
@@ -85,7 +85,7 @@ static const CoreEvents play_events = { .job_waited = play_waited,
                                         .config_changed = play_ignore,
                                         .members_changed = play_ignore };
 
-/* --- answers */
+/* --- recording calls and delivering fake answers */
 
 typedef struct Played {
         sd_event_source *turn;
@@ -174,7 +174,7 @@ static inline __attribute__((format(printf, 1, 2))) json_object *play_json(const
         return o;
 }
 
-/* --- a job from its beginning to its end */
+/* --- setting up a core and running a job to its end */
 
 static void play_on_end(void *userdata, const Reply *reply, const struct storaged_error *err)
 {
@@ -264,7 +264,7 @@ static int play_setup(void **state)
         return 0;
 }
 
-/* Writes storage.cfg. It may define storages of the type 'san', which has all that jobs care for. */
+/* Writes storage.cfg. The text may define storages of the fake type 'san', which has every feature that jobs need. */
 static inline void play_storages(Core *c, const char *text)
 {
         static const char san[] = "{\"abi\":1,\"name\":\"san\",\"probed\":true,\"naming\":\"file\",\"sharing\":"

@@ -160,7 +160,7 @@ static bool wakes(BackgroundEvent e)
         return settle() > before;
 }
 
-/* --- waking */
+/* --- tests of what wakes a background task */
 
 static void only_its_own_events_wake_it(void **state)
 {
@@ -285,7 +285,7 @@ static void a_delay_and_a_period(void **state)
         assert_string_equal(play->calls.data, "try n1\ntry n1\n");
 }
 
-/* --- failures */
+/* --- tests of retries after a failure */
 
 static void check_pauses_grow(int result)
 {
@@ -402,7 +402,7 @@ static void a_reason_is_logged_once_while_it_lasts(void **state)
         assert_string_equal(seen.log.data, "can't try it: a\ncan't try it: b\ncan't try it: b\n");
 }
 
-/* --- one background task for each object */
+/* --- tests of background tasks with one instance for each object */
 
 static void free_data(void *data)
 {
@@ -434,7 +434,7 @@ static void each_object_is_repeated_until_it_is_done(void **state)
         assert_int_equal(seen.n_freed, 3);
 }
 
-/* --- shutdown */
+/* --- tests that no task runs during shutdown or in a passive core */
 
 static void nothing_runs_once_storaged_ends(void **state)
 {

@@ -109,7 +109,7 @@ static void unchanged(Core *c)
         assert_file("priv/storage/new.key.secret", NULL);
 }
 
-/* --- add */
+/* --- tests of adding a storage */
 
 #define STEPS_OF_ADD "check_config\nactivate\npreflight new\n"
 
@@ -181,7 +181,7 @@ static void add_existing(void **state)
         unchanged(&play->core);
 }
 
-/* --- set */
+/* --- tests of changing a storage */
 
 static void set_key(void)
 {
@@ -236,7 +236,7 @@ static void changed_by_others(void **state)
         unchanged(&play->core);
 }
 
-/* --- remove */
+/* --- tests of removing a storage */
 
 static void removed(Core *c)
 {
@@ -254,7 +254,7 @@ static void remove_old(void **state)
         removed(&play->core);
 }
 
-/* --- storaged ends */
+/* --- tests of a shutdown of storaged in the middle of an edit */
 
 static void check_add(Core *c)
 {

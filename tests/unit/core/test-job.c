@@ -139,7 +139,7 @@ static void cleaned(int *scope)
         seen.n_cleaned++;
 }
 
-/* --- jobs */
+/* --- the job functions that the tests run */
 
 static int run_long(Job *j, void *data, json_object **ret, struct storaged_error *err)
 {
@@ -198,7 +198,7 @@ static int note_undone(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* Undoes with two waits, of which only the first is possible when storaged ends. */
+/* An undo function that waits twice. During a shutdown of storaged, only the first wait is possible. */
 static int undo(Job *j, void *data, struct storaged_error *err)
 {
         struct storaged_error why = STORAGED_ERROR_INIT;
@@ -251,7 +251,7 @@ static int run_in_thread(Job *j, void *data, json_object **ret, struct storaged_
         return job_in_io_thread(j, wait_in_thread, data, err);
 }
 
-/* --- tests */
+/* --- tests of running, queueing and stopping jobs */
 
 static void two_at_a_time(void **state)
 {
@@ -542,7 +542,7 @@ static void out_of_memory(void **state)
         assert_true(n_failed >= 8); /* the job, its stack, the lock, two more stacks, three waits */
 }
 
-/* --- tools/gdb-fibers.py */
+/* --- testing that tools/gdb-fibers.py shows the waiting jobs */
 
 static void run_gdb(const char *const *argv, const char *what)
 {
@@ -603,7 +603,7 @@ int main(void)
                 cmocka_unit_test_setup_teardown(too_many, setup, teardown),
                 cmocka_unit_test_setup_teardown(out_of_memory, setup, teardown),
                 cmocka_unit_test_setup_teardown(gdb_shows_waiting_jobs, setup, teardown),
-                /* last: the I/O timeout stays set */
+                /* This test must run last, because it leaves the I/O timeout set. */
                 cmocka_unit_test_setup_teardown(work_in_a_thread, setup, teardown),
         };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Migration of a guest's disks and its recovery, with the hand-over of each volume played. */
+/* Tests the migration of a guest's disks and its recovery. The handover of each volume is faked. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@
 static MigrateCall call;
 static const char *renewed;                           /* the volume that already had a ticket */
 static const char *tickets[4];                        /* the volumes whose tickets the recovery finds */
-static const char *waits;                             /* the volume whose ticket asks nothing of this node */
+static const char *waits;                             /* the volume whose ticket needs no action from this node */
 static enum { LOOK_WELL, LOOK_FAILS, LOOK_NEWS } how; /* what happens when the recovery reads the tickets */
 
 /* --- fakes for the functions that a migration calls */
@@ -61,7 +61,7 @@ static int read_nothing(Core *c, void *data, struct storaged_error *err)
         return 0;
 }
 
-/* A ticket without a lease has to be dropped, by any node. */
+/* Fakes reading a volume's lease. Any node has to drop a ticket that has no lease. */
 int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err);
 int __wrap_job_read_lease(Job *j, const char *volid, VolumeRecords **ret, struct storaged_error *err)
 {
@@ -82,7 +82,7 @@ int __wrap_job_recall_lease(Job *j, const char *volid, VolumeRecords **ret, stru
         return __wrap_job_read_lease(j, volid, ret, err);
 }
 
-/* --- a migration */
+/* --- tests of preparing and committing a migration */
 
 static void prepare(Core *c)
 {
@@ -188,7 +188,7 @@ static void cut_off_at_every_wait(void **state)
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_end), 7);
 }
 
-/* --- the recovery */
+/* --- tests of the recovery of leftover tickets */
 
 /* Runs the recovery until it waits for its timer, and compares its calls. */
 static void recover(const char *calls)
@@ -239,7 +239,7 @@ static void one_failure_keeps_nobody_waiting(void **state)
         recover(RECOVER("0") RECOVER("1"));
 }
 
-/* A ticket that changes while the recovery runs is seen by the next one, at once. */
+/* If a ticket changes while the recovery runs, the recovery runs again at once and sees the change. */
 static void news_while_it_runs(void **state)
 {
         (void) state;

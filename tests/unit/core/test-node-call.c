@@ -283,7 +283,7 @@ static void task_that_succeeds_despite_a_stop_counts(void **state)
         assert_int_equal(code, 0);
 }
 
-/* --- this node */
+/* --- tests of calls that a node makes to itself */
 
 static void on_cancel(void *t)
 {
@@ -306,7 +306,10 @@ static int run_stop(Job *j, void *data, json_object **ret, struct storaged_error
         return job_task_status(j, &task, &status, err);
 }
 
-/* The user has no rights, and does not even exist: the request that started a job is what gets checked. */
+/*
+ * The call succeeds although its user has no rights and does not even exist, because rights are checked only for the
+ * request that started the job.
+ */
 static void this_node_answers_by_its_route_without_a_check(void **state)
 {
         struct storaged_error err = STORAGED_ERROR_INIT;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Jobs that only ask the nodes: a trial, what remains of a storage, the summary of LUNs. */
+/* Tests the jobs that only query nodes: probing a storage, finding its leftovers, and summarizing LUNs. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Records on a real directory, the rules of their table, and the manual's copy of it. */
+/* Tests records in a real directory, the rules for the table of record kinds, and the manual's copy of that table. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -159,7 +159,9 @@ static void each_kind_is_told_from_all_others(void **state)
                 assert_true((kind->join == JOIN_REPLACED) == (kind->place == RECORD_IN_CLUSTER));
                 if (!strchr(kind->path, '*'))
                         continue;
-                /* A kind is dropped with its whole directory. */
+                /*
+                 * Compare the directories of all kinds, because removing a kind's records removes its whole directory.
+                 */
                 assert_int_equal(record_directory(&paths, kind, &dir), 0);
                 RECORD_KIND_EACH (other) {
                         AUTO(freep) char *other_dir = NULL;

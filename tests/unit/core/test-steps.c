@@ -109,7 +109,7 @@ static int walk_from(int (*walk)(Job *, StepRun *, struct storaged_error *), con
         return r;
 }
 
-/* --- what is expected: the lines of the calls, and the step of each */
+/* --- building the list of expected calls, with the step that makes each call */
 
 typedef struct Script {
         StrList lines;
@@ -170,7 +170,7 @@ static void assert_played(const Script *s, size_t n_lines)
         assert_string_equal(play->calls.data, text.data);
 }
 
-/* --- the walks */
+/* --- running each procedure with a failure or a crash at every call */
 
 static void check_undo(const Step *failed)
 {
@@ -253,7 +253,7 @@ static void names_are_unique_and_stay(void **state)
         }
 }
 
-/* --- the hooks */
+/* --- testing the order in which a procedure's hooks are called */
 
 static int call(Job *j, StepRun *r, job_part fn, struct storaged_error *err)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the core learns of a storage from its type's traits, and of one whose type declares none. */
+/* Tests what the core derives from the traits of a storage's type, and what it assumes for a type without traits. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

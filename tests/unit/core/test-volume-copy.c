@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Copies of volumes between storages, here and to another node, with workers and the other node played. */
+/* Tests copying volumes between storages, locally and to another node. The workers and the other node are faked. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,7 +24,7 @@ static const char *end;   /* the final status of the other node's task, unless i
 static int export_fails;  /* the error code with which the export fails */
 static unsigned n_status; /* how often the task's status was requested */
 
-/* --- what the copy calls */
+/* --- fakes for the functions that a copy calls */
 
 void __real_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);
 void __wrap_volume_call(Core *c, const VolumeCall *call, reply_fn fn, void *userdata);
@@ -50,7 +50,7 @@ static enum job_stop note_stop(void *data, bool is_end)
         return is_end ? JOB_STOP_LEAVE : JOB_STOP_FOLLOW;
 }
 
-/* The importer asks for its storage's lock, and never gives it back. */
+/* Fakes a worker. The importing worker requests its storage's lock, and never releases it. */
 int __wrap_job_worker(Job *j, const Type *type, const StorageConfig *s, const StorageCall *call, json_object **ret,
                       struct storaged_error *err);
 int __wrap_job_worker(Job *j, const Type *type, const StorageConfig *s, const StorageCall *call, json_object **ret,
@@ -113,7 +113,7 @@ int __wrap_stream_send(Core *c, const char *to, const char *token, int fd, struc
         return 0;
 }
 
-/* --- a copy */
+/* --- tests of copies on one node */
 
 static void prepare(Core *c)
 {
@@ -283,7 +283,7 @@ static void cut_off_here(void **state)
         assert_int_equal(play_cuts(PLAY_END, prepare, begin, check_cut_here), 7);
 }
 
-/* --- to another node */
+/* --- tests of copies to another node */
 
 #define POST                                                                      \
         "n2 POST /storage/own/import bwlimit=0&volume=100%2Fvm-100-disk-0.qcow2&" \

@@ -27,7 +27,7 @@ static inline void assert_contains(const char *text, const char *part)
                 fail_msg("'%s' is not in '%s'", part, text ? text : "");
 }
 
-/* --- requests */
+/* --- faking the requests to both nodes */
 
 typedef struct PlayedCall {
         link_fn link;          /* the callback for a request to n2 */
@@ -112,7 +112,7 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         return 0;
 }
 
-/* There are no guests. */
+/* Fakes an inventory without guests. */
 int __wrap_job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 int __wrap_job_inventory(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
 {
@@ -152,7 +152,7 @@ void __wrap_luns_query(Core *c, unsigned flags, reply_fn fn, void *userdata)
         nodes_request(1, "luns", fn, userdata);
 }
 
-/* --- the cluster */
+/* --- faking the cluster's membership, and running jobs on that cluster */
 
 static Member nodes_members[] = { { .name = "n2", .is_online = true },
                                   { .name = "n1", .is_online = true, .is_local = true } };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The decisions of fencing. */
+/* Tests the rules that make fencing decisions. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

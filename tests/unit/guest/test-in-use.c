@@ -110,7 +110,7 @@ static void verdicts(void **state)
                 { "scsi0: st:100/other.raw", ATTACHED, "......." },
                 { "scsi0: " VOLID, STOPPED, "...wssX" },
                 { "scsi0: " VOLID, ATTACHED, "XXXXXsX" },
-                { "scsi0: " VOLID, RUNNING, "...wsXX" }, /* unplugged */
+                { "scsi0: " VOLID, RUNNING, "...wsXX" }, /* the disk was unplugged from the running guest */
                 { "scsi0: " VOLID, UNASKED, "XXXXXXX" },
                 { "rootfs: " VOLID, CONTAINER, "XXXXXXX" },
                 { "ide2: " VOLID ",media=cdrom", ATTACHED, ".XXXXsX" },

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Resuming a guest that Proxmox VE saves. Only its own QEMU has these states, so the monitor is a stand-in. */
+/*
+ * Tests resuming a guest whose memory Proxmox VE is saving. Only Proxmox VE's QEMU has these states, so the monitor is
+ * faked.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

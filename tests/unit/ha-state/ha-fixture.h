@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* A cluster at rest for the decisions of high availability: nodes n00, n01, …, on which all resources run in turn. */
+/*
+ * A stable cluster for testing HA's decisions. The resources are assigned round-robin to the nodes n00, n01 and so on.
+ */
 #include "base/macro.h"
 #include "modules/ha-state/rules/decide.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Changes of the files below ha/. */
+/* Tests edits of the HA configuration files below ha/. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

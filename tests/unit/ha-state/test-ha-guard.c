@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The rules of the guard and of the gate. */
+/* Tests the rules of the HA guard, and of the gate that decides whether a guest may start. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

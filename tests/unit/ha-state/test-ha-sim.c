@@ -29,7 +29,10 @@ static void no_seed_breaks_an_invariant(void **state)
                 sum.resets += r.resets;
                 sum.kills += r.kills;
         }
-        /* A simulator in which nothing happens would pass, too. */
+        /*
+         * Check that the runs had enough failovers, moves and resets, because a simulator in which nothing happens
+         * would pass, too.
+         */
         assert_true(sum.failovers > SEEDS / 2 && sum.moves > SEEDS && sum.resets > SEEDS / 10 && sum.kills > SEEDS);
 }
 

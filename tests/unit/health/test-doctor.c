@@ -28,7 +28,7 @@ static const char *refuses; /* a storage that takes no calls */
  */
 static const char *answers[6];
 
-/* --- fakes */
+/* --- fakes for the functions that the doctor calls */
 
 int __wrap_job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err);
 int __wrap_job_inventory_here(Job *j, const InventoryQuery *q, Inventory *ret, struct storaged_error *err)
@@ -54,7 +54,7 @@ const Member *__wrap_membership_find(const Membership *m, const char *name)
         return str_eq(name, "n2") ? &members[1] : NULL;
 }
 
-/* The played members have no addresses, so no port is tried. */
+/* The fake members have no addresses, so the doctor tests no port. */
 unsigned __wrap_links_get_port(const Links *l);
 unsigned __wrap_links_get_port(const Links *l)
 {
@@ -156,7 +156,7 @@ int __wrap_links_pass_on(Links *l, const LinkCall *call, link_fn fn, void *userd
         return 0;
 }
 
-/* --- a node and its cluster directory */
+/* --- setting up a node and its cluster directory, and running the doctor */
 
 static void prepare(Core *c)
 {
@@ -232,7 +232,7 @@ static void expect(const char *expected)
         assert_string_equal(lines.data, expected);
 }
 
-/* --- tests */
+/* --- tests of the doctor's findings */
 
 static void healthy_node(void **state)
 {

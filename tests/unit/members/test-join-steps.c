@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The order of the steps of a join and of their undo, with real files. Services and the cluster are played. */
+/* Tests the order of a join's steps and of their undo, with real files. The services and the cluster are faked. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

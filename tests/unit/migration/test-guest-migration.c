@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The decisions of a guest's migration. */
+/* Tests the rules that make the decisions in a guest's migration. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The name of a moved disk. */
+/* Tests how the name of a moved disk is chosen. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -127,7 +127,7 @@ int __wrap_move_remove_journal(Job *j, Move *m, struct storaged_error *err)
         return r;
 }
 
-/* The node has crashed, with its guests. */
+/* Fakes a call to a guest that is gone, because its node has crashed. */
 int __wrap_job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args,
                            json_object **ret, struct storaged_error *err);
 int __wrap_job_guest_agent(Job *j, const Guest *guest, QmpHold *hold, const char *op, json_object *args,
@@ -160,7 +160,10 @@ static int settle(Job *j, void *data, json_object **ret, struct storaged_error *
         return move_reconcile(j, move, err);
 }
 
-/* Returns a copy that was cut off in this state. `more` are members of its disk. */
+/*
+ * Returns a move of a stopped volume that a crash has interrupted in `state`. `more` has additional JSON members for
+ * its disk.
+ */
 static Move *crash(const char *state, enum guest_names config, const char *more)
 {
         AUTO_JSON *journal = play_json("{'id':'1','method':'copy','state':'%s',%s'disks':[{'id':'100','storage':'bb',"

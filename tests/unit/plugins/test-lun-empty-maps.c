@@ -62,7 +62,7 @@ static int progress(void *handle, uint64_t done, uint64_t total)
         return 0;
 }
 
-/* --- tests */
+/* --- tests of removing empty maps */
 
 /* Removes the empty maps, and returns the inventory afterwards. */
 static json_object *run(const char *const *map, int multipathd, json_object *reply)
@@ -91,7 +91,7 @@ static void only_an_unused_empty_map_is_removed(void **state)
                 { { OPEN, CLOSED }, 0, 3, 1, 0, 0 },
                 { { OPEN }, 0, 3, 0, 1, 1 },
                 { { CLOSED }, -EBUSY, 3, 2, 1, 1 },
-                /* nothing to wait for */
+                /* In these cases, the removal has no reason to wait. */
                 { { CLOSED }, -ECONNREFUSED, 1, 1, 1, 1 },
                 { { MAP("3600a", "\"n_open\":1,\"holders\":[\"vg-lv\"]") }, 0, 1, 0, 1, 1 },
                 { { MAP("3600a", "\"n_open\":1,\"mounts\":[\"/srv\"]") }, 0, 1, 0, 1, 1 },

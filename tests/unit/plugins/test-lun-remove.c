@@ -131,7 +131,7 @@ static int progress(void *handle, uint64_t done, uint64_t total)
         return 0;
 }
 
-/* --- tests */
+/* --- tests of deleting a LUN's paths */
 
 #define LUN(more)                                                                                           \
         "{\"luns\":[{\"wwid\":\"3600a\",\"n_active\":2,\"paths\":[{\"dev\":\"sdy\",\"hctl\":\"91:0:0:1\"}," \

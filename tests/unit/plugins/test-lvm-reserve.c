@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a volume group keeps of its extents and its metadata area for thin disks. */
+/* Tests how many extents and how much metadata space a volume group reserves for thin disks. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

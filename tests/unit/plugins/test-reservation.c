@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A node is fenced between reading the keys and registering. No real LUN can be held at that point. */
+/*
+ * Tests a node that is fenced between reading a LUN's keys and registering its own. The LUN is faked, because a real
+ * one can't be paused at that point.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

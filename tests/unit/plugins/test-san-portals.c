@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which portals a storage wants, when it tries them, and what it says about them. */
+/* Tests which portals a storage should connect to, when it tries them, and how it reports their state. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

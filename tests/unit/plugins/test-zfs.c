@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The decisions of the ZFS types. */
+/* Tests the decision logic of the ZFS storage types. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

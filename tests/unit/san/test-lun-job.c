@@ -37,7 +37,7 @@ static const char *broken; /* the rule that the job has broken */
 #define RULE(x) (broken = broken || (x) ? broken : #x)
 #define N2_IS_DOWN (!nodes_members[0].is_online)
 
-/* --- the nodes */
+/* --- simulating the two nodes' answers */
 
 static char *perform(unsigned n, const char *request)
 {
@@ -137,7 +137,7 @@ int __wrap_job_sleep(Job *j, uint64_t usec, struct storaged_error *err)
         return __real_job_sleep(j, 1, err);
 }
 
-/* --- running a job */
+/* --- running a job on the simulated cluster */
 
 /* A cluster with a new LUN, which is mapped to both nodes. */
 static void new_cluster(void)
@@ -224,7 +224,7 @@ static void assert_untouched(void)
                 assert_true(nodes[i].has_map && nodes[i].has_disks && !nodes[i].is_blocked);
 }
 
-/* --- removal */
+/* --- tests of removing a LUN */
 
 #define N1(action) "n1 " action " wwid=" WWID "\n"
 #define BOTH(action) "n2 " action " wwid=" WWID "\n" N1(action)
@@ -481,7 +481,7 @@ static void remove_resumed_by_storaged(void **state)
         assert_null(broken);
 }
 
-/* --- resize */
+/* --- tests of resizing a LUN */
 
 #define IN_VG ",\"vg\":\"vg1\",\"storages\":[\"ibm\"]"
 #define RESIZE_MAP "lun-resize-map size=2048"
@@ -527,7 +527,7 @@ static void resize_refused(void **state)
         assert_int_equal(nodes[1].map_size, 1024);
 }
 
-/* --- scan */
+/* --- tests of scanning for LUNs */
 
 static void scan_all_or_one(void **state)
 {
@@ -558,7 +558,8 @@ static void resize_and_scan_with_a_fault_at_each_point(void **state)
                                 nodes[1].extra = nodes[2].extra = IN_VG;
                                 (void) run(jobs[i]);
                                 is_over = !was_harmed();
-                                if (str_eq(play->text, "OK")) /* stopped in its last step, or not harmed */
+                                /* the job was stopped in its last step, or no fault has hit it */
+                                if (str_eq(play->text, "OK"))
                                         assert_true((is_over || harm <= END) && (i == 1 || pv_size == 2048));
                                 else
                                         assert_contains(play->text, harm <= END ? "received interrupt" : "played");

@@ -134,7 +134,7 @@ static void warnings(void **state)
 
 static unsigned n_changed;
 
-/* The file is as before, or changed and checked. */
+/* Checks that the file is either unchanged, or was both changed and validated. */
 static void check_ended(Core *c)
 {
         AUTO(freep) char *path = NULL, *text = NULL;

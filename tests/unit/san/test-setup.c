@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The setup of a LUN: wherever it ends it can be resumed, and undoing it removes only what it has created. */
+/* Tests that the setup of a LUN can be resumed from any point, and that its undo removes only what it has created. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

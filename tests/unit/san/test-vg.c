@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Work on volume groups: which node is asked for what in which order, under which locks, and what a fault leaves. */
+/*
+ * Tests operations on volume groups: the order of the requests to the nodes, the locks held, and the state after a
+ * fault.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -268,7 +271,10 @@ static void faults_at_each_step(void **state)
                 assert_true(n >= 5);
                 n_ended = 0;
                 assert_int_equal(nodes_cuts(PLAY_END, begin, check_ended), n);
-                /* The last cut is after the last step, and the optional step has two more. */
+                /*
+                 * Some interruptions come too late to fail the job: one after the last step, and two more in the
+                 * optional step.
+                 */
                 assert_int_equal(n_ended, n - (strstr(whole, FOLLOW) ? 3 : 1));
                 nodes_refuse_each(whole, begin, check_refused);
         }
@@ -325,7 +331,7 @@ static void no_host_ids_without_the_lock(void **state)
         assert_false(has_changed());
 }
 
-/* --- what all nodes know of a group */
+/* --- tests of querying all nodes about a volume group */
 
 static void begin_query(Core *c)
 {

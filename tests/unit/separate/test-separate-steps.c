@@ -49,7 +49,7 @@ PLAYED(__wrap_job_isolate_clean_cluster(ISOLATION), "tree")
 
 static const char *reserved[4], *unmapped[4]; /* lists of storage ids */
 
-/* Finds that the node has lost the LUNs of `unmapped`. */
+/* Fakes a verification which finds that the node has lost the LUNs of the storages in `unmapped`. */
 int __wrap_verify_all(STEP);
 int __wrap_verify_all(STEP)
 {
@@ -89,7 +89,7 @@ int __wrap_plan_separation(Job *j, const SeparateRequest *request, SeparatePlan 
         return 0;
 }
 
-/* The node's copy of the journal. */
+/* Fakes the requests to the leaving node, which keeps a copy of the journal. */
 int __wrap_ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
                     struct storaged_error *err);
 int __wrap_ask_work(Job *j, const char *node, enum separate_work work, json_object *args, json_object **ret,
@@ -263,7 +263,10 @@ static void begin_leave(Core *c)
         separate_leave(c, play_on_end, NULL);
 }
 
-/* Puts the journal in its place, as that of our only node, and runs a command. Returns its steps and how it ended. */
+/*
+ * Installs a stored journal for the test's only node, and runs the command `which`. Returns the steps that ran, and the
+ * command's result.
+ */
 static const char *replay(json_object *line, enum separate_phase which)
 {
         static char text[2 * STORAGED_ERROR_TEXT];

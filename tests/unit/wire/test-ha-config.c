@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The files below ha/, and the option of datacenter.cfg. */
+/* Tests parsing the HA files below ha/, and the option `ha` of datacenter.cfg. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Structs as JSON: what is read comes out again, and what is invalid is named. */
+/* Tests that a struct survives a round trip through JSON, and that errors name the invalid member. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

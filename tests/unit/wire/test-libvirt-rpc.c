@@ -31,8 +31,8 @@ static void only_the_calls_of_this_migration_pass(void **state)
         assert_true(passes(KEEPALIVE, 1, 2, ""));
         assert_true(passes(REMOTE, 303, 0, "<uuid>42</uuid>"));
         assert_false(passes(REMOTE, 303, 0, "<uuid>421</uuid>"));
-        assert_false(passes(REMOTE, 28, 0, "")); /* resume */
-        assert_false(passes(REMOTE, 1, 4, ""));  /* with descriptors */
+        assert_false(passes(REMOTE, 28, 0, "")); /* a call that resumes a guest */
+        assert_false(passes(REMOTE, 1, 4, ""));  /* a call that passes file descriptors */
         assert_false(passes(QEMU, 1, 0, ""));    /* a command of the monitor */
 }
 

@@ -12,7 +12,7 @@
 static void every_spelling_is_one_lun(void **state)
 {
         static const char *const table[][2] = {
-                /* as an array shows them */
+                /* WWIDs as a storage array shows them. */
                 { "600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
                 { "600A098000000000000000000000ABCD", "3600a098000000000000000000000abcd" },
                 { "0x600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
@@ -28,7 +28,7 @@ static void every_spelling_is_one_lun(void **state)
                 { "00173800abcd0123", "200173800abcd0123" },
                 { "eui.00173800ABCD012300000001", "200173800abcd012300000001" },
                 { "D1B2C3D4E5F607186C9CE900A1B2C3D4", "2d1b2c3d4e5f607186c9ce900a1b2c3d4" },
-                /* /dev/disk/by-id */
+                /* WWIDs as they appear in /dev/disk/by-id. */
                 { "dm-name-3600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
                 { "/dev/disk/by-id/dm-name-3600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
                 { "scsi-3600a098000000000000000000000abcd", "3600a098000000000000000000000abcd" },
@@ -40,7 +40,7 @@ static void every_spelling_is_one_lun(void **state)
                 { "0XYRATEX_F5404E_lun-1", "0XYRATEX_F5404E_lun-1" },
                 { "scsi-1LIO-ORG_disk:uuid", "1LIO-ORG_disk:uuid" },
                 { "ata-ST2000DM001-1CH1_S1E0ABCD", "ST2000DM001-1CH1_S1E0ABCD" },
-                /* multipath */
+                /* WWIDs as multipath spells them. */
                 { "3600A098000000000000000000000ABCD", "3600a098000000000000000000000abcd" },
                 { "(3600a098000000000000000000000abcd)", "3600a098000000000000000000000abcd" },
                 { "/3600a098000000000000000000000abcd/", "3600a098000000000000000000000abcd" },

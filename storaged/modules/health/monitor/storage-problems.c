@@ -135,7 +135,10 @@ static void add_inspected(Problems *list, const StorageConfig *s, const WatchedS
         }
 }
 
-/* What the plugin says in the status is current. Its other checks are as old as the last inspection. */
+/*
+ * Adds the problems that the plugin's health checks report. The plugin's report in the storage's status is current,
+ * while its other checks date from the last inspection.
+ */
 static void check_health(Problems *list, const StorageConfig *s, const WatchedStorage *w)
 {
         const StorageStatus *status = storage_get_status(list->core, s);
@@ -172,7 +175,10 @@ static void check_holders(Problems *list, const StorageConfig *s)
                                         "to run its guests elsewhere: `pvesm fence %s`, then `pvesm activate %s "
                                         "--force` on their new node",
                                         h->node, command_name_argument(only, "VOLUME"));
-                if (list->use == PROBLEMS_EXAMINED) /* other users may not see each volume */
+                /*
+                 * Name a volume only in this kind of list, because other users may lack the right to see every volume.
+                 */
+                if (list->use == PROBLEMS_EXAMINED)
                         problem_add(list, &p, "node '%s' is away and holds %u volume(s), including '%s'", h->node,
                                     h->n_volumes, h->volume);
                 else
@@ -212,7 +218,10 @@ static void check_failure(Problems *list, const StorageConfig *s, const char *ca
         problem_add(list, &p, "%s: %s", storage_state_to_string(status->state), reason);
 }
 
-/* A type without a plugin is no fault: Proxmox VE may serve it. */
+/*
+ * Returns true if storaged serves the storage. A storage type without a plugin is not a problem, because Proxmox VE may
+ * serve that type.
+ */
 static bool is_served(const Core *c, const StorageConfig *s)
 {
         return s->type && s->type->has_plugin && storage_config_is_enabled_on(s, c->node);

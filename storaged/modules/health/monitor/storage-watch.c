@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Compares definitions and statuses with the previous ones, and publishes the differences. */
+/* Compares each storage's definition and status with their previous values, and publishes the differences. */
 #include "modules/health/monitor/storage-watch.h"
 
 #include "base/clock.h"
@@ -20,7 +20,10 @@
 #include "wire/json-rows.h"
 
 #define TOUCH_DELAY_USEC (100 * USEC_PER_MSEC)
-/* The usage of a busy storage differs at every probe: changes below a thousandth of its size wait this long. */
+/*
+ * A change in usage below a thousandth of the storage's size is published only after this delay, because the usage of a
+ * busy storage differs at every probe.
+ */
 #define SMALL_CHANGE_USEC (30 * USEC_PER_SEC)
 
 WatchedStorage *storage_watch_find(const Monitor *m, const char *id)
@@ -88,7 +91,7 @@ void storage_watch_announce(Monitor *m, const char *id)
                 publish_status(m, s);
 }
 
-/* --- the LUNs of each storage */
+/* --- assigning LUNs to the storages that use them */
 
 static json_object *describe_lun(const Monitor *m, json_object *lun)
 {
@@ -215,7 +218,7 @@ json_object *storage_watch_get_luns(const Core *c, const char *id)
         return w ? w->luns : NULL;
 }
 
-/* --- definitions and statuses */
+/* --- detecting changes in the definitions and statuses of storages */
 
 static uint64_t definition_of(const StorageConfig *s)
 {
@@ -302,7 +305,8 @@ void storage_watch_take_status(Monitor *m, const char *id)
         if (now->state == STORAGE_ACTIVE)
                 history_record(m, w, now->total_bytes, now->used_bytes, now->latency_usec);
         state = fingerprint_add(FINGERPRINT_INIT + now->state, now->reason);
-        if (state != w->state) /* Ceph names its health checks in the reason */
+        /* Inspect again when the state or its reason changes, because Ceph names its health checks in the reason. */
+        if (state != w->state)
                 w->inspected_usec = 0;
         if (state != w->state && (w->state == 0 || w->locks_guests_out))
                 w->asked_usec = 0;

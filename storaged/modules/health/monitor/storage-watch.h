@@ -24,7 +24,10 @@ typedef struct WatchedStorage {
 
         uint64_t inspected_usec; /* 0: an inspection is due */
         char *health;            /* JSON array of the checks that warn or fail; NULL: unknown */
-        uint64_t asked_usec;     /* the last inspection, even if volumes have changed since; 0: one is due */
+        /*
+         * The time of the last inspection, or 0 if an inspection is due. A change of volumes does not reset this time.
+         */
+        uint64_t asked_usec;
         bool locks_guests_out;   /* a health check says that guests can't write their disks */
         unsigned n_warnings, n_errors;
         bool are_volumes_known;

@@ -35,7 +35,10 @@ static void start_deinit(Start *s)
         inventory_deinit(&s->defined);
 }
 
-/* --- after a mistake in storage.cfg, or a change of `nodes` */
+/*
+ * --- conflicts with leases on storages that are no longer shared here, after a mistake in storage.cfg or a change of
+ * the option `nodes`
+ */
 
 typedef struct Stray {
         StrList storages;
@@ -135,12 +138,12 @@ static int check_stray(Job *j, const DiskRef *disk, struct storaged_error *err)
         return 0;
 }
 
-/* --- by the definitions that other nodes have published */
+/* --- conflicts with the guest definitions that other nodes have published */
 
 /* Two files that are the same drive of one guest, in our definition and in that of another node. */
 typedef struct Versions {
         const char *ours, *theirs;
-        bool is_ours_above;  /* ours is an overlay of theirs */
+        bool is_ours_above;  /* our file is an overlay of the other node's file */
         bool is_theirs_last; /* the other definition has changed last, which decides for a device, as it has no mtime */
 } Versions;
 
@@ -172,8 +175,9 @@ static bool has_layer(const Guest *g, const DiskRef *layer)
 }
 
 /*
- * An external snapshot, and later its commit or pull, change the definition only on the node where they run. The file
- * that the guest has left stays, so an older definition still finds it.
+ * Refuses a disk whose file is outdated according to another node's definition of the guest. An external snapshot, and
+ * its later commit or pull, change the definition only on the node where they run. The file that the guest has left
+ * still exists, so an older definition could start on it.
  */
 static int check_outdated(Job *j, const Guest *g, const DiskRef *disk, const Guest *other, struct storaged_error *err)
 {
@@ -213,7 +217,7 @@ static int check_disks(Job *j, const Start *s, struct storaged_error *err)
         return 0;
 }
 
-/* --- by what runs on other nodes */
+/* --- conflicts with the guests that run on other nodes */
 
 /*
  * Whether the other guest uses the volume exclusively. A process does not show <shareable/>, so its definition decides,

@@ -4,7 +4,7 @@
 #include "modules/guest/inventory.h"
 
 /*
- * Fails with -EBUSY and names the other guest if there is a conflict. What can't be found out causes no refusal, since
- * the guest may have nothing to do with storaged.
+ * Fails with -EBUSY and names the other guest if there is a conflict. A check that can't be completed does not refuse
+ * the start, because the guest may not use storaged at all.
  */
 int job_conflicts_check(Job *j, const Guest *g, bool is_arriving, struct storaged_error *err);

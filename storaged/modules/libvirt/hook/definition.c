@@ -44,7 +44,10 @@ static bool is_qcow2_volume(Job *j, const DiskRef *n)
                volume_info(job_get_core(j), n->volid, &info, &ignored) >= 0;
 }
 
-/* --- layers. libvirt believes <backingStore>, so an outdated one would hide the data of snapshots from the guest. */
+/*
+ * --- checking the backing chains in a definition. libvirt trusts <backingStore>, so an outdated element would hide the
+ * data of snapshots from the guest.
+ */
 
 /* Returns the next layer below `above` that the definition lists, or NULL. */
 static const DiskRef *get_layer_below(const Guest *g, const DiskRef *above)
@@ -62,7 +65,10 @@ static const char *get_file_name(const DiskRef *n)
         return volid_get_file_name(name ?: "");
 }
 
-/* `chain` has the volume, and then its snapshots. 1 if the definition lists other layers below it, else 0. */
+/*
+ * Returns 1 if the layers that the definition lists below `image` differ from `chain`, else 0. `chain` holds the
+ * volume, followed by its snapshots.
+ */
 static int compare_layers(Job *j, const Definition *d, const DiskRef *image, json_object *chain,
                           struct storaged_error *err)
 {
@@ -85,7 +91,8 @@ static int compare_layers(Job *j, const Definition *d, const DiskRef *image, jso
         if (below || !is_closed)
                 return 0;
         TRY(ask(j, VOLUME_STAT, image->volid, &row, err));
-        return strstr(json_get_string(row, "parent") ?: "", "base-") != NULL; /* a clone without its template */
+        /* the definition omits a clone's template */
+        return strstr(json_get_string(row, "parent") ?: "", "base-") != NULL;
 }
 
 /*
@@ -119,7 +126,7 @@ static int has_outdated_layers(Job *j, const Definition *d, const DiskRef *disk,
         return 0;
 }
 
-/* --- reading */
+/* --- parsing the definition and resolving its disks */
 
 /*
  * Has the agent parse the event's XML. `flatten` lists the disks whose layers are dropped; it is borrowed, and may be
@@ -169,8 +176,8 @@ static const DiskRef *find_unresolved(const Guest *g)
 }
 
 /*
- * Waits for a storage that does not answer, since an unrecognized disk would get no lease. QEMU would have to wait for
- * that storage anyway.
+ * Reads the definition, and waits for any storage that does not answer, because an unrecognized disk would get no
+ * lease. QEMU would have to wait for that storage anyway.
  */
 int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err)
 {
@@ -185,7 +192,11 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
                 late = find_unresolved(&ret->guest);
                 if (!late || (r < 0 && r != -ETIMEDOUT))
                         return r;
-                if (e->operation > HOOK_PREPARE) /* what is known gets or loses its lease; the rest follows later */
+                /*
+                 * Later events don't wait: the recognized disks get or lose their leases now, and the other disks
+                 * later.
+                 */
+                if (e->operation > HOOK_PREPARE)
                         return 0;
                 if (now_usec() > end_usec)
                         return error_set(err, -ETIMEDOUT, "the storage of disk %s does not answer: see `pvesm status`",
@@ -196,7 +207,7 @@ int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct stor
         }
 }
 
-/* --- checks */
+/* --- checking the definitions of thin and qcow2 disks before a start */
 
 static bool is_qcow2_device(Job *j, const DiskRef *disk)
 {

@@ -14,7 +14,10 @@ typedef struct Definition {
 } Definition;
 
 void definition_deinit(Definition *d);
-/* Replaces *ret. For HOOK_RESTORE, layers that snapshots have outdated are dropped: libvirt then reads the headers. */
+/*
+ * Reads the event's guest definition, and replaces *ret with it. For HOOK_RESTORE, backing layers that snapshots have
+ * made outdated are dropped from the definition, so that libvirt reads the image headers instead.
+ */
 int job_definition_read(Job *j, const HookEvent *e, Definition *ret, struct storaged_error *err);
 /* Checks the definition before a start. */
 int job_definition_check(Job *j, const Definition *d, struct storaged_error *err);

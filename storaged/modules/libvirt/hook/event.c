@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* These notes need only the node's own disk, so they are made at once, whatever the cluster does. */
+/*
+ * Records the events of libvirt's hook. The records need only the node's own disk, so they are written at once,
+ * whatever the state of the cluster.
+ */
 #include "modules/libvirt/hook/event.h"
 
 #include "base/alloc.h"
@@ -52,7 +55,10 @@ static int change_note(Saved *s, const HookEvent *e)
                 TRY(saved_note_start(s, &e->fingerprint, e->was_booted));
                 return 1;
         }
-        /* A restore that libvirt has rejected leaves this set, and the migration would count as that restore. */
+        /*
+         * Clear `is_restored`, which stays set after libvirt has rejected a restore. The migration would otherwise be
+         * mistaken for that restore.
+         */
         if (e->operation == HOOK_MIGRATE && s->is_restored) {
                 s->is_restored = false;
                 return 1;

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
-/* An event of a libvirt guest, as its hook reports it, and the notes that it leaves on this node. */
+/* An event of a libvirt guest as libvirt's hook reports it, and the functions that record the event on this node. */
 #include "core/job/background-task.h"
 #include "modules/guest/domain/outdated.h"
 #include "modules/guest/domain/saved.h"
 
 enum hook_operation {
-        HOOK_MIGRATE, /* on the target, before anything else */
+        HOOK_MIGRATE, /* the first event on the target node of a migration */
         HOOK_RESTORE, /* saved memory is restored; HOOK_PREPARE follows */
         HOOK_PREPARE,
         HOOK_STARTED,
@@ -27,7 +27,8 @@ typedef struct HookEvent {
         bool was_booted; /* HOOK_STARTED: neither restored nor migrated */
         bool has_managed_save;
         StrList fingerprint; /* the time and hash of the managed save */
-        char *stored_disks;  /* HOOK_PREPARE that the hook itself has refused: the disks in the definition's file */
+        /* The disks in the guest's definition file. Set for a HOOK_PREPARE that the hook itself has refused. */
+        char *stored_disks;
 } HookEvent;
 
 /* Describes the start that the event announces. The result borrows from the event. */
@@ -46,7 +47,10 @@ static inline bool hook_error_may_pass(int code)
 void hook_event_deinit(HookEvent *e);
 /* Fills a zeroed event. */
 int hook_event_from_json(json_object *o, HookEvent *ret, struct storaged_error *err);
-/* Notes the events that the hook has kept while storaged did not answer, and then this one. Each counts once. */
+/*
+ * Records the events that the hook has queued while storaged did not answer, and then the event `e`. Each event is
+ * applied only once.
+ */
 int hook_event_note(Core *c, const HookEvent *e, struct storaged_error *err);
-/* Notes the kept events at the start, before anything relies on the notes. */
+/* Records the hook's queued events when storaged starts, before anything relies on the records. */
 extern const BackgroundTask hook_events_background_task;

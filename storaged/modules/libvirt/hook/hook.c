@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest's disks are held by the node that it runs on. Only `prepare` and `restore` can refuse anything; the other
- * events do what they can for each volume. The tickets of `pvesm guest migrate` are left to modules/migration.
+ * Handles libvirt's hook events so that the node on which a guest runs holds the leases of its disks. Only the events
+ * `prepare` and `restore` can be refused; the other events handle each volume on a best-effort basis. modules/migration
+ * handles the tickets of `pvesm guest migrate`.
  */
 #include "modules/libvirt/hook/hook.h"
 
@@ -56,7 +57,7 @@ typedef struct Hook {
         Definition definition;
         GuestVolumes volumes; /* the volumes that are activated and released with the guest */
         Saved saved;
-        Migration migration; /* zeroed unless `pvesm guest migrate` has the guest */
+        Migration migration; /* zeroed unless `pvesm guest migrate` is migrating the guest */
         json_object *warnings;
 } Hook;
 
@@ -78,7 +79,7 @@ static int warn(Hook *h, const char *text, struct storaged_error *err)
         return json_push_unique(h->warnings, text) < 0 ? error_oom(err) : 0;
 }
 
-/* --- one volume. Its records are NULL if the guest only reads it. */
+/* --- operations on one volume of the guest. `records` is NULL if the guest only reads the volume. */
 
 typedef int volume_fn(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *records, struct storaged_error *err);
 
@@ -146,7 +147,9 @@ static int ask_for_ticket(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
                 call.form[0].value = NULL;
                 r = job_node_call(j, &call, NULL, err);
         }
-        /* A ticket that was prepared by hand is enough. */
+        /*
+         * Ignore the failure if a ticket to this node already exists, because the administrator may have prepared it.
+         */
         return r < 0 && volume_is_migrating(records) && str_eq(records->ticket.target, h->core->node) ? 0 : r;
 }
 
@@ -155,7 +158,10 @@ static int decide_ticket(Job *j, const GuestVolume *v, enum migrate_op op, struc
         return job_migrate_volume(j, &(MigrateCall) { .op = op, .volume = v->volid }, err);
 }
 
-/* A guest that only reads the volume, or whose start was refused, leaves another guest's saved memory valid. */
+/*
+ * Returns true if this node keeps the volume's lease for another guest's saved memory. That memory stays valid if the
+ * event's guest only reads the volume, or if its start was refused.
+ */
 static bool is_kept_for_another(Job *j, const Hook *h, const GuestVolume *v)
 {
         struct storaged_error ignored = STORAGED_ERROR_INIT;
@@ -178,7 +184,10 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
                 return 0;
         if (!has_ticket && is_kept_for_another(j, h, v))
                 return 0;
-        /* Older releases of libvirt give no reason. A source whose guest is gone has handed it over. */
+        /*
+         * Commit the ticket if the guest has migrated. Older releases of libvirt give no reason ("-"); a guest that has
+         * ended on the source is then assumed to have migrated.
+         */
         if (place == HELD_LEAVING || place == HELD_ARRIVING)
                 return decide_ticket(j, v,
                                      str_eq(reason, "migrated") || (str_eq(reason, "-") && place == HELD_LEAVING)
@@ -191,7 +200,7 @@ static int release(Job *j, Hook *h, const GuestVolume *v, const VolumeRecords *r
         r = call_volume(j, VOLUME_DEACTIVATE, v, err);
         if (r != -EBUSY || !has_ticket)
                 return r;
-        /* The guest has ended before the target came. */
+        /* Abort the ticket, because the guest has ended before the target node joined the migration. */
         TRY(decide_ticket(j, v, MIGRATE_ABORT, err));
         return call_volume(j, VOLUME_DEACTIVATE, v, err);
 }
@@ -219,7 +228,7 @@ static int ask_to_release(Job *j, Hook *h, const GuestVolume *v, const VolumeRec
         return job_node_call(j, &call, NULL, err);
 }
 
-/* --- all volumes of the guest */
+/* --- applying an operation to all volumes of the guest */
 
 static int with_records(Job *j, Hook *h, volume_fn *fn, const GuestVolume *v, struct storaged_error *err)
 {
@@ -255,7 +264,7 @@ static int try_all(Job *j, Hook *h, volume_fn *fn, struct storaged_error *err)
         return r;
 }
 
-/* --- the events */
+/* --- the handlers of the hook's events */
 
 /* Records whether the guest is being restored. A failure is ignored, since a full disk must not keep the guest down. */
 static void note_restore(Hook *h, bool is_restored)
@@ -490,7 +499,10 @@ static void add_if_shared_disk(Job *j, Hook *h, const DiskRef *n)
                 VEC_APPEND(&h->volumes, ((GuestVolume) { .volid = xstrdup(n->volid), .lease = DISK_REF_LEASE_TAKE }));
 }
 
-/* A volume that other guests may share counts only if this node has its lease. */
+/*
+ * Lists the volumes that are activated and released with the guest. A volume that other guests may share is included
+ * only if this node has its lease.
+ */
 static int list_volumes(Job *j, Hook *h, struct storaged_error *err)
 {
         AUTO(guest_volumes_deinit) GuestVolumes all = { 0 };
@@ -544,8 +556,8 @@ static int handle(Job *j, Hook *h, struct storaged_error *err)
 }
 
 /*
- * Queues a start that has lacked only quorum, and says so in its refusal. HA repeats its own starts. libvirt shows a
- * start's flags only once QEMU runs, so they can't be kept.
+ * Queues a start that was refused only for lack of quorum, and mentions the queueing in `refusal`. HA retries its own
+ * starts. The start's flags can't be preserved, because libvirt shows them only once QEMU runs.
  */
 static void queue_start(const Hook *h, struct storaged_error *refusal)
 {

@@ -3,5 +3,8 @@
 /* The events of libvirt's guests. Nothing here may call libvirt, which is waiting for its hook. */
 #include "core/core.h"
 
-/* `event` is JSON text (event.h). Replies {"xml"?: the definition that libvirt has to use instead, "warnings"}. */
+/*
+ * Handles one event of libvirt's hook. `event` is JSON text (event.h). Replies {"xml"?: the definition that libvirt has
+ * to use instead, "warnings"}.
+ */
 void hook_call(Core *c, const char *event, reply_fn fn, void *userdata);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A file from `virsh save` can be restored on any node, but only the node that saved it has a note. That is the holder
- * of the disks, as long as the memory is valid. A node that does not answer refuses nothing: its leases still do.
+ * Checks a guest's saved memory before a restore. A file from `virsh save` can be restored on any node, but only the
+ * node that saved it has a record of it. That node holds the leases of the disks as long as the memory is valid. If a
+ * node does not answer, this check passes, but that node's leases still block the restore.
  */
 #include "modules/libvirt/hook/memory.h"
 

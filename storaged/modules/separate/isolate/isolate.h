@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #pragma once
 /*
- * The steps that make a member a node of its own, in the order in which they are called. Each is idempotent and keeps
- * what its undo needs. `node` is the one that leaves.
+ * The steps that turn a cluster member into a standalone node, in the order in which they are called. Each step is
+ * idempotent, and saves what its undo needs. `node` is the node that leaves.
  */
 #include "core/job/steps.h"
 
-/* --- on a node that stays */
+/* --- steps that a remaining node runs before the node leaves */
 
 /*
  * Checks that there is quorum, that all nodes are online with one version of corosync.conf, and that no renewal of keys
@@ -22,7 +22,7 @@ int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err);
 /* Gives the node its previous votes back. */
 int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err);
 
-/* --- on the node that leaves, without a cluster lock. From here on the two sides can't talk. */
+/* --- steps that the leaving node runs, without a cluster lock. From here on it can't reach the cluster. */
 
 /* Stops Corosync and restarts clusterfs alone. Refused while the node has a vote. */
 int job_isolate_leave(Job *j, const char *node, struct storaged_error *err);
@@ -30,12 +30,12 @@ int job_isolate_leave(Job *j, const char *node, struct storaged_error *err);
 int job_isolate_rejoin(Job *j, const char *node, struct storaged_error *err);
 /* The steps of leaving and of rejoining. */
 extern const Procedure isolate_way_out, isolate_way_back;
-/* Drops what belongs to the cluster, with its identity and keys. */
+/* Removes the cluster's files from the node that has left, including the cluster's identity and keys. */
 int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err);
 
-/* --- on a node that stays */
+/* --- steps that a remaining node runs after the node has left */
 
-/* Waits until the node has left Corosync's ring. */
+/* Waits until the node has left Corosync's ring, and then removes the node from corosync.conf. */
 int job_isolate_remove_node(Job *j, const char *node, struct storaged_error *err);
 /* Replaces the keys that the node knows. */
 int job_isolate_renew_keys(Job *j, const char *node, struct storaged_error *err);

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The node's way out, and back. Either copy of corosync.conf would restore the other one, so both are removed while
- * Corosync is masked and clusterfs is held in local mode.
+ * Takes this node out of the cluster, or makes it rejoin. Either copy of corosync.conf would restore the other one, so
+ * both are removed while Corosync is masked and clusterfs is held in local mode.
  *
- * Invariant, also across a reboot: while the tree can be changed alone, Corosync can't start.
+ * Invariant, also across a reboot: Corosync can't start while the node can change its /etc/pve tree without the
+ * cluster.
  */
 #include "base/try.h"
 #include "modules/separate/isolate/isolate.h"

@@ -27,7 +27,7 @@ static void log_steps_of_node(const Job *j, const char *node)
         job_log(j, "    pvesm separate isolate %s --confirm %s && systemctl start pve-ha-crm pve-ha-lrm", node, node);
 }
 
-/* The votes of the others, if those alone are no quorum; else 0. */
+/* Returns the total votes of all nodes except `node` if they are too few for quorum, and otherwise 0. */
 static uint32_t count_minority(const Core *c, const char *node)
 {
         size_t n = 0;
@@ -85,7 +85,10 @@ int job_isolate_check_pve_node(Job *j, const char *node, struct storaged_error *
         return job_isolate_backup(j, node, err);
 }
 
-/* The node is not entered as removed: Proxmox VE may add it again without telling us. */
+/*
+ * Checks that the administrator has removed the node from corosync.conf. The node is not added to the list of removed
+ * nodes, because Proxmox VE may add it again without telling storaged.
+ */
 int job_isolate_check_pve_cluster(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO_JSON *conf = NULL;

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Both sides begin with the same tree. Each archives it, and removes what belongs to the other. */
+/*
+ * Cleans up /etc/pve after a node has left. The node and the cluster begin with the same tree. Each side archives the
+ * tree, and removes what belongs to the other side.
+ */
 #include "modules/separate/isolate/tree.h"
 
 #include <errno.h>
@@ -90,7 +93,7 @@ static int remove_all_but(Job *j, const char *dir, const StrList *kept, struct s
         return r;
 }
 
-/* Proxmox VE's nodes share root's SSH keys, with the comment root@NODE. */
+/* Removes a node's key from root's SSH keys, which Proxmox VE's nodes share. The key has the comment root@NODE. */
 static int drop_ssh_key(Job *j, const char *node, struct storaged_error *err)
 {
         AUTO(strbuf_deinit) StrBuf kept = STRBUF_INIT;
@@ -208,7 +211,7 @@ static int drop_records(Job *j, const char *node, struct storaged_error *err)
         return 0;
 }
 
-/* --- on the node */
+/* --- removing the cluster's files from the node that has left */
 
 /*
  * Checks that this node is alone, and asks clusterfs itself, too: the cleanup that follows would wreck the cluster's
@@ -312,7 +315,7 @@ int job_isolate_clean_node(Job *j, const char *node, struct storaged_error *err)
         return renew_identity(j, err);
 }
 
-/* --- in the cluster */
+/* --- removing the departed node's files from the cluster */
 
 static int drop_fence_device(Job *j, const char *node, struct storaged_error *err)
 {

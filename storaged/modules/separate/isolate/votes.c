@@ -71,7 +71,7 @@ int job_isolate_check(Job *j, const char *node, struct storaged_error *err)
         return renewal_check_done(c, err);
 }
 
-/* --- for undo: corosync.conf as it was before a step first ran */
+/* --- saving corosync.conf before a step first runs, so that the step can be undone */
 
 /* Reads the corosync.conf that was saved before a step. *ret stays NULL if the step has not begun. */
 static int recall(Job *j, const char *node, const char *step, json_object **ret, struct storaged_error *err)
@@ -106,7 +106,7 @@ static int remember(Job *j, const char *node, const char *step, json_object **re
         return store(j, node, step, text, err);
 }
 
-/* --- the quorum device: its algorithms need one vote for each node */
+/* --- removing and restoring the quorum device, whose algorithms need one vote for each node */
 
 int job_isolate_remove_device(Job *j, const char *node, struct storaged_error *err)
 {
@@ -131,7 +131,7 @@ int job_isolate_restore_device(Job *j, const char *node, struct storaged_error *
         return r < 0 || !before ? r : store(j, node, "device", NULL, err);
 }
 
-/* --- the vote */
+/* --- taking away and restoring the leaving node's vote */
 
 int job_isolate_take_vote(Job *j, const char *node, struct storaged_error *err)
 {
@@ -183,7 +183,7 @@ int job_isolate_return_vote(Job *j, const char *node, struct storaged_error *err
         return store(j, node, "vote", NULL, err);
 }
 
-/* --- the removal */
+/* --- removing the node from corosync.conf, and renewing the keys */
 
 static int check_gone(Job *j, void *node, struct storaged_error *err)
 {
